@@ -1,4 +1,4 @@
-//! ACLs and super users as texts, and what is decided by them.
+//! ACL and super user parsing, and authorization decisions.
 
 use std::net::IpAddr;
 
@@ -10,31 +10,31 @@ use barnabas_wire::Source;
 
 use crate::files::{push, split};
 
-/// What a part of the input does.
+/// Operation codes of the input chunks.
 const ADD: usize = 0;
 const REMOVE: usize = 1;
-const ASK: usize = 2;
+const QUERY: usize = 2;
 const SUPER_USERS: usize = 3;
 const KINDS: usize = 4;
 
-/// Names that are the same, that begin with each other, and that mean everything.
+/// Names that cover equal, prefix and wildcard matches.
 const NAMES: [&str; 8] = ["*", "a", "aa", "ab", "aba", "é", "éa", "kafka-cluster"];
 const USERS: [&str; 5] = ["User:alice", "User:*", "User:bob", "Group:alice", "alice"];
 const HOSTS: [&str; 6] = ["*", "10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2", "::1", "localhost"];
 
-/// An entry, with texts of its own.
+/// An ACL entry that owns its strings.
 #[derive(Clone, Debug, PartialEq)]
 struct Entry {
     resource_type: ResourceType,
     pattern_type: PatternType,
     operation: AclOperation,
     permission: Permission,
-    /// Of the resource, of the principal and of the host.
+    /// Resource name, principal and host.
     texts: [String; 3],
 }
 
-/// Adds and removes ACLs, and asks in between (see [`crate::files`]). Each decision has to be that
-/// of a search through all entries.
+/// Interleaves ACL changes and authorization queries (see [`crate::files`]). Each decision must
+/// match a linear scan of all entries.
 pub fn run(data: &[u8]) {
     let (mut entries, mut index) = (Vec::new(), AclIndex::default());
     let (mut super_users, mut names) = (SuperUsers::default(), Vec::new());
@@ -46,12 +46,17 @@ pub fn run(data: &[u8]) {
                 super_users = read;
                 names = text.split(';').map(|name| name.trim().to_owned()).collect();
             }
-            ASK => {
+            QUERY => {
                 let Some(entry) = Entry::read(&content) else { continue };
                 let is_super = names.contains(&entry.texts[1]);
                 for open in [false, true] {
                     let rules = AccessRules::new(super_users.clone(), open);
-                    ask(&rules.with_acls(index.clone()), &entry, &entries, (is_super, open));
+                    check_decision(
+                        &rules.with_acls(index.clone()),
+                        &entry,
+                        &entries,
+                        (is_super, open),
+                    );
                 }
             }
             _ => {
@@ -73,7 +78,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// Some entries, and questions.
+/// Generates ACL entries and queries.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let mut data = Vec::new();
     if source.chance(4) {
@@ -84,13 +89,13 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
         push(&mut data, kind as u8, &entry(source));
     }
     for _ in 0..8 {
-        push(&mut data, ASK as u8, &entry(source));
+        push(&mut data, QUERY as u8, &entry(source));
     }
     data
 }
 
 fn entry(source: &mut Source) -> Vec<u8> {
-    // Topics mostly, so that entries meet.
+    // Mostly topics, so that entries overlap.
     let resource_type = if source.chance(4) { 2 + source.below(6) } else { 2 };
     let numbers = [resource_type, 3 + source.below(2), 2 + source.below(14), 2 + source.below(2)];
     let mut pick = |texts: &[&'static str]| texts[source.below(texts.len() as u64) as usize];
@@ -98,14 +103,19 @@ fn entry(source: &mut Source) -> Vec<u8> {
     numbers.into_iter().map(|number| number as u8).chain(texts.bytes()).collect()
 }
 
-/// Compares a decision with that of a search. The question has the form of an entry.
-fn ask(rules: &AccessRules, about: &Entry, entries: &[Entry], (is_super, open): (bool, bool)) {
-    let [name, user, host] = &about.texts;
-    let AclOperation::Only(operation) = about.operation else { return };
+/// Compares a decision with a linear scan. The query is encoded as an entry.
+fn check_decision(
+    rules: &AccessRules,
+    query: &Entry,
+    entries: &[Entry],
+    (is_super, open): (bool, bool),
+) {
+    let [name, user, host] = &query.texts;
+    let AclOperation::Only(operation) = query.operation else { return };
     let (Some(user), Ok(address)) = (user.strip_prefix("User:"), host.parse::<IpAddr>()) else {
         return;
     };
-    let resource = match about.resource_type {
+    let resource = match query.resource_type {
         ResourceType::Cluster => Resource::Cluster,
         ResourceType::DelegationToken => Resource::DelegationToken(name),
         ResourceType::Group => Resource::Group(name),
@@ -116,21 +126,22 @@ fn ask(rules: &AccessRules, about: &Entry, entries: &[Entry], (is_super, open): 
     let principal = Principal::user(user);
     let requester = Requester { principal: &principal, address, client_id: None };
     let decided = rules.allow(requester, operation, resource);
-    let mut here = entries.iter().filter(|entry| entry.matches(resource)).peekable();
+    let mut matching = entries.iter().filter(|entry| entry.matches(resource)).peekable();
     let expected = if is_super {
         true
-    } else if here.peek().is_none() {
+    } else if matching.peek().is_none() {
         open
     } else {
-        let own: Vec<&Entry> =
-            here.filter(|entry| entry.concerns(user, address) && entry.covers(operation)).collect();
+        let own: Vec<&Entry> = matching
+            .filter(|entry| entry.concerns(user, address) && entry.covers(operation))
+            .collect();
         !own.is_empty() && own.iter().all(|entry| entry.permission == Permission::Allow)
     };
     assert_eq!(decided, expected, "{user} at {address}, {operation:?} of {resource:?}");
 }
 
 impl Entry {
-    /// Four numbers, and three texts that zeros separate.
+    /// Parses four code bytes followed by three NUL-separated strings.
     fn read(content: &[u8]) -> Option<Self> {
         let (numbers, texts) = content.split_first_chunk::<4>()?;
         let [resource_type, pattern_type, operation, permission] = numbers.map(u8::cast_signed);

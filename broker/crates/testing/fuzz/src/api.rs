@@ -6,9 +6,9 @@ use barnabas_wire::{ApiKey, Arbitrary, Decoder, Encoder, Message, Request, Sourc
 
 use crate::memory::proportional;
 
-/// What fuzzing does with a request type, its response type implied.
+/// An operation that is generic over a request type and its response type.
 pub trait Visitor {
-    /// Called with the request type of the API that was asked for.
+    /// Called with the request type of the selected API.
     fn visit<R>(&mut self)
     where
         R: Request + Arbitrary + PartialEq + Debug,
@@ -20,7 +20,7 @@ macro_rules! dispatch {
         /// The APIs that have messages.
         pub const KEYS: &[ApiKey] = &[$(<api::$request as Request>::KEY),*];
 
-        /// Shows the request type of `key` to `visitor`, if it has one.
+        /// Calls `visitor` with the request type of `key`, if it has one.
         pub fn visit(key: ApiKey, visitor: &mut impl Visitor) {
             $(if key == <api::$request as Request>::KEY {
                 visitor.visit::<api::$request>();
@@ -31,11 +31,11 @@ macro_rules! dispatch {
 
 barnabas_wire::for_each_request!(dispatch);
 
-/// Decodes a message within the bound on memory; one that is accepted must encode, and read back
-/// as the same.
+/// Decodes a message within the memory limit.
 ///
 /// # Panics
-/// It does not.
+///
+/// Panics if the limit is exceeded or an accepted message does not round-trip.
 pub fn check<M: Message + PartialEq + Debug>(decoder: &mut Decoder, version: i16) {
     let Ok(message) = proportional(decoder.remaining(), || M::decode(decoder, version)) else {
         return;
@@ -43,8 +43,7 @@ pub fn check<M: Message + PartialEq + Debug>(decoder: &mut Decoder, version: i16
     let mut encoder = Encoder::new();
     let encoded = message.encode(&mut encoder, version);
     assert_eq!(encoded, Ok(()), "{} {version}: {message:?}", M::NAME);
-    // Room for what the bound on memory may refuse the second time: unknown tags are gone, and
-    // with them bytes of the frame.
+    // The second decode may exceed its budget: unknown tags were dropped, so the frame is shorter.
     let mut again = Decoder::new(encoder.into_bytes());
     match M::decode(&mut again, version) {
         Ok(same) => assert_eq!(same, message, "{} {version}", M::NAME),
@@ -56,7 +55,7 @@ pub fn check<M: Message + PartialEq + Debug>(decoder: &mut Decoder, version: i16
     }
 }
 
-/// Some API and one of its versions.
+/// Picks a random API and version.
 pub fn pick(source: &mut Source) -> (ApiKey, i16) {
     let key = KEYS[source.below(KEYS.len() as u64) as usize];
     let versions = key.versions();

@@ -1,4 +1,4 @@
-//! Certificates of clients, and the rules that make names of users from their subjects.
+//! Client certificates and principal mapping rules.
 
 use std::sync::LazyLock;
 
@@ -9,16 +9,16 @@ use barnabas_wire::Source;
 use crate::files::{push, split};
 use crate::memory::bounded;
 
-/// Memory of reading a certificate, for each of its bytes, and on top.
+/// Allocation limit for parsing a certificate: per input byte, plus a constant.
 const MEMORY_PER_BYTE: usize = 256;
 const MEMORY_SLACK: usize = 64 * 1024;
-/// Files of these numbers are rules; the others are certificates.
+/// Chunk type of mapping rules. Other chunks are certificates.
 const RULES: usize = 0;
-/// Count as long as the input has none.
-static USUAL: LazyLock<SslPrincipalMapper> =
-    LazyLock::new(|| SslPrincipalMapper::parse(USUAL_RULES).unwrap_or_default());
-/// As people have them.
-const USUAL_RULES: &str = "RULE:^CN=(.*?),OU=(.*?),O=Org$/$1@$2/L,RULE:^CN=(.*?),.*$/$1/,DEFAULT";
+/// Used until the input provides its own rules.
+static DEFAULT_MAPPER: LazyLock<SslPrincipalMapper> =
+    LazyLock::new(|| SslPrincipalMapper::parse(DEFAULT_RULES).unwrap_or_default());
+/// Typical production rules.
+const DEFAULT_RULES: &str = "RULE:^CN=(.*?),OU=(.*?),O=Org$/$1@$2/L,RULE:^CN=(.*?),.*$/$1/,DEFAULT";
 
 const SEQUENCE: u8 = 0x30;
 const SET: u8 = 0x31;
@@ -27,16 +27,16 @@ const BIT_STRING: u8 = 3;
 const OBJECT: u8 = 6;
 const TEXT: u8 = 12;
 const TIME: u8 = 23;
-/// CN, O, OU, and the address of e-mail, which has no short name.
+/// OIDs of CN, O, OU and emailAddress, which has no keyword.
 const ATTRIBUTES: [&[u8]; 4] =
     [&[85, 4, 3], &[85, 4, 10], &[85, 4, 11], &[42, 134, 72, 134, 247, 13, 1, 9, 1]];
-/// Values that could pass for more than they are.
+/// Values that could inject attributes unless escaped.
 const VALUES: [&str; 6] = ["duke", "admin,O=Org", "a+CN=admin", " x\\", "#0c", "é=\"<\0>;"];
 
-/// Reads rules and certificates (see [`crate::files`]): the rules before a certificate make the
-/// name.
+/// Parses rules and certificates (see [`crate::files`]). Each certificate is mapped with the
+/// preceding rules.
 pub fn run(data: &[u8]) {
-    let mut mapper = USUAL.clone();
+    let mut mapper = DEFAULT_MAPPER.clone();
     for (kind, content) in split(data, 2) {
         if kind == RULES {
             let rules = std::str::from_utf8(&content).ok();
@@ -47,17 +47,17 @@ pub fn run(data: &[u8]) {
         }
         let limit = MEMORY_SLACK + content.len() * MEMORY_PER_BYTE;
         let Some(subject) = bounded(limit, || subject(&content)) else { continue };
-        assert!(is_distinguished(&subject), "a value passes for another attribute: {subject}");
+        assert!(is_distinguished(&subject), "attribute injection in subject: {subject}");
         let _ = mapper.name(&subject);
     }
 }
 
-/// Some rules, and a certificate with a subject that is made up.
+/// Generates rules and a certificate with a random subject.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let mut data = Vec::new();
-    // To compile a pattern takes a thousand times as long as all else.
+    // Compiling a regex is a thousand times slower than everything else.
     if source.chance(32) {
-        push(&mut data, RULES as u8, USUAL_RULES.as_bytes());
+        push(&mut data, RULES as u8, DEFAULT_RULES.as_bytes());
     }
     let mut name = Vec::new();
     for _ in 0..source.below(4) {
@@ -70,13 +70,12 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     data
 }
 
-/// Whether a name is attributes with values, of which none has a comma, a plus or an equals sign
-/// that could begin another.
+/// Whether `name` is a distinguished name with no unescaped `,`, `+` or `=` in its values.
 fn is_distinguished(name: &str) -> bool {
     let mut bare = String::new();
     let mut characters = name.chars();
     while let Some(next) = characters.next() {
-        // What is escaped means nothing.
+        // Skip escaped characters.
         if next == '\\' { _ = characters.next() } else { bare.push(next) }
     }
     let is_type = |text: &str| text.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'.');
@@ -87,7 +86,7 @@ fn is_distinguished(name: &str) -> bool {
     bare.split([',', '+']).all(|part| part.is_empty() || is_attribute(part))
 }
 
-/// The least that is a certificate, signed by nobody.
+/// Builds a minimal certificate with a dummy signature.
 fn certificate(subject: &[u8]) -> Vec<u8> {
     let algorithm = tlv(SEQUENCE, &tlv(OBJECT, &[42, 134, 72, 206, 61, 4, 3, 2]));
     let time = tlv(TIME, b"260101000000Z");
@@ -104,7 +103,7 @@ fn certificate(subject: &[u8]) -> Vec<u8> {
     tlv(SEQUENCE, &[tlv(SEQUENCE, &content.concat()), algorithm, bits].concat())
 }
 
-/// A value of ASN.1 with its type and length.
+/// Encodes an ASN.1 tag, length and value.
 fn tlv(tag: u8, value: &[u8]) -> Vec<u8> {
     let [high, low] = (value.len() as u16).to_be_bytes();
     let head = match (high, low) {

@@ -1,4 +1,4 @@
-//! What a consumer puts into JoinGroup and SyncGroup: two bytes of version, then the message.
+//! Consumer protocol payloads of JoinGroup and SyncGroup: a two-byte version, then the message.
 
 use barnabas_wire::consumer_protocol::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use barnabas_wire::{Arbitrary, Decoder, Encoder, Message, Source};
@@ -29,6 +29,6 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
 }
 
 fn put<M: Message + Arbitrary>(encoder: &mut Encoder, source: &mut Source, version: i16) {
-    // What cannot be encoded is a poor seed, no more.
+    // An encoding failure only makes the seed less useful.
     let _ = M::arbitrary(source, M::version(version)).encode(encoder, version);
 }

@@ -8,7 +8,7 @@ use barnabas_wire::{Source, Uuid};
 use crate::files::{push, split};
 use crate::memory::proportional;
 
-/// Reads a key and a value (see [`crate::files`]). What is accepted must read back.
+/// Decodes a key and a value (see [`crate::files`]). Accepted records must round-trip.
 pub fn run(data: &[u8]) {
     for pair in split(data, 1).chunks_exact(2) {
         let [(_, key), (_, value)] = pair else { continue };

@@ -18,11 +18,11 @@ const NAMES: [&str; 5] = [
     "partition.metadata",
     ".kafka_cleanshutdown",
 ];
-/// Memory of reading all of them, for each byte of the input.
+/// Allocation limit per input byte.
 const MEMORY_PER_BYTE: usize = 256;
 const MEMORY_SLACK: usize = 1 << 20;
 
-/// Reads files (see [`crate::files`]); what is read must be read again once it is written.
+/// Parses files (see [`crate::files`]). Accepted files must round-trip.
 pub fn run(data: &[u8]) {
     let disk = SimDisk::new(1);
     let dir = Path::new("/data");

@@ -1,5 +1,4 @@
-//! Files on a simulated disk, from the bytes of an input: for each a byte that chooses its name,
-//! two bytes of length, and its content.
+//! Splits an input into chunks ("files"), each with a type byte, a two-byte length and content.
 
 use std::io::IoSlice;
 use std::path::Path;

@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
         let Some(deadline) = coordinator.next_deadline() else { break };
         coordinator.expire(deadline, &mut step);
         let later = coordinator.next_deadline();
-        assert!(later.is_none_or(|later| later > deadline), "a timer that is due stays");
+        assert!(later.is_none_or(|later| later > deadline), "an expired timer was not cleared");
     }
     for record in step.records {
         assert!(decode(record.key, record.value).is_ok());
@@ -45,7 +45,7 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     data
 }
 
-/// A consumer group with a member that has to give up a partition.
+/// A consumer group with a member that has a partition pending revocation.
 fn consumer_group(source: &mut Source) -> Vec<u8> {
     let mut data = Vec::new();
     let epoch = source.below(3) as u8;
@@ -83,7 +83,7 @@ fn value(is_group: bool, source: &mut Source) -> Vec<u8> {
         let mut encoder = Encoder::new();
         encoder.put(&version.to_be_bytes());
         let metadata = GroupMetadata::arbitrary(source, GroupMetadata::version(version));
-        // What cannot be encoded is a poor seed, no more.
+        // An encoding failure only makes the seed less useful.
         let _ = metadata.encode(&mut encoder, version);
         return encoder.into_bytes().into();
     }

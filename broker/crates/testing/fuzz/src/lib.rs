@@ -1,8 +1,8 @@
-//! Entry points for fuzzing whatever reads bytes from outside: peers, files, configuration.
+//! Fuzz targets for all code that parses external input: peers, files and configuration.
 //!
-//! A target takes any bytes. It panics when what it reads panics, allocates out of proportion, or
-//! accepts something that it does not say again in the same way. `tests/smoke.rs` runs each target
-//! on mutated seeds; `broker/fuzz` runs them under libFuzzer (see `docs/internals/fuzzing.md`).
+//! A target accepts arbitrary bytes. It panics if the parser panics, allocates disproportionately,
+//! or accepts input that does not round-trip. `tests/smoke.rs` runs each target on mutated seeds;
+//! `broker/fuzz` runs them under libFuzzer (see `docs/internals/fuzzing.md`).
 
 pub mod acls;
 pub mod api;
@@ -29,14 +29,14 @@ pub mod transactions;
 
 pub use barnabas_wire::Source;
 
-/// Something to fuzz.
+/// A fuzz target.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
     /// Name of the target, and of its file in `broker/fuzz/fuzz_targets`.
     pub name: &'static str,
-    /// Reads the bytes.
+    /// Runs the target on one input.
     pub run: fn(&[u8]),
-    /// Makes a valid input, to start from.
+    /// Generates a valid input for the seed corpus.
     pub seed: fn(&mut Source) -> Vec<u8>,
 }
 
@@ -61,11 +61,11 @@ pub const TARGETS: &[Target] = &[
     Target { name: "acls", run: acls::run, seed: acls::seed },
 ];
 
-/// The input with the number `seed`: a valid one, in most cases mutated.
+/// Generates input number `seed`: a valid input, usually mutated.
 pub fn input(target: &Target, seed: u64) -> Vec<u8> {
     let mut source = Source::new(seed);
     let mut input = (target.seed)(&mut source);
-    // Some stay valid: what is accepted must read back.
+    // Keep some inputs valid to exercise the round-trip checks.
     if !source.chance(8) {
         mutate::mutate(&mut input, &mut source);
     }

@@ -1,4 +1,4 @@
-//! A partition directory as a crash, or somebody else, left it.
+//! Log recovery from a partition directory with arbitrary contents.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,15 +31,15 @@ const NEXT_LOG: u8 = 6;
 /// First offset of the second segment.
 const NEXT_BASE: i64 = 5;
 
-/// The log was closed in order: nothing is checked.
+/// Flag: the shutdown was clean, so recovery is skipped.
 const CLEAN: u8 = 1;
-/// Checksums are put right, so that what lies behind them is reached.
-const SEAL: u8 = 2;
+/// Flag: fix the checksums, to reach the code behind them.
+const FIX_CHECKSUMS: u8 = 2;
 
-/// Memory of opening a log, the simulated disk included.
+/// Allocation limit for opening a log, including the simulated disk.
 const MEMORY: usize = 64 << 20;
 const NOW_MS: i64 = 1_700_000_000_000;
-/// Reads of a log, at most: each of at least one batch.
+/// Maximum number of reads, each of at least one batch.
 const READS: usize = 1000;
 
 /// Reads a byte of flags, then files (see [`crate::files`]), and opens the log in them.
@@ -51,8 +51,8 @@ pub fn run(data: &[u8]) {
         return;
     }
     for (name, mut content) in split(data, NAMES.len()) {
-        if flags & SEAL != 0 {
-            seal(name, &mut content);
+        if flags & FIX_CHECKSUMS != 0 {
+            fix_checksum(name, &mut content);
         }
         if write(&disk, &dir.join(NAMES[name]), &content).is_err() {
             return;
@@ -62,8 +62,7 @@ pub fn run(data: &[u8]) {
     exercise(&disk, dir.to_path_buf(), flags & CLEAN != 0);
 }
 
-/// A log that opens can be read, and opens again as it was. One whose files were checked can be
-/// appended to.
+/// A log that opens must be readable and reopen unchanged. A recovered log must accept appends.
 fn exercise(disk: &Arc<dyn Disk>, dir: PathBuf, clean_shutdown: bool) {
     let partition = TopicPartition::new("topic", 0);
     let config = LogConfig { segment_index_bytes: 4096, ..LogConfig::default() };
@@ -75,7 +74,7 @@ fn exercise(disk: &Arc<dyn Disk>, dir: PathBuf, clean_shutdown: bool) {
     read_all(&log);
     drop(log);
     let Ok(log) = Log::open(disk, options.clone()) else {
-        panic!("a log that opened does not open again");
+        panic!("failed to reopen the log");
     };
     assert_eq!((log.start_offset(), log.end_offset()), (start, end));
     let appended = append(&log);
@@ -83,14 +82,14 @@ fn exercise(disk: &Arc<dyn Disk>, dir: PathBuf, clean_shutdown: bool) {
     if clean_shutdown {
         return;
     }
-    assert!(!appended || readable(&log, end), "what was appended at {end} cannot be read");
+    assert!(!appended || readable(&log, end), "the batch appended at {end} is not readable");
     if log.close().is_ok() {
         let reopened = Log::open(disk, OpenOptions { clean_shutdown: true, ..options });
         assert_eq!(reopened.map(|log| log.end_offset()).ok(), Some(log.end_offset()));
     }
 }
 
-/// Whatever is in it, compaction ends, and the log goes on where it did.
+/// Compaction must terminate and preserve the end offset for any log contents.
 fn compact(log: &Log) {
     let end = log.end_offset();
     if log.roll(NOW_MS).is_err() {
@@ -107,7 +106,7 @@ fn compact(log: &Log) {
         revisits: false,
         pace: &|_| Pace::Go,
     };
-    // A damaged log is refused.
+    // Cleaning a corrupt log may fail.
     let _ = bounded(MEMORY, || log.clean(None, &options));
     assert_eq!(log.end_offset(), end);
 }
@@ -137,10 +136,10 @@ fn read_all(log: &Log) {
     }
 }
 
-fn seal(name: usize, content: &mut [u8]) {
+fn fix_checksum(name: usize, content: &mut [u8]) {
     match name as u8 {
-        LOG | NEXT_LOG => seal_batches(content),
-        // Version 2 bytes, checksum 4 of the rest.
+        LOG | NEXT_LOG => fix_batch_checksums(content),
+        // Layout: a 2-byte version, then a 4-byte checksum of the rest.
         SNAPSHOT if content.len() > 6 => {
             let crc = barnabas_records::crc::crc32c(&content[6..]);
             content[2..6].copy_from_slice(&crc.to_be_bytes());
@@ -149,7 +148,7 @@ fn seal(name: usize, content: &mut [u8]) {
     }
 }
 
-fn seal_batches(mut content: &mut [u8]) {
+fn fix_batch_checksums(mut content: &mut [u8]) {
     while let Ok(header) = BatchHeader::parse(content) {
         let size = header.size();
         if size > content.len() || size < HEADER_LEN {
@@ -177,7 +176,7 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     if source.chance(2) {
         let mut snapshot = vec![0, 1, 0, 0, 0, 0, 0, 0, 0, 1];
         snapshot.extend((0..46).map(|_| source.below(3) as u8));
-        seal(usize::from(SNAPSHOT), &mut snapshot);
+        fix_checksum(usize::from(SNAPSHOT), &mut snapshot);
         push(&mut data, SNAPSHOT, &snapshot);
     }
     if source.chance(4) {

@@ -47,7 +47,7 @@ fn run(name: &str, seconds: &str) -> io::Result<()> {
     let mut inputs = 0;
     while start.elapsed() < Duration::from_secs(seconds) {
         let input = input(target, inputs);
-        let report = Report { name: target.name, seed: inputs };
+        let report = PanicReporter { name: target.name, seed: inputs };
         (target.run)(&input);
         std::mem::forget(report);
         inputs += 1;
@@ -60,13 +60,13 @@ fn find(name: &str) -> Option<&'static Target> {
     TARGETS.iter().find(|target| target.name == name)
 }
 
-/// Says which input it was when a target panics.
-struct Report {
+/// Prints the failing seed when a target panics.
+struct PanicReporter {
     name: &'static str,
     seed: u64,
 }
 
-impl Drop for Report {
+impl Drop for PanicReporter {
     fn drop(&mut self) {
         println!("target {} fails with seed {}", self.name, self.seed);
     }

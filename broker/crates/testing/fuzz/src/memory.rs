@@ -1,4 +1,4 @@
-//! A bound on what a piece of code allocates.
+//! Allocation limits for the code under test.
 
 use std::alloc::System;
 
@@ -9,14 +9,15 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 /// Bytes that decoding a message may allocate for each byte of its frame.
 const MEMORY_PER_BYTE: usize = 4;
-/// Bytes that decoding a message may allocate on top.
+/// Constant allowance for decoding a message, in bytes.
 const MEMORY_SLACK: usize = 64 * 1024 + 512;
 
 /// Runs `decode` on a message of `length` bytes.
 ///
 /// # Panics
-/// It allocates more than the decoder of messages promises. The count is of the whole process:
-/// nothing else may run meanwhile.
+///
+/// Panics if it exceeds the decoder's memory budget. Allocations are counted process-wide, so
+/// nothing else may run concurrently.
 pub fn proportional<T>(length: usize, decode: impl FnOnce() -> T) -> T {
     bounded(length.saturating_mul(MEMORY_PER_BYTE).saturating_add(MEMORY_SLACK), decode)
 }
@@ -24,8 +25,9 @@ pub fn proportional<T>(length: usize, decode: impl FnOnce() -> T) -> T {
 /// Runs `work`.
 ///
 /// # Panics
-/// It allocates more than `limit` bytes, freed ones included. The count is of the whole process:
-/// nothing else may run meanwhile.
+///
+/// Panics if it allocates more than `limit` bytes, including freed memory. Allocations are counted
+/// process-wide, so nothing else may run concurrently.
 pub fn bounded<T>(limit: usize, work: impl FnOnce() -> T) -> T {
     let region = Region::new(ALLOCATOR);
     let result = work();

@@ -12,8 +12,8 @@ use bytes::Bytes;
 
 use crate::memory::proportional;
 
-/// Reads values of records, two bytes of length before each, and applies them to an empty image.
-/// What is accepted must read back from what it is written as, in the newest version.
+/// Decodes record values, each prefixed by a two-byte length, and applies them to an empty image.
+/// An accepted record must decode again after encoding in the latest version.
 pub fn run(mut data: &[u8]) {
     let empty = Image::default();
     let mut delta = Delta::new(&empty);
@@ -27,7 +27,7 @@ pub fn run(mut data: &[u8]) {
         if let Ok(bytes) = record.encode(MetadataVersion::LATEST_PRODUCTION) {
             assert!(MetadataRecord::decode(bytes).is_ok(), "{record:?}");
         }
-        // Refusing it is fine, panicking is not.
+        // Replay may fail, but must not panic.
         let _ = delta.replay(&record);
     }
 }
@@ -67,7 +67,7 @@ fn write<M: Message + Arbitrary>(key: u32, source: &mut Source) -> Vec<u8> {
     encoder.put_uvarint(1);
     encoder.put_uvarint(key);
     encoder.put_uvarint(u32::from(version.unsigned_abs()));
-    // What cannot be encoded is a poor seed, no more.
+    // An encoding failure only makes the seed less useful.
     let _ = M::arbitrary(source, M::version(version)).encode(&mut encoder, version);
     encoder.into_bytes().into()
 }

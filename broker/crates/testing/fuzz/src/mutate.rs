@@ -2,9 +2,9 @@
 
 use crate::Source;
 
-/// Bytes that lengths, counts and signs like to trip over.
+/// Boundary values for lengths, counts and signs.
 const EDGES: [u8; 8] = [0x00, 0x01, 0x02, 0x7f, 0x80, 0x81, 0xfe, 0xff];
-/// Changes made to one input, at most.
+/// Maximum number of mutations per input.
 const MAX_CHANGES: u64 = 6;
 /// The largest input.
 const MAX_LEN: usize = 64 * 1024;

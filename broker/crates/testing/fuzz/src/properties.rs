@@ -7,11 +7,11 @@ use barnabas_wire::Source;
 
 use crate::memory::bounded;
 
-/// Memory of reading a file, for each of its bytes, and on top.
+/// Allocation limit: per input byte, plus a constant.
 const MEMORY_PER_BYTE: usize = 1024;
 const MEMORY_SLACK: usize = 4 << 20;
 
-/// Reads a file, and works out what its settings mean.
+/// Parses a file and builds a broker config from it.
 pub fn run(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
     bounded(MEMORY_SLACK + data.len() * MEMORY_PER_BYTE, || {
@@ -21,7 +21,7 @@ pub fn run(data: &[u8]) {
     });
 }
 
-/// A file that starts a broker, with other settings in between.
+/// Generates a broker config, with some lines randomly omitted.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let lines = [
         "process.roles=broker,controller",

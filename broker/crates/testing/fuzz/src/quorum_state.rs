@@ -1,4 +1,4 @@
-//! `quorum-state`: what a controller knows of elections when it starts.
+//! The `quorum-state` file, a controller's persisted election state.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ const DIR: &str = "/data";
 const MEMORY_PER_BYTE: usize = 16;
 const MEMORY_SLACK: usize = 64 << 10;
 
-/// Reads the file; what is accepted must be read again once it is written.
+/// Parses the file. Accepted state must round-trip.
 pub fn run(data: &[u8]) {
     let (disk, dir) = (SimDisk::new(1), Path::new(DIR));
     if disk.create_dir(dir).is_err() || write(&disk, &dir.join("quorum-state"), data).is_err() {
@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
     assert_eq!(state::load(&disk, dir).ok(), Some(election));
 }
 
-/// The file as a controller writes it, with static voters or others.
+/// Generates a valid file for a static or dynamic quorum.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let kraft_version = source.below(2) as i16;
     let directory = (kraft_version == 1).then_some(Uuid([7; 16]));

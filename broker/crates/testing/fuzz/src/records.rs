@@ -1,4 +1,4 @@
-//! Record batches: what producers send and segments hold.
+//! Record batches from producers and log segments.
 
 use barnabas_records::validation::{Rules, validate};
 use barnabas_records::{
@@ -17,14 +17,14 @@ const SLACK: usize = 64 * 1024;
 /// Decompression buffers of the codecs, and the growth of the vector that takes the result.
 const DECOMPRESSION_MEMORY: usize = 32 << 20;
 
-/// Reads the bytes as batches; then once more with the size and the checksum of the first put
-/// right, so that what lies behind them is reached.
+/// Parses the input as batches, then again with the first batch's size and checksum fixed, to reach
+/// the code behind those checks.
 pub fn run(data: &[u8]) {
     let bytes = Bytes::copy_from_slice(data);
     read(&bytes);
-    if let Some(sealed) = seal(&bytes) {
-        read(&sealed);
-        produce(&sealed);
+    if let Some(fixed) = fix_checksum(&bytes) {
+        read(&fixed);
+        produce(&fixed);
     }
 }
 
@@ -48,22 +48,26 @@ fn read(bytes: &Bytes) {
     }
 }
 
-/// What compaction leaves of a batch is one that ends where it did.
+/// A compacted batch must be valid and keep its last offset.
 fn compact(batch: &RecordBatch, payload: &Bytes) {
     let horizon = Horizon { at_ms: 1_700_000_000_000, always: false };
     let memory = DECOMPRESSION_MEMORY + payload.len() * 8;
     let filtered = bounded(memory, || {
         filter(&batch.header, payload, horizon, |record| record.offset % 2 == 0)
     });
-    let Ok(Filtered::Rewritten(left)) = filtered else { return };
-    let Ok(left) = RecordBatch::parse(&left.to_bytes()) else { panic!("it does not parse") };
-    assert_eq!(left.verify(), Ok(()));
-    assert_eq!(left.header.next_offset(), batch.header.next_offset());
-    let Ok(plain) = left.decompress(usize::MAX - 1) else { panic!("it cannot be decompressed") };
-    assert!(left.records(&plain).all(|record| record.is_ok()));
+    let Ok(Filtered::Rewritten(compacted)) = filtered else { return };
+    let Ok(compacted) = RecordBatch::parse(&compacted.to_bytes()) else {
+        panic!("compacted batch does not parse")
+    };
+    assert_eq!(compacted.verify(), Ok(()));
+    assert_eq!(compacted.header.next_offset(), batch.header.next_offset());
+    let Ok(plain) = compacted.decompress(usize::MAX - 1) else {
+        panic!("compacted batch does not decompress")
+    };
+    assert!(compacted.records(&plain).all(|record| record.is_ok()));
 }
 
-/// A batch that is accepted from a producer has a right checksum and readable records once stored.
+/// A batch accepted from a producer must have a valid checksum and readable records once stored.
 fn produce(bytes: &Bytes) {
     let rules = Rules { codec: Some(Codec::Lz4), ..Rules::default() };
     for rules in [Rules::default(), rules] {
@@ -80,7 +84,7 @@ fn produce(bytes: &Bytes) {
     }
 }
 
-fn seal(bytes: &Bytes) -> Option<Bytes> {
+fn fix_checksum(bytes: &Bytes) -> Option<Bytes> {
     let mut bytes = bytes.to_vec();
     if bytes.len() < HEADER_LEN {
         return None;

@@ -1,4 +1,4 @@
-//! What a listener reads: a header and the request that it announces.
+//! Request frames: a header and a body.
 
 use std::fmt::Debug;
 
@@ -39,7 +39,7 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     let client_id = source.chance(2).then(|| "client".to_owned());
     let header = RequestHeader { api_key, api_version, correlation_id: 7, client_id };
     let mut encoder = Encoder::new();
-    // What cannot be encoded is a poor seed, no more.
+    // An encoding failure only makes the seed less useful.
     let _ = header.encode(&mut encoder);
     let mut write = Write { encoder, source, version: api_version };
     visit(api_key, &mut write);

@@ -1,4 +1,4 @@
-//! What a connection to a peer reads: the response to a request that was sent.
+//! Response frames from peers.
 
 use std::fmt::Debug;
 
@@ -64,7 +64,7 @@ impl Visitor for Write<'_> {
         R::Response: Arbitrary + PartialEq + Debug,
     {
         let message = R::Response::arbitrary(self.source, R::Response::version(self.version));
-        // What cannot be encoded is a poor seed, no more.
+        // An encoding failure only makes the seed less useful.
         let _ = message.encode(&mut self.encoder, self.version);
     }
 }

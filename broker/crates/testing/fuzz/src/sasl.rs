@@ -1,4 +1,4 @@
-//! What a client says to prove who it is, and the login modules of the configuration.
+//! SASL client messages and JAAS login modules.
 
 use std::num::NonZeroU32;
 use std::sync::{Arc, LazyLock};
@@ -15,17 +15,17 @@ use crate::memory::proportional;
 
 const USER: &str = "alice";
 const PASSWORD: &str = "pencil";
-/// The random texts of both sides: an exchange is the same each time.
+/// Fixed nonces make the exchange deterministic.
 const CLIENT_NONCE: &str = "client";
 const SERVER_NONCE: &str = "server";
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).unwrap();
-/// Messages that a client sends at most before it is let in or not.
+/// Maximum number of client messages in an exchange.
 const MESSAGES_MAX: usize = 3;
 
 static LISTENER: LazyLock<Listener> = LazyLock::new(Listener::new);
 
-/// Plays the broker to a client whose messages are in the input, behind the number of a mechanism
-/// (see [`crate::files`]).
+/// Runs the server side. The input is a mechanism index followed by client messages (see
+/// [`crate::files`]).
 pub fn run(data: &[u8]) {
     let Some((mechanism, data)) = data.split_first() else { return };
     let mechanism = Mechanism::ALL[usize::from(*mechanism) % Mechanism::ALL.len()];
@@ -36,13 +36,13 @@ pub fn run(data: &[u8]) {
         if let Ok(text) = std::str::from_utf8(&message) {
             let _ = proportional(message.len() * 64, || LoginModule::parse(text));
         }
-        let answer =
+        let response =
             proportional(message.len(), || connection.token(0, &message, SERVER_NONCE, listener));
-        match answer {
+        match response {
             Ok(Verdict::Continue(_)) => assert_eq!(connection.principal(), None),
             Ok(Verdict::Accepted { .. }) => {
                 let known = listener.messages(mechanism);
-                assert!(has_proved(mechanism, &message, &known), "let in without a proof");
+                assert!(has_proved(mechanism, &message, &known), "authenticated without a proof");
                 assert_eq!(connection.principal().map(Principal::name), Some(USER));
             }
             Ok(Verdict::Denied(error)) => {
@@ -55,7 +55,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// The messages of a client that is let in.
+/// Generates the client messages of a successful exchange.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let mechanism = source.below(Mechanism::ALL.len() as u64) as usize;
     let mut data = vec![mechanism as u8];
@@ -65,10 +65,10 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     data
 }
 
-/// Whether the last message is one that only who knows the password can send.
+/// Whether the final message proves knowledge of the password.
 fn has_proved(mechanism: Mechanism, message: &[u8], known: &[Vec<u8>]) -> bool {
     match mechanism {
-        // The client may say for whom it acts, and may say more than it has to.
+        // The message may include an authorization id or extensions.
         Mechanism::Plain => message.ends_with(&known[0]),
         Mechanism::OauthBearer => {
             message.windows(PASSWORD.len()).any(|part| part == PASSWORD.as_bytes())
@@ -77,12 +77,12 @@ fn has_proved(mechanism: Mechanism, message: &[u8], known: &[Vec<u8>]) -> bool {
     }
 }
 
-/// A listener that knows one user.
+/// A listener with one user.
 struct Listener {
     enabled: Arc<[(Mechanism, Option<i64>)]>,
     password: Secret,
     credentials: [ScramCredential; 2],
-    /// What a client says that is let in, by mechanism.
+    /// Client messages of a successful exchange, by mechanism.
     messages: Vec<(Mechanism, Vec<Vec<u8>>)>,
 }
 
@@ -105,22 +105,22 @@ impl Listener {
         found.map(|(_, messages)| messages.clone()).unwrap_or_default()
     }
 
-    /// Lets the user in, and returns what it said.
+    /// Authenticates the user and returns the client messages.
     fn exchange(&self, mechanism: Mechanism) -> Vec<Vec<u8>> {
         let login = Login { mechanism, user: USER.to_owned(), password: self.password.clone() };
         let (mut message, mut proof) = login.begin(CLIENT_NONCE.to_owned());
         let mut connection = Authenticator::new(Arc::clone(&self.enabled));
         assert_eq!(connection.handshake(mechanism.name()), Ok(Handshake::Accepted));
-        let mut said = Vec::new();
-        while said.len() < MESSAGES_MAX {
-            let answer = connection.token(0, &message, SERVER_NONCE, self);
-            said.push(message);
-            let Ok(Verdict::Continue(answer)) = answer else { break };
-            let Ok(Some(next)) = proof.next(&answer) else { break };
+        let mut sent = Vec::new();
+        while sent.len() < MESSAGES_MAX {
+            let response = connection.token(0, &message, SERVER_NONCE, self);
+            sent.push(message);
+            let Ok(Verdict::Continue(response)) = response else { break };
+            let Ok(Some(next)) = proof.next(&response) else { break };
             message = next;
         }
-        assert!(connection.principal().is_some(), "{mechanism} does not let its user in");
-        said
+        assert!(connection.principal().is_some(), "{mechanism} rejected valid credentials");
+        sent
     }
 }
 

@@ -6,7 +6,7 @@ use barnabas_wire::Source;
 use crate::files::{push, split};
 use crate::memory::{bounded, proportional};
 
-/// The keys of an issuer, and a token that it signed. The private key is gone.
+/// A JWKS and a token signed with its key. The private key was discarded.
 const KEYS: &str = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"kid\":\"k\",\
     \"x\":\"lEtqbDFznNTEWbuxlyDSHo_loCR4rlEeIvxXMlFVXsE\",\
     \"y\":\"nwDs2QcJRgBwsF41gX-_rE6dUf7MLcfNqkpC1bPlN0E\"}]}";
@@ -15,12 +15,12 @@ const SIGNED: &str = "eyJhbGciOiJFUzI1NiIsImtpZCI6ImsifQ.\
     ImV4cCI6MTcwMDAwMzYwMH0";
 const SIGNATURE: &str = "Ce_dXm9qup3mpEdS3uXnmxqeQGXYX8-S-appf6CHF7daQdmIWh15yyIUVXoHusGDbWBDfOzp\
     fjP9jRaj4wsAGA";
-/// Within the hour for which it is valid.
+/// A time within the token's one-hour validity.
 const NOW_S: i64 = 1_700_000_100;
 
-/// Files of these numbers are key sets; the others are tokens.
+/// Chunk type of key sets. Other chunks are tokens.
 const KEY_SET: usize = 0;
-/// Memory of reading a key set, which comes from the operator, for each of its bytes, and on top.
+/// Allocation limit for parsing a configured JWKS: per input byte, plus a constant.
 const MEMORY_PER_BYTE: usize = 256;
 const MEMORY_SLACK: usize = 64 * 1024;
 
@@ -48,7 +48,7 @@ pub fn run(data: &[u8]) {
         let checked = proportional(token.len(), || rules.check(token, &keys, NOW_S));
         let Ok(accepted) = checked else { continue };
         let signed = token.rsplit_once('.').map(|(signed, _)| signed);
-        assert!(!are_known || signed == Some(SIGNED), "a token that nobody signed");
+        assert!(!are_known || signed == Some(SIGNED), "accepted a forged token");
         assert!(!accepted.user.is_empty() && accepted.life_ms > 0);
     }
 }

@@ -10,10 +10,10 @@ use crate::pairs::{pairs, push_pair};
 const NOW_MS: i64 = 1_700_000_000_000;
 /// Rounds of timers after loading.
 const EXPIRIES: usize = 4;
-/// The states that a transaction can have in the log have the numbers below this one.
+/// Number of transaction states that can appear in the log.
 const STATES: u64 = 6;
 
-/// Loads the records, completes what is decided and runs the timers.
+/// Loads the records, completes prepared transactions and runs the timers.
 pub fn run(data: &[u8]) {
     let mut coordinator = Coordinator::new(Config::default());
     for (key, value) in pairs(data) {

@@ -1,4 +1,4 @@
-//! Runs every target on mutated seeds: what a fuzzer would find in its first seconds.
+//! Smoke test that runs every target on mutated seeds.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -7,7 +7,7 @@ use barnabas_fuzz::{TARGETS, input};
 /// Inputs for each target.
 const INPUTS: u64 = 4_000;
 
-/// One test for all: the bound on memory counts what the whole process allocates.
+/// A single test, because the memory limit counts allocations process-wide.
 #[test]
 fn targets_survive_mutated_inputs() {
     for target in TARGETS {
@@ -21,7 +21,7 @@ fn targets_survive_mutated_inputs() {
 }
 
 #[test]
-fn names_are_those_of_the_fuzz_targets() {
+fn target_names_match_libfuzzer_binaries() {
     let manifest = std::fs::read_to_string("../../../fuzz/Cargo.toml").unwrap();
     for target in TARGETS {
         let name = target.name;

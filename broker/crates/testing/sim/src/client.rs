@@ -1,67 +1,67 @@
-//! Clients that speak the protocol and write down the answers.
+//! Simulated Kafka clients that record their results in the history.
 
-mod abandoner;
+mod acl_admin;
 mod admin;
 mod administrator;
-mod auditor;
+mod committed_consumer;
 mod committer;
 mod connection;
 mod consumer;
 mod deleter;
-mod elector;
-mod granter;
+mod hanging_producer;
 mod keyed;
-mod leaver;
+mod leader_rotator;
+mod leaving_member;
+mod marker_replayer;
 mod member;
-mod mover;
 mod offsets;
 mod prober;
 mod producer;
-mod remaker;
-mod repeater;
-mod rotator;
+mod reassigner;
 mod router;
-mod sharer;
+mod share_consumer;
 mod subscriber;
 mod throttler;
-mod transactor;
+mod topic_recreator;
 mod tuner;
+mod txn_producer;
 mod upgrader;
 mod user;
+mod voter_admin;
 
-pub use abandoner::Abandoner;
-pub use admin::{TopicPlan, configure_group, create_topics};
+pub use acl_admin::AclAdmin;
+pub use admin::{TopicSpec, configure_group, create_topics};
 pub use administrator::Administrator;
-pub use auditor::{Auditor, read_committed};
+pub use committed_consumer::{CommittedConsumer, read_committed};
 pub use committer::Committer;
-pub use connection::Lost;
+pub use connection::NoResponse;
 pub use consumer::{Consumer, read_all};
 pub use deleter::Deleter;
-pub use elector::{Elector, LEAST_VOTERS};
-pub use granter::Granter;
+pub use hanging_producer::HangingProducer;
 pub use keyed::KeyedProducer;
-pub use leaver::Leaver;
+pub use leader_rotator::LeaderRotator;
+pub use leaving_member::LeavingMember;
+pub use marker_replayer::MarkerReplayer;
 pub use member::Member;
-pub use mover::Mover;
 pub use prober::{probe_transactional_id, probe_write};
 pub use producer::Producer;
-pub use remaker::{REMADE_TOPIC, Remaker};
-pub use repeater::Repeater;
-pub use rotator::Rotator;
+pub use reassigner::Reassigner;
 pub use router::Router;
-pub use sharer::{ShareGroup, Sharer, begin_share_group};
+pub use share_consumer::{ShareConsumer, ShareGroup, create_share_group};
 pub use subscriber::{Membership, Protocol, Subscriber, Subscription};
 pub use throttler::Throttler;
-pub use transactor::{Habits, Late, Transactor};
+pub use topic_recreator::{RECREATED_TOPIC, TopicRecreator};
 pub use tuner::{FETCHERS, tune_fetchers};
+pub use txn_producer::{DelayedRequests, TxnProducer, TxnProfile};
 pub use upgrader::Upgrader;
+pub use voter_admin::{MIN_VOTERS, VoterAdmin};
 
 use std::net::IpAddr;
 
-/// Machines of clients.
+/// Number of client hosts.
 const CLIENTS: u8 = 4;
 
-/// Addresses of the clients' machines.
+/// Addresses of the client hosts.
 #[must_use]
 pub fn addresses() -> Vec<IpAddr> {
     (1..=CLIENTS).map(|host| IpAddr::from([10, 0, 1, host])).collect()

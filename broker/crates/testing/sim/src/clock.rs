@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use barnabas_runtime::Clock;
 use tokio::time::Instant;
 
-/// What the clocks on the wall show when a simulation begins, ms since the epoch.
+/// Wall-clock time at the start of a simulation, in Unix milliseconds.
 pub(crate) const EPOCH_MS: i64 = 1_800_000_000_000;
 
-/// Tokio's paused time, and a wall clock that may be wrong.
+/// Tokio's paused time, with a wall clock that can be skewed.
 #[derive(Debug)]
 pub struct SimClock {
     start: Instant,
@@ -16,13 +16,13 @@ pub struct SimClock {
 }
 
 impl SimClock {
-    /// A clock that is right, started at `start`.
+    /// Creates a clock without skew.
     #[must_use]
     pub fn new(start: Instant) -> Self {
         Self { start, skew_ms: AtomicI64::new(0) }
     }
 
-    /// Sets the clock on the wall forward or back.
+    /// Moves the wall clock forward or backward.
     pub fn skew(&self, by_ms: i64) {
         self.skew_ms.fetch_add(by_ms, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! The hosts of a simulation, and who looks after them.
+//! Lifecycle of the simulated hosts.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use crate::scenario::{Member, Scenario};
 
 /// The cluster's id.
 const CLUSTER_ID: &str = "c2ltdWxhdGlvbi1vZi1pdA";
-/// How often it is looked whether a process has ended.
-const LOOK: Duration = Duration::from_millis(50);
+/// Interval for polling whether a process has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The hosts of one simulation, and the world that they share.
 #[derive(Debug)]
@@ -24,10 +24,11 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Hosts with empty disks, none of which runs.
+    /// Creates stopped hosts with empty disks.
     ///
     /// # Errors
-    /// If the settings contradict each other.
+    ///
+    /// Fails if the settings are invalid.
     pub fn new(world: &World, scenario: &Scenario) -> Result<Self, SettingsError> {
         let host = |member: &Member| {
             let (settings, voters) = (scenario.settings_of(*member), scenario.first_voters());
@@ -37,13 +38,13 @@ impl Cluster {
         Ok(Self { hosts, world: world.clone() })
     }
 
-    /// What the hosts share.
+    /// The environment shared by the hosts.
     #[must_use]
     pub fn world(&self) -> &World {
         &self.world
     }
 
-    /// Where clients connect to.
+    /// Bootstrap addresses for clients.
     #[must_use]
     pub fn bootstrap(&self) -> Vec<SocketAddr> {
         self.hosts.iter().filter_map(Host::clients).collect()
@@ -58,14 +59,14 @@ impl Cluster {
         }
     }
 
-    /// Stops every host as SIGTERM does, waits, and ends those that do not.
-    pub async fn stop(&mut self, patience: Duration) {
+    /// Shuts down all hosts gracefully, and kills those still running after the timeout.
+    pub async fn stop(&mut self, max_wait: Duration) {
         for host in &mut self.hosts {
             host.terminate();
         }
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + max_wait;
         while self.hosts.iter().any(Host::is_running) && Instant::now() < deadline {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         for host in &mut self.hosts {
             host.reap().await;

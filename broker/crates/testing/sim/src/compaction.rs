@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::client::{Habits, KeyedProducer, Router, TopicPlan, Transactor};
+use crate::client::{KeyedProducer, Router, TopicSpec, TxnProducer, TxnProfile};
 use crate::history::{History, Partition};
 use crate::scenario::Scenario;
 
@@ -19,7 +19,7 @@ const PAUSE_MS: u64 = 150;
 
 /// The topic; none in most simulations.
 #[must_use]
-pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
+pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
     if !scenario.workload.compaction {
         return None;
     }
@@ -31,7 +31,7 @@ pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
         ("min.cleanable.dirty.ratio", "0.01".to_owned()),
     ];
     let mut topic =
-        TopicPlan { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
+        TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
     topic.configs.extend(configs.map(|(name, value)| (name.to_owned(), value)));
     Some(topic)
 }
@@ -60,20 +60,20 @@ pub fn start(
     clients.spawn(producer.run());
     let router = router();
     let keeps_epoch = router.random().chance(0.5);
-    let transactor = Transactor {
+    let txn_producer = TxnProducer {
         router,
         history: Arc::clone(history),
         transactional_id: "changelog writer".to_owned(),
         number: FIRST + 1,
         partitions: vec![partition()],
         has_epoch_per_transaction: !keeps_epoch,
-        habits: Habits {
+        profile: TxnProfile {
             keeps_epoch,
             has_keys: true,
             commits_offsets: false,
             commit_probability: 0.6,
             open_max_ms: 2 * PAUSE_MS,
-            ..Habits::default()
+            ..TxnProfile::default()
         },
         has_stray_request: false,
         late: None,
@@ -81,5 +81,5 @@ pub fn start(
         pause_ms: PAUSE_MS / 2,
         stop: stop.clone(),
     };
-    clients.spawn(transactor.run());
+    clients.spawn(txn_producer.run());
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::client::{Router, TopicPlan, read_committed};
+use crate::client::{Router, TopicSpec, read_committed};
 use crate::history::{History, Partition};
 use crate::scenario::Scenario;
 
@@ -11,8 +11,8 @@ const TOPIC: &str = "hanging";
 
 /// The topic; none in most simulations.
 #[must_use]
-pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
-    let topic = TopicPlan { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
+pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
+    let topic = TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
     scenario.workload.hanging_transaction.then_some(topic)
 }
 
@@ -23,10 +23,10 @@ pub fn partition() -> Partition {
 }
 
 /// Checks that a `read_committed` consumer gets past the transaction without seeing it.
-pub async fn judge(history: &History, router: &mut Router, patience: Duration) {
+pub async fn check(history: &History, router: &mut Router, max_wait: Duration) {
     let partition = partition();
     let end = history.transactional_end(&partition);
-    match read_committed(router, &partition, end, patience).await {
+    match read_committed(router, &partition, end, max_wait).await {
         Some(reads) => history.read_committed(&partition, &reads, end),
         None => history.unavailable(&format!("the end of the transaction in {partition}")),
     }

@@ -1,7 +1,7 @@
-//! The answers that clients got, and whether they can be true.
+//! The history of client operations, and its consistency checks.
 //!
-//! Checked while they are written down where one event alone shows the contradiction, and at the
-//! end when everything was read once more.
+//! A violation that is evident from one event is reported when the event is recorded. The others
+//! are found after the final read.
 
 mod access;
 mod catalog;
@@ -30,33 +30,33 @@ use barnabas_wire::ErrorCode;
 use crate::trace::Trace;
 pub use access::Access;
 use catalog::Catalog;
-pub use catalog::Fact;
+pub use catalog::MetadataFact;
 use commits::Commits;
 use holders::Holders;
 pub use keys::KeyedWrite;
 use keys::Keys;
 use log::PartitionHistory;
-pub use promise::{Guarantee, Promise};
+pub use promise::{ClusterGuarantees, Guarantee};
 use shares::Shares;
-pub use shares::{Acknowledged, DELIVERIES_MAX, Delivery, Intent, LOCK_MS, Span, Verdict};
+pub use shares::{AckIntent, AckOutcome, Acknowledged, DELIVERIES_MAX, Delivery, LOCK_MS, Span};
 use spans::Spans;
 pub use spans::{ProducerState, Written};
-pub use transactions::Fate;
 use transactions::Transactions;
+pub use transactions::TxnOutcome;
 pub use value::{Partition, Read, Value};
-pub use violation::{Kind, Violation};
+pub use violation::{Violation, ViolationKind};
 
-/// Violations that are kept of one simulation: the first ones are the most useful.
+/// Maximum violations kept per simulation. The earliest are the most useful.
 const VIOLATIONS_MAX: usize = 20;
 
-/// A batch in which a bit has flipped on a disk: its partition and base offset.
-pub type Rotten = (Partition, i64);
+/// Partition and base offset of a batch with an injected bit flip.
+pub type FlippedBatch = (Partition, i64);
 
 /// The history of one simulation.
 #[derive(Debug)]
 pub struct History {
     trace: Trace,
-    promise: Promise,
+    promise: ClusterGuarantees,
     state: Mutex<State>,
 }
 
@@ -77,14 +77,14 @@ struct State {
     counts: Counts,
 }
 
-/// How much happened.
+/// Operation counts.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize)]
 pub struct Counts {
     /// Values sent.
     pub sent: u64,
     /// Values acknowledged.
     pub acked: u64,
-    /// Values that were given up.
+    /// Values abandoned by their producer.
     pub given_up: u64,
     /// Records read.
     pub read: u64,
@@ -92,69 +92,73 @@ pub struct Counts {
     pub committed: u64,
     /// Transactions whose commit was acknowledged.
     pub committed_transactions: u64,
-    /// Transactions that nobody asked to commit, or whose commit was refused for good.
+    /// Transactions whose commit was never requested or was permanently rejected.
     pub aborted_transactions: u64,
     /// Batches with a wrong checksum that were fetched.
     pub damaged: u64,
-    /// Times that a user asked a broker that knew its rights.
+    /// Access checks against brokers with current ACLs.
     pub accesses: u64,
 }
 
 impl History {
-    /// An empty history of a cluster that keeps a promise.
+    /// Creates an empty history for a cluster with the given guarantees.
     #[must_use]
-    pub fn new(trace: Trace, promise: Promise) -> Self {
+    pub fn new(trace: Trace, promise: ClusterGuarantees) -> Self {
         Self { trace, promise, state: Mutex::default() }
     }
 
-    /// What the cluster promises.
+    /// The cluster's guarantees.
     #[must_use]
-    pub fn promise(&self) -> Promise {
+    pub fn promise(&self) -> ClusterGuarantees {
         self.promise
     }
 
-    /// Everything that is wrong so far.
+    /// The violations found so far.
     #[must_use]
     pub fn violations(&self) -> Vec<Violation> {
         self.state().violations.clone()
     }
 
-    /// How much happened so far.
+    /// The operation counts so far.
     #[must_use]
     pub fn counts(&self) -> Counts {
         let state = self.state();
         Counts {
-            committed_transactions: state.transactions.count(Fate::Committed),
-            aborted_transactions: state.transactions.count(Fate::Aborted),
+            committed_transactions: state.transactions.count(TxnOutcome::Committed),
+            aborted_transactions: state.transactions.count(TxnOutcome::Aborted),
             ..state.counts
         }
     }
 
-    /// Something is wrong.
-    pub fn violation(&self, kind: Kind, text: String) {
+    /// Records a violation.
+    pub fn violation(&self, kind: ViolationKind, text: String) {
         let mut state = self.state();
         self.trace.event(|| format!("violation {kind:?}: {text}"));
-        state.accuse(kind, text);
+        state.report(kind, text);
     }
 
-    /// Something that ought to work again does not.
+    /// Records that `what` is still unavailable after recovery.
     pub fn unavailable(&self, what: &str) {
-        self.violation(Kind::Unavailable, format!("{what}: no answer after everything was healed"));
+        self.violation(
+            ViolationKind::Unavailable,
+            format!("{what}: unavailable after all faults were healed"),
+        );
     }
 
-    /// A request was refused, for a time.
-    pub fn refused(&self, what: &str, code: ErrorCode) {
-        self.trace.event(|| format!("refused {what}: {code:?}"));
+    /// Traces a transient rejection.
+    pub fn rejected(&self, what: &str, code: ErrorCode) {
+        self.trace.event(|| format!("rejected {what}: {code:?}"));
     }
 
-    /// A producer id was given out.
+    /// Records an allocated producer id.
     pub fn producer_id(&self, id: i64, epoch: i16) {
         let mut state = self.state();
         self.trace.event(|| format!("producer id {id} epoch {epoch}"));
-        let given = state.producer_ids.entry((id, epoch)).or_default();
-        *given += 1;
-        if *given > 1 {
-            state.accuse(Kind::ProducerId, format!("producer id {id} was given out twice"));
+        let allocations = state.producer_ids.entry((id, epoch)).or_default();
+        *allocations += 1;
+        if *allocations > 1 {
+            state
+                .report(ViolationKind::ProducerId, format!("producer id {id} was allocated twice"));
         }
     }
 
@@ -165,7 +169,7 @@ impl History {
         state.of(partition).sent(value, guarantee);
     }
 
-    /// A batch was acknowledged, with the offset of the first value if that was said.
+    /// Records an acknowledged batch, with its base offset if the response had one.
     pub fn acked(&self, partition: &Partition, values: &[Value], offset: Option<i64>) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} acked {values:?} at {offset:?}"));
@@ -180,25 +184,25 @@ impl History {
         self.state().partitions.get(partition).is_some_and(PartitionHistory::has_acked)
     }
 
-    /// A batch was given up; `uncertain`: it may be there all the same.
-    pub fn gave_up(&self, partition: &Partition, values: &[Value], uncertain: bool) {
+    /// Records an abandoned batch. If `uncertain`, it may still be in the log.
+    pub fn abandoned(&self, partition: &Partition, values: &[Value], uncertain: bool) {
         let mut state = self.state();
-        self.trace.event(|| format!("{partition} gave up {values:?}, uncertain: {uncertain}"));
+        self.trace.event(|| format!("{partition} abandoned {values:?}, uncertain: {uncertain}"));
         state.counts.given_up += values.len() as u64;
-        state.of(partition).gave_up(values, uncertain);
+        state.of(partition).abandoned(values, uncertain);
     }
 
-    /// A broker refused the next batch in sequence of a producer whose others were acknowledged.
+    /// Records a sequence error for a batch whose predecessors were all acknowledged.
     pub fn sequence_lost(&self, partition: &Partition, code: ErrorCode, guarantee: Guarantee) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} lost a sequence: {code:?}"));
         if self.promise.keeps(guarantee) {
             let text = format!("{partition}: {code:?} for the next batch in sequence");
-            state.accuse(Kind::SequenceLost, text);
+            state.report(ViolationKind::SequenceLost, text);
         }
     }
 
-    /// A fetch from an offset yielded these.
+    /// Records the result of a fetch at offset `from`.
     pub fn read(&self, partition: &Partition, from: i64, reads: &[Read]) {
         if reads.is_empty() {
             return;
@@ -213,20 +217,20 @@ impl History {
     /// Records below an offset are about to be deleted.
     pub fn deleting(&self, partition: &Partition, before: i64) {
         let mut state = self.state();
-        self.trace.event(|| format!("{partition} is to start at {before}"));
+        self.trace.event(|| format!("{partition} deleting records before {before}"));
         state.of(partition).deleting(before);
     }
 
-    /// That was done: the log starts at `start`.
+    /// Records an acknowledged deletion and the resulting log start offset.
     pub fn deleted(&self, partition: &Partition, before: i64, start: i64) {
         self.trace.event(|| format!("{partition} starts at {start}"));
         if start < before {
             let text = format!("{partition} starts at {start}, not at {before}");
-            self.state().accuse(Kind::NotDeleted, text);
+            self.state().report(ViolationKind::NotDeleted, text);
         }
     }
 
-    /// The first offset below which nobody asked to delete records.
+    /// The highest offset in any DeleteRecords request.
     #[must_use]
     pub fn start(&self, partition: &Partition) -> i64 {
         self.state().of(partition).start()
@@ -237,41 +241,43 @@ impl History {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} has no offset {offset}"));
         if self.promise.durable && offset >= state.of(partition).start() {
-            state.accuse(Kind::Vanished, format!("{partition}: {offset} is out of range"));
+            state.report(ViolationKind::Vanished, format!("{partition}: {offset} is out of range"));
         }
     }
 
-    /// Where the log of a partition ends at least, if nothing is lost. A leader that was just
-    /// elected reports an earlier end for a while.
+    /// Lower bound of the log end offset, assuming no data loss. A newly elected leader may briefly
+    /// report less.
     #[must_use]
     pub fn end(&self, partition: &Partition) -> i64 {
         let mut state = self.state();
         if self.promise.durable { state.of(partition).end() } else { 0 }
     }
 
-    /// A batch that was fetched, with this base offset and end, has another checksum than it says.
-    pub fn damaged(&self, partition: &Partition, base: i64, end: i64) {
+    /// Records a fetched batch with an invalid checksum.
+    pub fn corrupt_batch(&self, partition: &Partition, base: i64, end: i64) {
         let mut state = self.state();
-        self.trace.event(|| format!("{partition} has a damaged batch at {base}"));
+        self.trace.event(|| format!("{partition} has a corrupt batch at {base}"));
         state.counts.damaged += 1;
-        state.of(partition).damaged(base, end);
+        state.of(partition).corrupt_batch(base, end);
     }
 
-    /// These are all batches in which bits have flipped: others may not be damaged.
-    pub fn judge_damage(&self, rotten: &BTreeSet<Rotten>) {
+    /// Checks that every corrupt batch is explained by an injected bit flip.
+    pub fn check_corruption(&self, flipped: &BTreeSet<FlippedBatch>) {
         let mut state = self.state();
         let mut findings = Vec::new();
         for (partition, log) in &state.partitions {
             let noticed =
-                log.damages().filter(|base| !rotten.contains(&(partition.clone(), *base)));
-            findings.extend(noticed.map(|base| format!("{partition} at {base} never rotted")));
+                log.corrupt_batches().filter(|base| !flipped.contains(&(partition.clone(), *base)));
+            findings.extend(
+                noticed.map(|base| format!("{partition} is corrupt at {base} without a bit flip")),
+            );
         }
         for text in findings {
-            state.accuse(Kind::Damaged, text);
+            state.report(ViolationKind::Damaged, text);
         }
     }
 
-    /// Everything of a partition was read after all faults ended.
+    /// Checks the final full read of a partition, after all faults have ended.
     pub fn read_finally(&self, partition: &Partition, reads: &[Read]) {
         let mut state = self.state();
         let promise = self.promise;
@@ -291,20 +297,20 @@ impl History {
         state.commits.committed(group, partition, offset);
     }
 
-    /// A committed offset was asked for; -1: there is none.
+    /// Records an OffsetFetch result; -1 means no offset.
     pub fn fetched_commit(&self, group: &str, partition: &Partition, offset: i64) {
         let mut state = self.state();
         self.trace.event(|| format!("{group} has {offset}"));
         let found = state.commits.fetched(group, partition, offset, self.promise);
         if let Some((kind, text)) = found {
-            state.accuse(kind, text);
+            state.report(kind, text);
         }
     }
 
-    /// A member of a group was given a partition in a generation.
+    /// Records that a member was assigned a partition in a generation.
     pub fn owned(&self, group: &str, generation: i32, partition: &Partition, member: &str) {
         if !self.promise.durable {
-            // A coordinator that forgot the group counts its generations anew.
+            // Generations restart if the coordinator loses the group.
             return;
         }
         let mut state = self.state();
@@ -312,21 +318,24 @@ impl History {
         let owner = state.owners.entry(key).or_insert_with(|| member.to_owned()).clone();
         if owner != member {
             let what = format!("{group}: {partition} in generation {generation}");
-            state.accuse(Kind::TwoOwners, format!("{what} belongs to {owner} and {member}"));
+            state.report(
+                ViolationKind::TwoOwners,
+                format!("{what} belongs to {owner} and {member}"),
+            );
         }
     }
 
-    /// A broker that knows the rights of a user treated it like this.
-    pub fn accessed(&self, user: &str, broker: SocketAddr, right: Access, found: Access) {
+    /// Compares the access that an up-to-date broker granted with the expected access.
+    pub fn accessed(&self, user: &str, broker: SocketAddr, expected: Access, found: Access) {
         let mut state = self.state();
         self.trace.event(|| format!("{user} is {found:?} at {broker}"));
         state.counts.accesses += 1;
-        let kind = match found.cmp(&right) {
+        let kind = match found.cmp(&expected) {
             Ordering::Equal => return,
-            Ordering::Greater => Kind::AccessKept,
-            Ordering::Less => Kind::AccessLost,
+            Ordering::Greater => ViolationKind::AccessKept,
+            Ordering::Less => ViolationKind::AccessLost,
         };
-        state.accuse(kind, format!("{user} is {found:?} at {broker}, and should be {right:?}"));
+        state.report(kind, format!("{user} is {found:?} at {broker}, and should be {expected:?}"));
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -342,14 +351,14 @@ impl State {
     fn check(
         &mut self,
         partition: &Partition,
-        check: impl FnOnce(&mut PartitionHistory) -> Vec<(Kind, String)>,
+        check: impl FnOnce(&mut PartitionHistory) -> Vec<(ViolationKind, String)>,
     ) {
         for (kind, text) in check(self.of(partition)) {
-            self.accuse(kind, format!("{partition}: {text}"));
+            self.report(kind, format!("{partition}: {text}"));
         }
     }
 
-    fn accuse(&mut self, kind: Kind, text: String) {
+    fn report(&mut self, kind: ViolationKind, text: String) {
         if self.violations.len() < VIOLATIONS_MAX {
             self.violations.push(Violation { kind, text });
         }

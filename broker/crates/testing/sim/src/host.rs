@@ -21,22 +21,22 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::clock::SimClock;
-use crate::history::Rotten;
+use crate::history::FlippedBatch;
 use crate::network::{CLIENT_PORT, SimNetwork, address_of};
 use crate::random::Random;
 use crate::rot::flip;
 use crate::scenario::Layout;
 use crate::trace::Trace;
-pub use exit::{Cause, Exit};
+pub use exit::{Exit, ExitCause};
 
-/// What all hosts of a simulation share.
+/// The environment shared by all hosts of a simulation.
 #[derive(Clone, Debug)]
 pub struct World {
     /// The simulated network that connects the hosts.
     pub network: SimNetwork,
-    /// What happens.
+    /// The event trace.
     pub trace: Trace,
-    /// Where choices come from.
+    /// The seeded random number generator.
     pub random: Random,
     /// When the simulation began.
     pub start: Instant,
@@ -53,10 +53,10 @@ pub struct Host {
     pub disk: SimDisk,
     /// The host's own clock, which is kept when the node restarts.
     pub clock: Arc<SimClock>,
-    /// Milliseconds by which its disk is slower than it was.
+    /// Injected disk latency.
     pub disk_delay_ms: Arc<AtomicU64>,
     /// Batches in which bits have flipped on its disk.
-    pub rotten: BTreeSet<Rotten>,
+    pub flipped: BTreeSet<FlippedBatch>,
     /// How often the host's metadata log was replaced by an empty one.
     pub metadata_losses: u32,
     world: World,
@@ -79,14 +79,15 @@ struct Process {
     disk_failures: u64,
     node: Arc<OnceLock<Arc<Node>>>,
     stop: Option<oneshot::Sender<()>>,
-    ended: JoinHandle<Result<(), StartError>>,
+    task: JoinHandle<Result<(), StartError>>,
 }
 
 impl Host {
-    /// A machine with an empty disk, switched on.
+    /// Creates a powered-on host with an empty disk.
     ///
     /// # Errors
-    /// If the settings contradict each other.
+    ///
+    /// Fails if the settings are invalid.
     pub fn new(
         world: &World,
         id: i32,
@@ -105,7 +106,7 @@ impl Host {
             disk,
             clock: Arc::new(SimClock::new(world.start)),
             disk_delay_ms: Arc::default(),
-            rotten: BTreeSet::new(),
+            flipped: BTreeSet::new(),
             world: world.clone(),
             metadata_losses: 0,
             config: config(&layout, &settings)?,
@@ -118,7 +119,7 @@ impl Host {
         })
     }
 
-    /// Where clients connect to; nowhere if it is only a controller.
+    /// The client listener address; `None` for a controller-only node.
     #[must_use]
     pub fn clients(&self) -> Option<SocketAddr> {
         self.config.roles.broker.then(|| SocketAddr::new(self.address, CLIENT_PORT))
@@ -133,7 +134,7 @@ impl Host {
     /// Whether there is a process, started or starting.
     #[must_use]
     pub fn is_running(&self) -> bool {
-        self.process.as_ref().is_some_and(|process| !process.ended.is_finished())
+        self.process.as_ref().is_some_and(|process| !process.task.is_finished())
     }
 
     /// Whether the node has the controller role.
@@ -183,46 +184,47 @@ impl Host {
         self.world.network.attach_node(self.address, Arc::downgrade(&node));
         let (config, cluster_id) = (self.config.clone(), self.cluster_id.clone());
         let voters = self.voters.clone();
-        let (shown, trace, id) = (Arc::clone(&node), self.world.trace.clone(), self.id);
+        let (published, trace, id) = (Arc::clone(&node), self.world.trace.clone(), self.id);
         let (started_at, disk_failures) = (Instant::now(), self.disk.failures());
-        let ended = sandbox.spawn(async move {
-            let lived = Box::pin(live(config, cluster_id, voters, machine, shown, stopped)).await;
-            match &lived {
+        let task = sandbox.spawn(async move {
+            let result =
+                Box::pin(run_node(config, cluster_id, voters, machine, published, stopped)).await;
+            match &result {
                 Ok(()) => trace.event(|| format!("node {id} stopped")),
                 Err(error) => trace.event(|| format!("node {id} failed: {error}")),
             }
-            lived
+            result
         });
         self.process =
-            Some(Process { sandbox, started_at, disk_failures, node, stop: Some(stop), ended });
+            Some(Process { sandbox, started_at, disk_failures, node, stop: Some(stop), task });
     }
 
-    /// What became of the process that ended by itself; `None` while it runs.
+    /// Collects the exit status of the process; `None` while it is running.
     pub async fn reap(&mut self) -> Option<Exit> {
-        if !self.process.as_ref()?.ended.is_finished() {
+        if !self.process.as_ref()?.task.is_finished() {
             return None;
         }
         let had_disk_failure = self.had_disk_failure();
         let process = self.process.take()?;
         process.sandbox.kill();
         self.world.network.reset_host(self.address);
-        let (cause, message) = match process.ended.await {
-            Ok(Ok(())) => (Cause::Stopped, String::new()),
-            Ok(Err(error)) => (Cause::of(&error), error.to_string()),
-            Err(error) => (Cause::Defect, error.to_string()),
+        let (cause, message) = match process.task.await {
+            Ok(Ok(())) => (ExitCause::Stopped, String::new()),
+            Ok(Err(error)) => (ExitCause::of(&error), error.to_string()),
+            Err(error) => (ExitCause::Defect, error.to_string()),
         };
         Some(Exit { cause, message, had_disk_failure })
     }
 
-    /// Asks the process to stop, as SIGTERM does.
+    /// Requests a graceful shutdown, like SIGTERM.
     pub fn terminate(&mut self) {
-        self.event("is asked to stop");
+        self.event("receives SIGTERM");
         if let Some(stop) = self.process.as_mut().and_then(|process| process.stop.take()) {
             let _ = stop.send(());
         }
     }
 
-    /// Ends the process, or the machine, at once.
+    /// Kills the process or cuts the power.
     pub fn crash(&mut self, kind: CrashKind) {
         self.event(match kind {
             CrashKind::Kill => "is killed",
@@ -242,7 +244,7 @@ impl Host {
         self.world.network.attach_disk(self.address, self.disk.clone());
     }
 
-    /// Stops the process in its tracks, as SIGSTOP does.
+    /// Suspends the process, like SIGSTOP.
     pub fn pause(&self) {
         self.event("is paused");
         if let Some(process) = &self.process {
@@ -250,19 +252,19 @@ impl Host {
         }
     }
 
-    /// Lets a paused process go on.
+    /// Resumes a paused process.
     pub fn resume(&self) {
-        self.event("goes on");
+        self.event("is resumed");
         if let Some(process) = &self.process {
             process.sandbox.resume();
         }
     }
 
-    /// Flips a bit of its disk, if there is anything that may rot.
+    /// Flips a bit in an eligible batch, if there is one.
     pub fn rot(&mut self, random: &Random) {
-        if let Some(rotten) = flip(&self.disk, &self.layout.log_dirs, random) {
-            self.event(&format!("has a bit flipped in {} at {}", rotten.0, rotten.1));
-            self.rotten.insert(rotten);
+        if let Some(flipped) = flip(&self.disk, &self.layout.log_dirs, random) {
+            self.event(&format!("has a bit flipped in {} at {}", flipped.0, flipped.1));
+            self.flipped.insert(flipped);
         }
     }
 
@@ -287,26 +289,26 @@ fn config(layout: &Layout, settings: &[(String, String)]) -> Result<BrokerConfig
     BrokerConfig::new(values)
 }
 
-async fn live(
+async fn run_node(
     config: BrokerConfig,
     cluster_id: String,
     voters: FirstVoters,
     machine: Machine,
-    shown: Arc<OnceLock<Arc<Node>>>,
+    published: Arc<OnceLock<Arc<Node>>>,
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), StartError> {
     let dirs = prepare(machine.disk.as_ref(), &config, Some(&cluster_id), &voters)?;
-    let asked = async {
+    let shutdown = async {
         let _ = (&mut stopped).await;
     };
-    let started = Box::pin(Service::start(&config, dirs, &machine, asked)).await?;
+    let started = Box::pin(Service::start(&config, dirs, &machine, shutdown)).await?;
     let Some(service) = started else { return Ok(()) };
-    let _ = shown.set(Arc::clone(service.node()));
+    let _ = published.set(Arc::clone(service.node()));
     let failed = tokio::select! {
         biased;
-        asked = stopped => {
-            if asked.is_err() {
-                // Whoever could ask is gone: the simulation is over.
+        shutdown = stopped => {
+            if shutdown.is_err() {
+                // The sender was dropped, so the simulation is over.
                 return Ok(());
             }
             Ok(())

@@ -1,22 +1,22 @@
-//! Clusters that ask everybody who they are.
+//! Settings for clusters with SASL authentication and ACLs.
 
 use barnabas_security::sasl::{Login, Mechanism, Secret};
 
 /// The listener of clients and brokers.
 pub const LISTENER: &str = "SASL_PLAINTEXT";
-/// The user that all nodes are.
+/// Username of all nodes.
 const NODE: &str = "node";
-/// The user that clients are, apart from those whose rights change.
+/// Username of all clients except the users in ACL tests.
 const CLIENT: &str = "client";
 
-/// How a client says who it is.
+/// The clients' SASL credentials.
 #[must_use]
 pub fn client() -> Login {
     let (mechanism, user) = (Mechanism::Plain, CLIENT.to_owned());
     Login { mechanism, user, password: Secret::new(CLIENT) }
 }
 
-/// The settings by which a node asks others who they are, and says who it is.
+/// A node's authentication and authorization settings.
 #[must_use]
 pub fn settings(is_broker: bool) -> Vec<(String, String)> {
     let login = format!(

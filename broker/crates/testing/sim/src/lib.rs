@@ -1,12 +1,11 @@
-//! Whole clusters in one process, the shell included, on a seeded clock, network and disk.
+//! Deterministic simulation of whole clusters, including their I/O code, in one process.
 //!
-//! A simulation is one single-threaded runtime with paused time. Every node is the one that the
-//! binary runs ([`barnabas_broker::Service`]), inside a sandbox that a crash ends at once; its
-//! disk loses what was not synced, its network delays, cuts and resets. Clients write down the
-//! answers, and [`history`] says whether they can be true. The same seed yields the same
-//! simulation, event for event.
+//! A simulation is one single-threaded runtime with paused time. Each node runs the production
+//! [`barnabas_broker::Service`] in a sandbox that a crash aborts. Disks lose unsynced data, and the
+//! network injects delays, partitions and resets. Clients record their results, and [`history`]
+//! checks them. The same seed produces the same sequence of events.
 
-#![allow(unexpected_cfgs, reason = "tokio_unstable is tokio's")]
+#![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
 pub mod client;
 pub mod clock;
@@ -16,6 +15,8 @@ pub mod hanging;
 pub mod history;
 pub mod host;
 pub mod identity;
+#[cfg(tokio_unstable)]
+mod livelock;
 pub mod nemesis;
 pub mod network;
 pub mod observer;
@@ -24,15 +25,13 @@ pub mod rot;
 pub mod run;
 pub mod scenario;
 pub mod sharing;
-#[cfg(tokio_unstable)]
-mod standstill;
 pub mod trace;
 pub mod transfers;
 pub mod workload;
 
-pub use run::{Outcome, simulate};
+pub use run::{SimulationResult, simulate};
 pub use scenario::Scenario;
 
-/// A sixth of a simulation is allocation.
+/// Allocation accounts for a sixth of simulation time.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;

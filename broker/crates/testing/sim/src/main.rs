@@ -1,8 +1,8 @@
-//! `barnabas-sim`: simulates seeds, and says which of them fail.
+//! `barnabas-sim`: runs simulation seeds and reports the failures.
 
 mod arguments;
 #[cfg(feature = "seeded-bugs")]
-mod hunt;
+mod bug_search;
 
 use std::io::{self, Write};
 use std::ops::Range;
@@ -13,7 +13,7 @@ use std::time::Instant;
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_sim::scenario::Scale;
-use barnabas_sim::{Outcome, Scenario, simulate};
+use barnabas_sim::{Scenario, SimulationResult, simulate};
 use clap::Parser;
 use serde::Serialize;
 
@@ -22,7 +22,7 @@ use arguments::Arguments;
 #[derive(Debug, Default, Serialize)]
 struct Summary {
     seeds: u64,
-    failed: Vec<Outcome>,
+    failed: Vec<SimulationResult>,
     simulated_hours: f64,
     wall_seconds: f64,
     sent: u64,
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
     }
     #[cfg(feature = "seeded-bugs")]
     if arguments.bugs {
-        return hunt::hunt(&arguments);
+        return bug_search::bug_search(&arguments);
     }
     let seeds = arguments.seed.map_or(arguments.seeds.clone(), |seed| seed..seed + 1);
     let summary = run(&arguments, seeds);
@@ -51,9 +51,9 @@ fn main() -> ExitCode {
     if summary.failed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Simulates seeds until one fails, or all.
+/// Simulates the seeds, stopping at the first failure unless `--keep-going` is set.
 fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
-    let begin = Instant::now();
+    let start = Instant::now();
     let next = AtomicU64::new(seeds.start);
     let stop = AtomicBool::new(false);
     let summary = Mutex::new(Summary::default());
@@ -69,7 +69,7 @@ fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
                     let outcome = check(arguments, seed);
                     let failed = !outcome.violations.is_empty();
                     if let Ok(mut summary) = summary.lock() {
-                        print_outcome(&outcome, &summary, &begin, arguments);
+                        print_outcome(&outcome, &summary, &start, arguments);
                         summary.add(outcome);
                     }
                     if failed && !arguments.keep_going {
@@ -80,12 +80,12 @@ fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
         }
     });
     let mut summary = summary.into_inner().unpoisoned();
-    summary.wall_seconds = begin.elapsed().as_secs_f64();
+    summary.wall_seconds = start.elapsed().as_secs_f64();
     summary.failed.sort_by_key(|outcome| outcome.seed);
     summary
 }
 
-fn check(arguments: &Arguments, seed: u64) -> Outcome {
+fn check(arguments: &Arguments, seed: u64) -> SimulationResult {
     let scale = Scale { nodes: arguments.nodes, seconds: arguments.seconds };
     let scenario = Scenario::new(seed, scale);
     let mut outcome = simulate(&scenario, arguments.trace);
@@ -93,7 +93,7 @@ fn check(arguments: &Arguments, seed: u64) -> Outcome {
         let again = simulate(&scenario, false);
         if again.trace != outcome.trace {
             outcome.violations.push(barnabas_sim::history::Violation {
-                kind: barnabas_sim::history::Kind::Indeterminate,
+                kind: barnabas_sim::history::ViolationKind::Indeterminate,
                 text: format!("{:x} and {:x}", outcome.trace, again.trace),
             });
         }
@@ -101,7 +101,12 @@ fn check(arguments: &Arguments, seed: u64) -> Outcome {
     outcome
 }
 
-fn print_outcome(outcome: &Outcome, summary: &Summary, begin: &Instant, arguments: &Arguments) {
+fn print_outcome(
+    outcome: &SimulationResult,
+    summary: &Summary,
+    start: &Instant,
+    arguments: &Arguments,
+) {
     let done = summary.seeds + 1;
     let mut out = io::stdout();
     if !outcome.violations.is_empty() {
@@ -118,13 +123,13 @@ fn print_outcome(outcome: &Outcome, summary: &Summary, begin: &Instant, argument
     }
     let _ = writeln!(out, "seed {} passed", outcome.seed);
     if done.is_power_of_two() || done.is_multiple_of(100) {
-        let seconds = begin.elapsed().as_secs_f64();
+        let seconds = start.elapsed().as_secs_f64();
         let _ = writeln!(out, "{done} seeds in {seconds:.1} s");
     }
 }
 
 impl Summary {
-    fn add(&mut self, outcome: Outcome) {
+    fn add(&mut self, outcome: SimulationResult) {
         self.seeds += 1;
         self.simulated_hours += outcome.simulated_ms as f64 / 3_600_000.0;
         self.sent += outcome.counts.sent;

@@ -1,13 +1,13 @@
-//! Injects faults, and in the end takes back all but a lasting one.
+//! Injects faults, then heals all of them except a lasting fault.
 
-mod act;
-mod damage;
+mod action;
+mod file_fault;
 mod lasting;
 mod links;
+mod maintenance;
 mod split_votes;
 #[cfg(test)]
 mod tests;
-mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,31 +23,31 @@ use crate::cluster::Cluster;
 use crate::history::History;
 use crate::host::Host;
 use crate::random::Random;
-use crate::scenario::{Scenario, Target, Traffic};
-use act::Act;
-use damage::Damage;
-use lasting::Lasting;
+use crate::scenario::{FaultTarget, Scenario, Traffic};
+use action::FaultAction;
+use file_fault::FileFault;
+use lasting::LastingFault;
+use maintenance::{Maintenance, MaintenanceTask};
 use split_votes::SplitVotes;
-use upkeep::{Upkeep, Work};
 
-/// Operations within which a disk that is to crash does so.
+/// A scheduled disk crash occurs within this many operations.
 const CRASH_WITHIN: u64 = 200;
-/// Bits that flip at once, at most.
+/// Maximum number of bits flipped at once.
 const FLIPS_MAX: u64 = 12;
-/// Bytes that are free at most on a volume that fills up.
+/// Maximum free bytes left on a filled volume.
 const SPACE_MAX: u64 = 200_000;
-/// How often it is looked whether a disk has crashed or a process ended.
+/// Interval for polling for disk crashes and process exits.
 const STEP: Duration = Duration::from_millis(10);
 /// The operations that fail on a read-only volume, and those that also fail on a dead one.
 const WRITES: [&str; 6] = ["write", "sync", "create", "rename", "remove", "truncate"];
 const READS: [&str; 4] = ["read", "open", "list", "stat"];
 
-/// Something that is due later.
+/// A scheduled action that ends a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Relief {
+enum Recovery {
     Start(usize),
     Restart(usize),
-    Service(usize, Work),
+    Service(usize, MaintenanceTask),
     Resume(usize),
     FastDisk(usize),
     GoodDisk(usize),
@@ -55,23 +55,23 @@ enum Relief {
     Network,
 }
 
-/// Injects faults for a while.
+/// The fault injector, as in Jepsen.
 pub struct Nemesis {
     random: Random,
     scenario: Scenario,
-    acts: Vec<Act>,
-    due: BTreeMap<(Instant, u64), Relief>,
+    actions: Vec<FaultAction>,
+    due: BTreeMap<(Instant, u64), Recovery>,
     next_id: u64,
-    next_act: Instant,
-    /// Whether the next broker is killed that has a transaction to end.
-    is_lurking: bool,
+    next_action: Instant,
+    /// Whether to kill the next coordinator that is completing a transaction.
+    awaits_coordinator: bool,
     /// The index of the scenario's victim among the hosts.
     victim: usize,
-    lasting: Option<Lasting>,
+    lasting: Option<LastingFault>,
     split_votes: Option<SplitVotes>,
     /// The traffic that is still to be made flaky.
     flaky_traffic: Option<Traffic>,
-    upkeep: Upkeep,
+    maintenance: Maintenance,
     /// When the fault phase ended.
     healed_at: Option<Instant>,
 }
@@ -83,16 +83,16 @@ impl Nemesis {
         let mut members = scenario.members.iter();
         let victim = members.position(|member| member.id == scenario.victim).unwrap_or(0);
         Self {
-            acts: Act::all_of(scenario, &random),
+            actions: FaultAction::all_of(scenario, &random),
             due: BTreeMap::new(),
             next_id: 0,
-            next_act: Instant::now() + random.millis(500..3_000),
-            is_lurking: false,
+            next_action: Instant::now() + random.millis(500..3_000),
+            awaits_coordinator: false,
             victim,
-            lasting: Lasting::new(scenario.faults, victim, scenario.seconds, &random),
+            lasting: LastingFault::new(scenario.faults, victim, scenario.seconds, &random),
             split_votes: SplitVotes::new(scenario),
             flaky_traffic: scenario.mix.flaky_traffic.filter(|_| scenario.faults.flaky),
-            upkeep: Upkeep::new(random.fork(), history),
+            maintenance: Maintenance::new(random.fork(), history),
             healed_at: None,
             scenario: scenario.clone(),
             random,
@@ -114,34 +114,34 @@ impl Nemesis {
                 split_votes.poll(cluster);
             }
             tokio::time::sleep(STEP).await;
-            self.bury(cluster).await;
-            self.notice_offline_dirs(cluster);
+            self.reap_exited(cluster).await;
+            self.handle_offline_dirs(cluster);
             if self.healed_at.is_some() {
                 for host in &mut cluster.hosts {
-                    self.upkeep.replace_damaged_logs(host);
+                    self.maintenance.replace_corrupt_logs(host);
                 }
             }
             let now = Instant::now();
             while let Some(entry) = self.due.first_entry().filter(|entry| entry.key().0 <= now) {
-                let relief = entry.remove();
-                self.relieve(cluster, relief);
+                let recovery = entry.remove();
+                self.recover(cluster, recovery);
             }
-            if now >= self.next_act && !self.acts.is_empty() {
-                let act = self.random.pick(&self.acts);
-                self.act(cluster, act);
-                self.next_act = now + self.random.millis(200..self.scenario.mix.pause_max_ms);
+            if now >= self.next_action && !self.actions.is_empty() {
+                let action = self.random.pick(&self.actions);
+                self.inject(cluster, action);
+                self.next_action = now + self.random.millis(200..self.scenario.mix.pause_max_ms);
             }
-            if self.is_lurking {
+            if self.awaits_coordinator {
                 self.kill_coordinator(cluster);
             }
         }
     }
 
-    /// Ends the fault phase: takes back all faults but a lasting one, and starts all nodes.
+    /// Ends the fault phase: heals all faults except a lasting one, and starts all nodes.
     pub async fn heal(&mut self, cluster: &mut Cluster) {
-        self.acts.clear();
+        self.actions.clear();
         self.split_votes = None;
-        self.is_lurking = false;
+        self.awaits_coordinator = false;
         self.healed_at = Some(Instant::now());
         cluster.world().trace.event(|| "the faults end".to_owned());
         cluster.world().network.heal();
@@ -149,11 +149,12 @@ impl Nemesis {
         for host in &mut cluster.hosts {
             host.disk.never_crash();
         }
-        self.bury(cluster).await;
+        self.reap_exited(cluster).await;
         let due = std::mem::take(&mut self.due).into_values();
-        let (starts, others): (Vec<_>, Vec<_>) = due.partition(|it| matches!(it, Relief::Start(_)));
-        for relief in others.into_iter().chain(starts) {
-            self.relieve(cluster, relief);
+        let (starts, others): (Vec<_>, Vec<_>) =
+            due.partition(|it| matches!(it, Recovery::Start(_)));
+        for recovery in others.into_iter().chain(starts) {
+            self.recover(cluster, recovery);
         }
         self.lasting.take_if(|lasting| !lasting.outlast(cluster));
     }
@@ -173,100 +174,109 @@ impl Nemesis {
         }
     }
 
-    /// Looks after those that died otherwise than by a command.
-    async fn bury(&mut self, cluster: &mut Cluster) {
+    /// Handles disk crashes and processes that exited on their own.
+    async fn reap_exited(&mut self, cluster: &mut Cluster) {
         for index in 0..cluster.hosts.len() {
             let host = &mut cluster.hosts[index];
             let started_at = host.started_at();
             if host.disk.crashed() {
                 host.crash(CrashKind::Power);
-                self.later(100..5_000, Relief::Start(index));
+                self.schedule(100..5_000, Recovery::Start(index));
             } else if let Some(exit) = host.reap().await {
                 let is_disturbed =
                     self.lasting.is_some() || self.healed_at.is_none_or(|at| started_at < Some(at));
-                self.upkeep.judge_exit(host, &exit, is_disturbed);
-                if !self.is_due(Relief::Start(index)) {
-                    self.later(500..3_000, Relief::Start(index));
+                self.maintenance.check_exit(host, &exit, is_disturbed);
+                if !self.is_due(Recovery::Start(index)) {
+                    self.schedule(500..3_000, Recovery::Start(index));
                 }
             }
         }
     }
 
     /// A failed log directory stays offline until an administrator restarts its broker.
-    fn notice_offline_dirs(&mut self, cluster: &Cluster) {
+    fn handle_offline_dirs(&mut self, cluster: &Cluster) {
         for (index, host) in cluster.hosts.iter().enumerate() {
             let has_offline_dir =
                 host.node().is_some_and(|it| it.replicas.partitions.offline_dir_count() > 0);
-            if has_offline_dir && !host.is_stopping() && !self.is_due(Relief::Restart(index)) {
-                self.upkeep.judge_offline_dir(host);
-                self.later(1_000..10_000, Relief::Restart(index));
+            if has_offline_dir && !host.is_stopping() && !self.is_due(Recovery::Restart(index)) {
+                self.maintenance.check_offline_dir(host);
+                self.schedule(1_000..10_000, Recovery::Restart(index));
             }
         }
     }
 
-    fn act(&mut self, cluster: &mut Cluster, act: Act) {
-        let index = self.target(cluster, act);
+    fn inject(&mut self, cluster: &mut Cluster, action: FaultAction) {
+        let index = self.target(cluster, action);
         let host = &mut cluster.hosts[index];
-        match act {
-            Act::Kill | Act::Power if host.is_running() => {
-                host.crash(if act == Act::Kill { CrashKind::Kill } else { CrashKind::Power });
-                self.later(10..8_000, Relief::Start(index));
+        match action {
+            FaultAction::Kill | FaultAction::Power if host.is_running() => {
+                host.crash(if action == FaultAction::Kill {
+                    CrashKind::Kill
+                } else {
+                    CrashKind::Power
+                });
+                self.schedule(10..8_000, Recovery::Start(index));
             }
-            Act::KillCoordinator => {
-                // What was heard before is over.
+            FaultAction::KillCoordinator => {
+                // Discard the previously observed coordinator.
                 let _ = cluster.world().network.coordinator();
-                self.is_lurking = true;
+                self.awaits_coordinator = true;
             }
-            Act::Restart if self.may_stop(host) => host.terminate(),
-            Act::Absence if self.may_stop(host) => {
+            FaultAction::Restart if self.may_stop(host) => host.terminate(),
+            FaultAction::Absence if self.may_stop(host) => {
                 host.terminate();
-                self.later(10_000..40_000, Relief::Start(index));
+                self.schedule(10_000..40_000, Recovery::Start(index));
             }
-            Act::PowerInAWrite => {
+            FaultAction::PowerInAWrite => {
                 let at = host.disk.operations() + self.random.within(1..CRASH_WITHIN);
                 host.disk.crash_at(at);
             }
-            Act::Blackout => {
+            FaultAction::Blackout => {
                 for index in 0..cluster.hosts.len() {
                     cluster.hosts[index].crash(CrashKind::Power);
-                    self.later(10..4_000, Relief::Start(index));
+                    self.schedule(10..4_000, Recovery::Start(index));
                 }
             }
-            Act::Pause => {
+            FaultAction::Pause => {
                 host.pause();
-                self.later(50..12_000, Relief::Resume(index));
+                self.schedule(50..12_000, Recovery::Resume(index));
             }
-            Act::Clock => {
+            FaultAction::Clock => {
                 let by = i64::try_from(self.random.within(0..120_000)).unwrap_or(0) - 60_000;
                 host.clock.skew(by);
             }
-            Act::Kill | Act::Restart | Act::Absence | Act::Power => {}
-            Act::Partition => {
+            FaultAction::Kill
+            | FaultAction::Restart
+            | FaultAction::Absence
+            | FaultAction::Power => {}
+            FaultAction::Partition => {
                 links::partition(cluster, index, &self.random);
-                self.later(200..15_000, Relief::Network);
+                self.schedule(200..15_000, Recovery::Network);
             }
-            Act::Delay => {
+            FaultAction::Delay => {
                 links::delay(cluster, &self.random);
-                self.later(500..10_000, Relief::Network);
+                self.schedule(500..10_000, Recovery::Network);
             }
-            Act::Reset => links::reset(cluster, index, &self.random),
-            Act::Flaky => links::flaky(cluster, index, self.duration(5_000..30_000), &self.random),
-            Act::Narrow => {
+            FaultAction::Reset => links::reset(cluster, index, &self.random),
+            FaultAction::Flaky => {
+                links::flaky(cluster, index, self.duration(5_000..30_000), &self.random)
+            }
+            FaultAction::Narrow => {
                 links::narrow(cluster, index, self.duration(1_000..15_000), &self.random);
             }
-            Act::MetadataLag => {
+            FaultAction::MetadataLag => {
                 links::withhold_metadata(cluster, index, self.duration(500..30_000));
             }
-            Act::BriefMetadataLag => self.lag_briefly(cluster, index),
-            Act::LongMetadataLag => self.lag_for_long(cluster),
-            Act::LateMarkers => {
+            FaultAction::BriefMetadataLag => self.lag_briefly(cluster, index),
+            FaultAction::LongMetadataLag => self.lag_for_long(cluster),
+            FaultAction::LateMarkers => {
                 links::delay_markers(cluster, self.random.millis(5_000..20_000), &self.random);
             }
-            _ => self.act_on_disk(cluster, act, index),
+            _ => self.inject_disk_fault(cluster, action, index),
         }
     }
 
-    /// One node misses metadata for a few seconds, and so do most of those without a vote.
+    /// Withholds metadata from one node, and from most non-voters, for a few seconds.
     fn lag_briefly(&self, cluster: &Cluster, index: usize) {
         for (other, host) in cluster.hosts.iter().enumerate() {
             if other == index || !host.is_controller() && self.random.chance(0.7) {
@@ -285,50 +295,54 @@ impl Nemesis {
         }
     }
 
-    fn act_on_disk(&mut self, cluster: &mut Cluster, act: Act, index: usize) {
+    fn inject_disk_fault(&mut self, cluster: &mut Cluster, action: FaultAction, index: usize) {
         let host = &mut cluster.hosts[index];
-        match act {
-            Act::SlowDisk => {
+        match action {
+            FaultAction::SlowDisk => {
                 host.disk_delay_ms.store(self.random.within(5..800), Ordering::Relaxed);
-                self.later(500..10_000, Relief::FastDisk(index));
+                self.schedule(500..10_000, Recovery::FastDisk(index));
             }
-            Act::DiskError | Act::DiskFull => {
-                let kind = if act == Act::DiskFull { FaultKind::Full } else { FaultKind::Io };
+            FaultAction::DiskError | FaultAction::DiskFull => {
+                let kind =
+                    if action == FaultAction::DiskFull { FaultKind::Full } else { FaultKind::Io };
                 host.disk.inject(self.fault(kind));
-                self.later(100..5_000, Relief::GoodDisk(index));
+                self.schedule(100..5_000, Recovery::GoodDisk(index));
             }
-            Act::FullVolume => self.fill(cluster, index),
-            Act::FailVolume => {
+            FaultAction::FullVolume => self.fill(cluster, index),
+            FaultAction::FailVolume => {
                 let volume = self.random.pick(&host.layout().volumes());
                 self.fail_volume(host, volume);
-                self.later(1_000..8_000, Relief::Service(index, Work::Repair(volume)));
+                self.schedule(
+                    1_000..8_000,
+                    Recovery::Service(index, MaintenanceTask::Repair(volume)),
+                );
             }
-            Act::LoseVolume => self.lose_volume(host, index),
-            Act::DamageFiles => self.damage_files(host, index),
-            Act::Rot => {
+            FaultAction::LoseVolume => self.lose_volume(host, index),
+            FaultAction::CorruptFiles => self.inject_file_fault(host, index),
+            FaultAction::Rot => {
                 for _ in 0..self.random.within(1..FLIPS_MAX + 1) {
                     host.rot(&self.random);
                 }
             }
-            _ => unreachable!("{act:?} is no fault of a disk"),
+            _ => unreachable!("{action:?} is not a disk fault"),
         }
     }
 
-    /// The host that an act hits. Where the victim loses data, no other broker may shut down
+    /// Picks the host for a fault. If the victim loses data, no other broker may shut down
     /// uncleanly: it would leave the eligible leader replicas, and the victim could be elected.
-    fn target(&self, cluster: &Cluster, act: Act) -> usize {
-        if self.has_lossy_victim() && act.is_unclean() {
+    fn target(&self, cluster: &Cluster, action: FaultAction) -> usize {
+        if self.has_lossy_victim() && action.is_unclean() {
             return self.victim;
         }
         let any = self.random.index(cluster.hosts.len());
         let id = match self.scenario.mix.target {
-            Target::Any => None,
-            Target::Victim => Some(self.scenario.victim),
-            Target::QuorumLeader => cluster.world().network.quorum_leader(),
-            Target::PartitionLeader => busiest_leader(cluster),
+            FaultTarget::Any => None,
+            FaultTarget::Victim => Some(self.scenario.victim),
+            FaultTarget::QuorumLeader => cluster.world().network.quorum_leader(),
+            FaultTarget::PartitionLeader => busiest_leader(cluster),
         };
-        let aimed = cluster.hosts.iter().position(|host| Some(host.id) == id);
-        aimed.filter(|_| self.random.chance(0.8)).unwrap_or(any)
+        let preferred = cluster.hosts.iter().position(|host| Some(host.id) == id);
+        preferred.filter(|_| self.random.chance(0.8)).unwrap_or(any)
     }
 
     /// Whether a host may be asked to stop. A broker that is still starting may have a registration
@@ -343,15 +357,14 @@ impl Nemesis {
         self.scenario.faults.rot || self.scenario.faults.data_loss
     }
 
-    /// Kills a broker between two steps: it has been asked to end a transaction, or has decided and
-    /// sends markers.
+    /// Kills a coordinator that has just received EndTxn or is sending markers.
     fn kill_coordinator(&mut self, cluster: &mut Cluster) {
         let Some(address) = cluster.world().network.coordinator() else { return };
         let index = cluster.hosts.iter().position(|host| host.address == address);
         if let Some(index) = index.filter(|index| cluster.hosts[*index].is_running()) {
             cluster.hosts[index].crash(CrashKind::Kill);
-            self.later(10..8_000, Relief::Start(index));
-            self.is_lurking = false;
+            self.schedule(10..8_000, Recovery::Start(index));
+            self.awaits_coordinator = false;
         }
     }
 
@@ -370,7 +383,7 @@ impl Nemesis {
         }
     }
 
-    /// Another program fills a volume of one host, or of all: disks that are alike fill together.
+    /// Fills a volume of one host or of all hosts, since identical volumes fill up together.
     fn fill(&mut self, cluster: &Cluster, index: usize) {
         let all = self.random.chance(0.5) && !self.has_lossy_victim();
         for (other, host) in cluster.hosts.iter().enumerate() {
@@ -381,7 +394,7 @@ impl Nemesis {
                 let usable = self.random.within(0..SPACE_MAX);
                 host.event(&format!("has {usable} bytes left on {}", volume.display()));
                 host.disk.limit_volume(volume, host.disk.volume_bytes(volume) + usable, usable);
-                self.later(500..8_000, Relief::Space(other));
+                self.schedule(500..8_000, Recovery::Space(other));
             }
         }
     }
@@ -419,77 +432,79 @@ impl Nemesis {
             self.fail_volume(host, volume);
         }
         let work = if only_removes || self.random.chance(0.5) {
-            Work::Remove(volume)
+            MaintenanceTask::Remove(volume)
         } else {
-            Work::Replace(volume)
+            MaintenanceTask::Replace(volume)
         };
-        let work = if host.can_remove(volume) { work } else { Work::Replace(volume) };
-        self.later(300..5_000, Relief::Service(index, work));
+        let work = if host.can_remove(volume) { work } else { MaintenanceTask::Replace(volume) };
+        self.schedule(300..5_000, Recovery::Service(index, work));
     }
 
-    fn damage_files(&mut self, host: &mut Host, index: usize) {
+    fn inject_file_fault(&mut self, host: &mut Host, index: usize) {
         let of_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
-        let damages: &[Damage] = if self.scenario.faults.segment_loss {
-            &Damage::OF_SEGMENTS
+        let candidates: &[FileFault] = if self.scenario.faults.segment_loss {
+            &FileFault::OF_SEGMENTS
         } else if of_metadata {
-            &Damage::OF_METADATA
+            &FileFault::OF_METADATA
         } else {
-            &Damage::OF_PARTITIONS
+            &FileFault::OF_PARTITIONS
         };
-        let damage = self.random.pick(damages);
+        let file_fault = self.random.pick(candidates);
         // A broker cannot know that a segment is gone after a clean shutdown.
         let is_serving = host.is_running() && host.node().is_some() && !host.is_stopping();
-        if damage == Damage::ActiveSegment && !is_serving {
+        if file_fault == FileFault::ActiveSegment && !is_serving {
             return;
         }
-        self.upkeep.schedule(host, Work::Damage(damage));
-        if host.is_running() && (damage == Damage::ActiveSegment || self.random.chance(0.5)) {
+        self.maintenance.schedule(host, MaintenanceTask::FileFault(file_fault));
+        if host.is_running() && (file_fault == FileFault::ActiveSegment || self.random.chance(0.5))
+        {
             host.crash(CrashKind::Kill);
-            self.later(10..3_000, Relief::Start(index));
+            self.schedule(10..3_000, Recovery::Start(index));
         } else {
             host.terminate();
         }
     }
 
-    fn relieve(&mut self, cluster: &mut Cluster, relief: Relief) {
+    fn recover(&mut self, cluster: &mut Cluster, recovery: Recovery) {
         let hosts = &mut cluster.hosts;
-        match relief {
-            Relief::Start(index) => self.upkeep.start(&mut hosts[index]),
-            Relief::Restart(index) => {
+        match recovery {
+            Recovery::Start(index) => self.maintenance.start(&mut hosts[index]),
+            Recovery::Restart(index) => {
                 let host = &mut hosts[index];
                 if host.node().is_some_and(|node| node.replicas.partitions.offline_dir_count() > 0)
                 {
                     host.terminate();
                 }
             }
-            Relief::Service(index, work) => {
-                self.upkeep.schedule(&hosts[index], work);
+            Recovery::Service(index, work) => {
+                self.maintenance.schedule(&hosts[index], work);
                 hosts[index].terminate();
                 // At full speed, a replica that copies its lost log is only briefly incomplete.
-                let is_lost = matches!(work, Work::Remove(_) | Work::Replace(_));
+                let is_lost =
+                    matches!(work, MaintenanceTask::Remove(_) | MaintenanceTask::Replace(_));
                 if is_lost && self.healed_at.is_none() {
                     links::slow_replication(cluster, index, self.random.millis(3_000..10_000));
                 }
             }
-            Relief::Resume(index) => hosts[index].resume(),
-            Relief::FastDisk(index) => hosts[index].disk_delay_ms.store(0, Ordering::Relaxed),
-            Relief::GoodDisk(index) => hosts[index].heal_disk(),
-            Relief::Space(index) => hosts[index].disk.unlimit_volumes(),
-            Relief::Network => cluster.world().network.heal(),
+            Recovery::Resume(index) => hosts[index].resume(),
+            Recovery::FastDisk(index) => hosts[index].disk_delay_ms.store(0, Ordering::Relaxed),
+            Recovery::GoodDisk(index) => hosts[index].heal_disk(),
+            Recovery::Space(index) => hosts[index].disk.unlimit_volumes(),
+            Recovery::Network => cluster.world().network.heal(),
         }
     }
 
-    fn is_due(&self, relief: Relief) -> bool {
-        self.due.values().any(|due| *due == relief)
+    fn is_due(&self, recovery: Recovery) -> bool {
+        self.due.values().any(|due| *due == recovery)
     }
 
     fn duration(&self, millis: Range<u64>) -> Duration {
         Duration::from_millis(self.random.within(millis) * self.scenario.mix.duration_percent / 100)
     }
 
-    fn later(&mut self, millis: Range<u64>, relief: Relief) {
+    fn schedule(&mut self, millis: Range<u64>, recovery: Recovery) {
         self.next_id += 1;
-        self.due.insert((Instant::now() + self.duration(millis), self.next_id), relief);
+        self.due.insert((Instant::now() + self.duration(millis), self.next_id), recovery);
     }
 }
 

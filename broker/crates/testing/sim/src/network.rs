@@ -1,19 +1,18 @@
-//! A network in memory: connections that are late, stall, break and lose their other end.
+//! In-memory network with delays, partitions, resets and half-open connections.
 //!
-//! A connection keeps the order of its bytes, as TCP does; what is sent over several of them is
-//! reordered freely. A link that is cut delivers nothing until it is healed, then everything: the
-//! kernel of the sender tries again for as long as the connection lives. Nothing is lost but with
-//! the connection.
+//! Like TCP, a connection preserves byte order, but there is no order across connections. A
+//! partitioned link delivers nothing until it is healed and then everything, as with TCP
+//! retransmission. Data is lost only when its connection is.
 
-mod endings;
 mod hub;
-mod marking;
+mod pending_markers;
 mod pipe;
 mod shaping;
 mod stream;
 mod tap;
 #[cfg(test)]
 mod tests;
+mod txn_tap;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -33,10 +32,10 @@ use futures::future::poll_fn;
 
 use crate::random::Random;
 use crate::trace::Trace;
-use hub::{Attempt, Hub};
+use hub::{ConnectOutcome, Hub};
 pub use shaping::{Apis, Effect, Rule};
 pub use stream::SimStream;
-pub use tap::{Heard, VoterChange, VoterKey};
+pub use tap::{VoterChange, VoterKey, WireEvent};
 
 /// Port of the clients' listener.
 pub const CLIENT_PORT: u16 = 9092;
@@ -47,11 +46,11 @@ pub fn address_of(id: i32) -> IpAddr {
     IpAddr::from([10, 0, 0, u8::try_from(id).unwrap_or(u8::MAX)])
 }
 
-/// Port of the controllers' listener, where it is heard who votes.
+/// Port of the controller listener, whose traffic is inspected.
 pub const CONTROLLER_PORT: u16 = 9093;
 
-/// How long a client waits before it knocks again, when nobody answered; doubled each time.
-const KNOCK_AGAIN: Duration = Duration::from_secs(1);
+/// Initial SYN retransmission delay, doubled on each attempt.
+const SYN_RETRY: Duration = Duration::from_secs(1);
 
 /// The node of a process, once it has started and until it ends.
 type NodeView = Weak<OnceLock<Arc<Node>>>;
@@ -69,33 +68,33 @@ impl SimNetwork {
         Self { hub: Arc::new(Mutex::new(Hub::new(random, trace))) }
     }
 
-    /// What a host sees of the network.
+    /// Returns the network interface of a host.
     #[must_use]
     pub fn host(&self, address: IpAddr) -> HostNetwork {
         HostNetwork { network: self.clone(), address }
     }
 
-    /// Whose crash silences a host.
+    /// Registers a host's disk. The host stops sending when that disk crashes.
     pub fn attach_disk(&self, host: IpAddr, disk: SimDisk) {
         self.hub().attach_disk(host, disk);
     }
 
-    /// Whose answers come from a host from now on.
+    /// Registers the node that currently runs on a host.
     pub fn attach_node(&self, host: IpAddr, node: NodeView) {
         self.hub().nodes.insert(host, node);
     }
 
-    /// The machine loses its power: its peers hear nothing any more.
+    /// Powers off a host without notifying its peers.
     pub fn power_off(&self, host: IpAddr) {
         self.hub().power_off(host);
     }
 
-    /// The machine runs again: a peer that writes to one of its old connections gets a reset.
+    /// Powers on a host. A peer that writes to an old connection gets a reset.
     pub fn power_on(&self, host: IpAddr) {
         self.hub().power_on(host);
     }
 
-    /// The process of a host ended: its connections are reset, its ports closed.
+    /// Resets a host's connections and closes its ports, as on process exit.
     pub fn reset_host(&self, host: IpAddr) {
         self.hub().reset_host(host);
     }
@@ -105,28 +104,28 @@ impl SimNetwork {
         self.hub().reset_between(a, b);
     }
 
-    /// Nothing gets from one host to the other any more.
+    /// Blocks traffic in one direction.
     pub fn cut(&self, from: IpAddr, to: IpAddr) {
         self.hub().cut(from, to);
     }
 
-    /// Whether something gets from one host to the other.
+    /// Whether traffic flows in this direction.
     #[must_use]
     pub fn connected(&self, from: IpAddr, to: IpAddr) -> bool {
         !self.hub().is_cut(from, to)
     }
 
-    /// All links work and are as fast as at the beginning.
+    /// Removes all partitions and link delays.
     pub fn heal(&self) {
         self.hub().heal();
     }
 
-    /// How many milliseconds bytes take from one host to the other.
+    /// Sets the one-way latency of a link.
     pub fn delay(&self, from: IpAddr, to: IpAddr, millis: Range<u64>) {
         self.hub().delay(from, to, millis);
     }
 
-    /// Disturbs some requests of nodes and their responses, until the rule ends.
+    /// Adds a traffic shaping rule.
     pub fn shape(&self, rule: Rule) {
         self.hub().shaping.rules.push(rule);
     }
@@ -142,23 +141,22 @@ impl SimNetwork {
         self.hub().quorum_leader.map(|(_, leader)| leader)
     }
 
-    /// What was said on connections to controllers since this was last asked.
+    /// Drains the protocol events captured since the last call.
     #[must_use]
-    pub fn heard(&self) -> Vec<Heard> {
-        self.hub().heard()
+    pub fn take_events(&self) -> Vec<WireEvent> {
+        self.hub().take_events()
     }
 
-    /// Markers that coordinators of transactions have sent to other brokers since this was last
-    /// asked, and where.
+    /// Drains the captured WriteTxnMarkers requests, with their destinations.
     #[must_use]
     pub fn markers(&self) -> Vec<(SocketAddr, WriteTxnMarkersRequest)> {
-        std::mem::take(&mut self.hub().endings.markers)
+        std::mem::take(&mut self.hub().txn_tap.markers)
     }
 
-    /// The last coordinator that had a transaction to end since this was last asked.
+    /// The last coordinator seen completing a transaction since the previous call.
     #[must_use]
     pub fn coordinator(&self) -> Option<IpAddr> {
-        self.hub().endings.coordinator.take()
+        self.hub().txn_tap.coordinator.take()
     }
 
     fn hub(&self) -> MutexGuard<'_, Hub> {
@@ -174,22 +172,25 @@ pub struct HostNetwork {
 }
 
 impl HostNetwork {
-    /// Connects to an address. Waits for as long as nobody answers.
+    /// Connects to an address, retrying while it is unreachable.
     ///
     /// # Errors
-    /// `ConnectionRefused` if nobody listens there.
+    ///
+    /// Fails with `ConnectionRefused` if the port is not listening.
     pub async fn connect(&self, to: SocketAddr) -> io::Result<SimStream> {
-        let mut again = KNOCK_AGAIN;
+        let mut backoff = SYN_RETRY;
         loop {
             let delay = self.network.hub().round_trip(self.address, to.ip());
             tokio::time::sleep(delay).await;
             let attempt = self.network.hub().connect(self.address, to);
             match attempt {
-                Attempt::Connected(id) => return Ok(SimStream::new(self.network.clone(), id, 0)),
-                Attempt::Refused => return Err(io::ErrorKind::ConnectionRefused.into()),
-                Attempt::Unanswered => tokio::time::sleep(again).await,
+                ConnectOutcome::Connected(id) => {
+                    return Ok(SimStream::new(self.network.clone(), id, 0));
+                }
+                ConnectOutcome::Refused => return Err(io::ErrorKind::ConnectionRefused.into()),
+                ConnectOutcome::Unreachable => tokio::time::sleep(backoff).await,
             }
-            again *= 2;
+            backoff *= 2;
         }
     }
 }

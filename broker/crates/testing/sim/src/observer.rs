@@ -1,7 +1,7 @@
-//! Looks into the nodes and reads along on their connections: what no client can see, or only
-//! too late.
+//! White-box checks of node state and network traffic, for violations that clients would see late
+//! or never.
 //!
-//! Each check is a state of its own that receives facts and returns what contradicts them.
+//! Each checker keeps its own state, receives observations and returns violations.
 
 mod changes;
 mod committed;
@@ -21,7 +21,7 @@ mod syncs;
 mod tests;
 mod voters;
 
-pub use progress::{Excused, Goal};
+pub use progress::{Exemptions, RecoveryGoal};
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,52 +31,52 @@ use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_server::Node;
 
 use crate::cluster::Cluster;
-use crate::history::{History, Kind, Partition, ProducerState};
-use crate::network::Heard;
+use crate::history::{History, Partition, ProducerState, ViolationKind};
+use crate::network::WireEvent;
 use crate::{compaction, sharing};
-use changes::Changes;
-use committed::{Committed, Copy};
-use decisions::Decisions;
-use durability::Durability;
-use elections::Elections;
-use images::Images;
-use leaders::{Leaders, Marks};
+use changes::IsrChecker;
+use committed::{CommitChecker, ReplicaView};
+use decisions::AclChecker;
+use durability::DurabilityChecker;
+use elections::ElectionChecker;
+use images::ImageChecker;
+use leaders::{LeaderChecker, LeaderOffsets};
 use progress::NodeState;
-use snapshots::Snapshots;
-use strays::Strays;
-use syncs::Syncs;
+use snapshots::SnapshotChecker;
+use strays::StrayChecker;
+use syncs::SyncChecker;
 use voters::Voters;
 
-/// Something that is wrong.
-type Finding = (Kind, String);
+/// A violation and its description.
+type Finding = (ViolationKind, String);
 
-/// What was seen so far.
+/// The state of all checkers.
 #[derive(Debug, Default)]
 pub struct Observer {
-    elections: Elections,
+    elections: ElectionChecker,
     voters: Voters,
-    leaders: Leaders,
-    syncs: Syncs,
-    committed: Committed,
-    changes: Changes,
-    images: Images,
-    durability: Durability,
-    snapshots: Snapshots,
-    strays: Strays,
-    decisions: Decisions,
+    leaders: LeaderChecker,
+    syncs: SyncChecker,
+    committed: CommitChecker,
+    changes: IsrChecker,
+    images: ImageChecker,
+    durability: DurabilityChecker,
+    snapshots: SnapshotChecker,
+    strays: StrayChecker,
+    decisions: AclChecker,
     newest: Arc<Image>,
     /// Ids of topics that were deleted.
     deleted: BTreeSet<[u8; 16]>,
 }
 
 impl Observer {
-    /// Looks at every node.
-    pub fn look(&mut self, cluster: &Cluster, history: &History) {
+    /// Samples every node and runs the checks.
+    pub fn observe(&mut self, cluster: &Cluster, history: &History) {
         let mut findings = Vec::new();
-        for heard in cluster.world().network.heard() {
-            findings.extend(self.hear(heard, history));
+        for event in cluster.world().network.take_events() {
+            findings.extend(self.on_event(event, history));
         }
-        findings.extend(cluster.hosts.iter().filter_map(|host| self.strays.look(host)));
+        findings.extend(cluster.hosts.iter().filter_map(|host| self.strays.observe(host)));
         let nodes = running(cluster);
         let before = Arc::clone(&self.newest);
         for (id, node) in &nodes {
@@ -101,23 +101,27 @@ impl Observer {
         }
     }
 
-    /// Compares the replicas of each partition below the high watermark that all of them know.
+    /// Compares the replicas of each partition below their lowest high watermark.
     pub fn compare(&self, cluster: &Cluster, history: &History) {
-        let damages = contents::damages(cluster, &self.newest);
-        for (kind, text) in contents::compare(cluster).into_iter().chain(damages) {
+        let find_corruption = contents::find_corruption(cluster, &self.newest);
+        for (kind, text) in contents::compare(cluster).into_iter().chain(find_corruption) {
             history.violation(kind, text);
         }
     }
 
-    /// The newest image that any node has shown.
+    /// The newest image that any node has published.
     #[must_use]
     pub fn newest(&self) -> &Arc<Image> {
         &self.newest
     }
 
-    /// The first thing that keeps the cluster from having recovered.
+    /// The first unmet recovery condition, if any.
     #[must_use]
-    pub fn obstacle(&self, cluster: &Cluster, goal: Goal<'_>) -> Option<(Kind, String)> {
+    pub fn unmet_condition(
+        &self,
+        cluster: &Cluster,
+        goal: RecoveryGoal<'_>,
+    ) -> Option<(ViolationKind, String)> {
         let state = |(id, node): (i32, &Arc<Node>)| {
             let replicas = node.replicas.partitions.all().into_iter();
             let led = replicas.filter(|it| it.leading_epoch().is_some() && !it.is_offline());
@@ -125,12 +129,16 @@ impl Observer {
             let metadata_end = node.cluster.image.load().provenance.end_offset();
             (id, NodeState { metadata_end, led: led.collect() })
         };
-        progress::obstacle(goal, &self.newest, &running(cluster).into_iter().map(state).collect())
+        progress::unmet_condition(
+            goal,
+            &self.newest,
+            &running(cluster).into_iter().map(state).collect(),
+        )
     }
 
     /// Checks the keys on every in-sync replica of the compacted topic. The cluster must have
     /// recovered, and the producers must have stopped.
-    pub fn judge_keys(&self, cluster: &Cluster, history: &History) {
+    pub fn check_keys(&self, cluster: &Cluster, history: &History) {
         let partition = compaction::partition();
         let topic = self.newest.topics.by_name(compaction::TOPIC);
         let Some(state) = topic.and_then(|topic| topic.partition(partition.number)) else { return };
@@ -138,38 +146,41 @@ impl Observer {
             let replica =
                 node.replicas.partitions.named(&self.newest, compaction::TOPIC, partition.number);
             if let Some(replica) = replica {
-                history.judge_keys(&partition, id, &contents::view(&replica));
+                history.check_keys(&partition, id, &contents::view(&replica));
             }
         }
     }
 
-    fn hear(&mut self, heard: Heard, history: &History) -> Option<Finding> {
-        match heard {
-            Heard::Voted { voter, epoch, candidate } => {
+    fn on_event(&mut self, event: WireEvent, history: &History) -> Option<Finding> {
+        match event {
+            WireEvent::Voted { voter, epoch, candidate } => {
                 self.elections.voted(voter, epoch, candidate)
             }
-            Heard::Leads { epoch, leader } => self.elections.leads(epoch, leader),
-            Heard::Fetches { node, epoch, committed } => {
+            WireEvent::Leads { epoch, leader } => self.elections.leads(epoch, leader),
+            WireEvent::Fetches { node, epoch, committed } => {
                 self.snapshots.fetches(node, epoch, committed);
                 self.voters.fetched();
                 None
             }
-            Heard::FetchesSnapshot { node, epoch, end } => {
+            WireEvent::FetchesSnapshot { node, epoch, end } => {
                 self.snapshots.fetches_snapshot(node, epoch, end)
             }
-            Heard::VotersRequested(change) => {
+            WireEvent::VotersRequested(change) => {
                 self.voters.requested(change);
                 None
             }
-            Heard::VotersChanged(change) => self.voters.changed(change, history.voter_removals()),
-            Heard::Altered { topic, wanted, made } => {
-                let key = PartitionKey { topic, partition: wanted.partition_index };
-                self.changes.altered(key, wanted, &made)
+            WireEvent::VotersChanged(change) => {
+                self.voters.changed(change, history.voter_removals())
             }
-            Heard::Marked { partition, end, high_watermark } => {
+            WireEvent::Altered { topic, requested, applied } => {
+                let key = PartitionKey { topic, partition: requested.partition_index };
+                self.changes.altered(key, requested, &applied)
+            }
+            WireEvent::Marked { partition, end, high_watermark } => {
                 (high_watermark <= end).then(|| {
-                    let text = format!("{partition}: from {end} on, {high_watermark} is committed");
-                    (Kind::MarkedEarly, text)
+                    let text =
+                        format!("{partition}: marker at or after {end}, HWM {high_watermark}");
+                    (ViolationKind::MarkedEarly, text)
                 })
             }
         }
@@ -177,23 +188,23 @@ impl Observer {
 
     fn image(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let image = node.cluster.image.load_full();
-        findings.extend(self.images.look(id, &image));
-        findings.extend(self.durability.look(id, &image));
-        findings.extend(self.decisions.look(id, &image, node.security.authorizer.as_ref()));
+        findings.extend(self.images.observe(id, &image));
+        findings.extend(self.durability.observe(id, &image));
+        findings.extend(self.decisions.observe(id, &image, node.security.authorizer.as_ref()));
         if image.provenance.end_offset() <= self.newest.provenance.end_offset() {
             return;
         }
-        findings.extend(placement::judge(&self.newest, &image));
+        findings.extend(placement::check(&self.newest, &image));
         let gone = self.newest.topics.iter().filter(|it| image.topics.by_id(it.id).is_none());
         self.deleted.extend(gone.map(|topic| topic.id.0));
         for topic in image.topics.iter() {
             if self.deleted.contains(&topic.id.0) {
                 let text = format!("{} has the id {} of another topic", topic.name, topic.id);
-                findings.push((Kind::TopicIdReused, text));
+                findings.push((ViolationKind::TopicIdReused, text));
             }
             for (number, partition) in &topic.partitions {
                 let key = PartitionKey { topic: topic.id, partition: *number };
-                findings.extend(self.changes.look(key, partition, &image.cluster));
+                findings.extend(self.changes.observe(key, partition, &image.cluster));
             }
         }
         self.newest = image;
@@ -202,7 +213,7 @@ impl Observer {
     fn replicas(&mut self, id: i32, node: &Node, history: &History, findings: &mut Vec<Finding>) {
         for replica in node.replicas.partitions.all() {
             if let Some(epoch) = replica.leading_epoch() {
-                let now = Marks {
+                let now = LeaderOffsets {
                     high_watermark: replica.high_watermark(),
                     log_start: replica.log.start_offset(),
                 };
@@ -215,7 +226,7 @@ impl Observer {
                 // A former leader may append markers that are never committed.
                 if now.high_watermark == replica.log.end_offset() {
                     let producer = |producer_id| producer_state(&replica, producer_id);
-                    history.judge_spans(&partition, now.high_watermark, producer);
+                    history.check_spans(&partition, now.high_watermark, producer);
                 }
                 if replica.topic() == sharing::TOPIC {
                     history.leads_share_partition(&partition, id, epoch.0);
@@ -223,16 +234,16 @@ impl Observer {
             }
             if history.promise().durable && !replica.is_offline() {
                 let epochs = replica.log.epochs();
-                // A log that was killed may start again with records that were deleted.
+                // After a kill, deleted records may reappear.
                 let partition = Partition::new(replica.topic(), replica.key.partition);
                 let start = replica.log.start_offset().max(history.start(&partition));
-                let copy = Copy { start, epochs: &epochs, ..copy_of(id, &replica) };
-                findings.extend(self.committed.shown(replica.key, copy));
+                let view = ReplicaView { start, epochs: &epochs, ..view_of(id, &replica) };
+                findings.extend(self.committed.observe(replica.key, view));
             }
         }
     }
 
-    /// Members of ISRs and ELRs, if they are the processes that the newest metadata means.
+    /// Checks ISR and ELR members whose broker epoch matches the newest metadata.
     fn members(&mut self, id: i32, node: &Node, findings: &mut Vec<Finding>) {
         let registered = self.newest.cluster.broker(id).filter(|broker| !broker.fenced);
         if registered.is_none_or(|broker| broker.epoch != *node.cluster.broker_epoch.borrow()) {
@@ -247,7 +258,7 @@ impl Observer {
                 partition.isr.contains(&id) || partition.elr.contains(&id) && is_online
             });
             if in_sync && !replica.is_offline() {
-                findings.extend(self.committed.in_sync(replica.key, copy_of(id, &replica)));
+                findings.extend(self.committed.in_sync(replica.key, view_of(id, &replica)));
             }
         }
     }
@@ -264,9 +275,9 @@ fn producer_state(replica: &Replica, producer_id: i64) -> Option<ProducerState> 
     Some(ProducerState { epoch: entry.producer_epoch, open_from: entry.txn_first_offset })
 }
 
-/// Without its epochs.
-fn copy_of(broker: i32, replica: &Replica) -> Copy<'static> {
-    Copy {
+/// A view of the replica without its leader epochs.
+fn view_of(broker: i32, replica: &Replica) -> ReplicaView<'static> {
+    ReplicaView {
         broker,
         start: replica.log.start_offset(),
         end: replica.log.end_offset(),

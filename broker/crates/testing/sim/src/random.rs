@@ -1,4 +1,4 @@
-//! Where every choice of a simulation comes from.
+//! Seeded randomness for every decision in a simulation.
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
@@ -15,13 +15,14 @@ pub struct Random {
 }
 
 impl Random {
-    /// A generator that yields the same for the same seed.
+    /// Creates a deterministic generator.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self { inner: Arc::new(Mutex::new(StdRng::seed_from_u64(seed))) }
     }
 
-    /// The stream of a choice: it owes nothing to other choices of the seed.
+    /// Creates an independent stream for a named choice. Renaming a choice changes every seed's
+    /// run.
     #[must_use]
     pub fn named(seed: u64, choice: &str) -> Self {
         // FNV-1a, which stays the same in every version of the compiler.
@@ -31,13 +32,13 @@ impl Random {
         Self::new(seed ^ hash)
     }
 
-    /// A generator of its own, seeded by this one.
+    /// Creates a child generator seeded from this one.
     #[must_use]
     pub fn fork(&self) -> Self {
         Self::new(self.number())
     }
 
-    /// Any number.
+    /// A random `u64`.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.with(Rng::random)
@@ -61,13 +62,13 @@ impl Random {
         self.with(|random| random.random_bool(probability))
     }
 
-    /// A duration between so many milliseconds.
+    /// A duration in the given range of milliseconds.
     #[must_use]
     pub fn millis(&self, range: Range<u64>) -> Duration {
         Duration::from_millis(self.within(range))
     }
 
-    /// One of the choices, of which there must be one.
+    /// A random element of `choices`, which must not be empty.
     #[must_use]
     pub fn pick<T: Copy>(&self, choices: &[T]) -> T {
         choices[self.index(choices.len())]

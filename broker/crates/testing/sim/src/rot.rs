@@ -1,4 +1,4 @@
-//! Bits that flip on a disk at rest: in the records of a partition, of which others have copies.
+//! Bit rot: flips bits at rest in the records of replicated partitions.
 
 use std::path::{Path, PathBuf};
 
@@ -6,20 +6,20 @@ use barnabas_records::{Batches, HEADER_LEN};
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{Disk, read_file};
 
-use crate::history::{Partition, Rotten};
+use crate::history::{FlippedBatch, Partition};
 use crate::random::Random;
 
-/// Larger segments do not rot.
+/// Larger segments are skipped.
 const SEGMENT_MAX: u64 = 16 << 20;
 
-/// Segments with fewer intact batches do not rot: nothing may be acknowledged yet.
+/// Segments with fewer intact batches are skipped, since none may be acknowledged yet.
 const BATCHES_MIN: usize = 10;
-/// The batches that rot as often as all others together.
+/// Half of the flips target this many newest batches.
 const NEWEST: usize = 4;
 
-/// Flips a bit in the records of a synced batch of a topic that starts with `topic`. `None`: there
-/// is no such batch, or the disk does not let itself be read.
-pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Rotten> {
+/// Flips a bit in a synced batch of a topic whose name starts with `topic`. Returns `None` if there
+/// is no such batch or the disk is unreadable.
+pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<FlippedBatch> {
     let segments: Vec<_> = log_dirs.iter().flat_map(|dir| segments(disk, Path::new(dir))).collect();
     if segments.is_empty() {
         return None;
@@ -30,7 +30,7 @@ pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Rotten
     let mut batches = Vec::new();
     for batch in Batches::new(bytes.into()).map_while(Result::ok) {
         let size = batch.header.size();
-        // One that is damaged already could be mended.
+        // A second flip could repair a corrupt batch.
         if batch.verify().is_ok() && size > HEADER_LEN {
             batches.push((position, size, batch.header.base_offset));
         }
@@ -39,7 +39,7 @@ pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Rotten
     if batches.len() < BATCHES_MIN {
         return None;
     }
-    // Old ones are only read again; of new ones, somebody may still need them.
+    // Favor new batches, which may not have been fetched yet.
     let from = if random.chance(0.5) { batches.len() - NEWEST } else { 0 };
     let (start, size, base_offset) = random.pick(&batches[from..]);
     let at = start + HEADER_LEN + random.index(size - HEADER_LEN);
@@ -48,7 +48,7 @@ pub fn flip(disk: &SimDisk, log_dirs: &[&str], random: &Random) -> Option<Rotten
     Some((partition.clone(), base_offset))
 }
 
-/// Segments of clients' topics with nothing but synced bytes.
+/// Fully synced segments of the clients' topics.
 fn segments(disk: &SimDisk, data: &Path) -> Vec<(Partition, PathBuf)> {
     let mut found = Vec::new();
     for dir in disk.list(data).unwrap_or_default() {

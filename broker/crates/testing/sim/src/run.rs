@@ -1,7 +1,7 @@
-//! One simulation, from a seed to a verdict.
+//! Runs one simulation and collects its result.
 
 mod clients;
-mod verdict;
+mod final_checks;
 
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
@@ -15,44 +15,44 @@ use tokio::time::{Instant, timeout};
 
 use crate::client::{Router, addresses, create_topics};
 use crate::cluster::Cluster;
-use crate::history::{Counts, History, Kind, Partition, Violation};
+use crate::history::{Counts, History, Partition, Violation, ViolationKind};
 use crate::host::World;
 use crate::nemesis::Nemesis;
 use crate::network::SimNetwork;
-use crate::observer::{Excused, Goal, Observer};
+use crate::observer::{Exemptions, Observer, RecoveryGoal};
 use crate::random::Random;
 use crate::scenario::Scenario;
 use crate::trace::Trace;
 use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, hanging, sharing, transfers};
 
-/// How long the cluster gets to work again after all faults ended.
-const RECOVERY: Duration = Duration::from_secs(90);
-/// How often the nodes are looked into.
-const LOOK: Duration = Duration::from_millis(100);
-/// Longer than everything that is waited for together.
+/// Time allowed for recovery after the faults end.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
+/// Interval between observer samples.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Longer than all other timeouts combined.
 const FOREVER: Duration = Duration::from_secs(86_400);
-/// How long a clean stop may take.
-const STOP: Duration = Duration::from_secs(60);
+/// Graceful shutdown timeout.
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How a simulation ended.
+/// The result of a simulation.
 #[derive(Clone, Debug, Serialize)]
-pub struct Outcome {
+pub struct SimulationResult {
     /// The seed of the scenario that was run.
     pub seed: u64,
-    /// Hash of everything that happened.
+    /// Hash of the event trace.
     pub trace: u64,
     /// Number of events.
     pub events: u64,
     /// Simulated time, ms.
     pub simulated_ms: u64,
-    /// What clients did.
+    /// Client operation counts.
     pub counts: Counts,
-    /// What is wrong.
+    /// The violations found.
     pub violations: Vec<Violation>,
 }
 
-impl Outcome {
+impl SimulationResult {
     fn of(seed: u64) -> Self {
         let counts = Counts::default();
         Self { seed, trace: 0, events: 0, simulated_ms: 0, counts, violations: Vec::new() }
@@ -67,19 +67,20 @@ thread_local! {
 /// Runs the simulation of a seed.
 ///
 /// # Panics
-/// If the settings of the scenario are refused, or there is no runtime to be had.
+///
+/// Panics if the scenario's settings are invalid or the runtime cannot be created.
 #[must_use]
-#[expect(clippy::expect_used, reason = "nothing can be simulated then")]
-pub fn simulate(scenario: &Scenario, print: bool) -> Outcome {
+#[expect(clippy::expect_used, reason = "the simulation cannot run without a runtime")]
+pub fn simulate(scenario: &Scenario, print: bool) -> SimulationResult {
     record_panics();
     PANICS.with_borrow_mut(Vec::clear);
     let mut builder = Builder::new_current_thread();
     builder.enable_time().start_paused(true);
-    // Which of many waiters of one value runs first is tokio's choice.
+    // Tokio randomizes the order in which waiters are woken.
     #[cfg(tokio_unstable)]
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&scenario.seed.to_le_bytes()));
     #[cfg(tokio_unstable)]
-    crate::standstill::forbid(&mut builder);
+    crate::livelock::forbid(&mut builder);
     let runtime = builder.build().expect("a runtime");
     let run = AssertUnwindSafe(|| runtime.block_on(Box::pin(run(scenario, print))));
     SIMULATING.set(true);
@@ -87,13 +88,13 @@ pub fn simulate(scenario: &Scenario, print: bool) -> Outcome {
     drop(runtime);
     SIMULATING.set(false);
     let panics = PANICS.with_borrow_mut(std::mem::take);
-    let mut outcome = outcome.unwrap_or_else(|_| Outcome::of(scenario.seed));
-    let panics = panics.into_iter().map(|text| Violation { kind: Kind::Panic, text });
+    let mut outcome = outcome.unwrap_or_else(|_| SimulationResult::of(scenario.seed));
+    let panics = panics.into_iter().map(|text| Violation { kind: ViolationKind::Panic, text });
     outcome.violations.extend(panics);
     outcome
 }
 
-/// A task that panics ends alone and in silence; here it is a finding.
+/// Records task panics as violations. Tokio would otherwise swallow them.
 fn record_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -108,8 +109,8 @@ fn record_panics() {
     });
 }
 
-#[expect(clippy::expect_used, reason = "scenarios are ours")]
-async fn run(scenario: &Scenario, print: bool) -> Outcome {
+#[expect(clippy::expect_used, reason = "generated scenarios are valid")]
+async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     let start = Instant::now();
     let trace = Trace::new(print);
     let random = Random::new(scenario.seed);
@@ -117,17 +118,17 @@ async fn run(scenario: &Scenario, print: bool) -> Outcome {
     let network = SimNetwork::new(random.fork(), trace.clone());
     let world = World { network, trace: trace.clone(), random, start };
     let history = Arc::new(History::new(trace.clone(), scenario.promise));
-    let mut cluster = Cluster::new(&world, scenario).expect("settings that are valid");
+    let mut cluster = Cluster::new(&world, scenario).expect("valid settings");
     cluster.start();
     let run = Run { scenario, world: &world, history: &history };
     let mut observer = Observer::default();
     if run.prepare(&mut cluster).await {
-        run.disturb(&mut cluster, &mut observer).await;
+        run.run_workload(&mut cluster, &mut observer).await;
     }
-    cluster.stop(STOP).await;
-    run.bury(&cluster).await;
+    cluster.stop(STOP_TIMEOUT).await;
+    run.check_leaked_tasks(&cluster).await;
     let (hash, events) = trace.digest();
-    Outcome {
+    SimulationResult {
         seed: scenario.seed,
         trace: hash,
         events,
@@ -152,12 +153,12 @@ impl Run<'_> {
         topics.extend(compaction::topic(self.scenario));
         topics.extend(hanging::topic(self.scenario));
         let created = create_topics(&mut router, &topics);
-        if timeout(RECOVERY, created).await.is_err() {
+        if timeout(RECOVERY_TIMEOUT, created).await.is_err() {
             self.history.unavailable("creating topics");
             return false;
         }
         if let Some(group) = sharing::group(self.scenario)
-            && !sharing::prepare(&group, self.scenario, &mut router, RECOVERY).await
+            && !sharing::prepare(&group, self.scenario, &mut router, RECOVERY_TIMEOUT).await
         {
             self.history.unavailable("a new share group");
             return false;
@@ -170,8 +171,8 @@ impl Run<'_> {
         true
     }
 
-    /// Clients work while faults happen, then everything is checked.
-    async fn disturb(&self, cluster: &mut Cluster, observer: &mut Observer) {
+    /// Runs the workload under faults, then the final checks.
+    async fn run_workload(&self, cluster: &mut Cluster, observer: &mut Observer) {
         let (stop, stopped) = watch::channel(false);
         let mut clients = self.clients(cluster, &stopped);
         let mut nemesis =
@@ -180,31 +181,31 @@ impl Run<'_> {
         self.watch(cluster, &mut nemesis, observer, Instant::now() + faults).await;
         nemesis.heal(cluster).await;
         let _ = stop.send(true);
-        let rotten = cluster.hosts.iter().flat_map(|host| &host.rotten);
-        let partitions = rotten.map(|(partition, _)| partition.clone()).collect();
-        let mut excused = Excused { partitions, brokers: nemesis.impaired() };
-        if !excused.brokers.is_empty() {
-            self.settle(cluster, &mut nemesis, observer, &excused).await;
+        let flipped = cluster.hosts.iter().flat_map(|host| &host.flipped);
+        let partitions = flipped.map(|(partition, _)| partition.clone()).collect();
+        let mut exempt = Exemptions { partitions, brokers: nemesis.impaired() };
+        if !exempt.brokers.is_empty() {
+            self.settle(cluster, &mut nemesis, observer, &exempt).await;
             nemesis.lift(cluster);
-            excused.brokers.clear();
+            exempt.brokers.clear();
         }
         let finished = Box::pin(self.finish(self.router(cluster), &mut clients));
         self.watch_during(cluster, &mut nemesis, observer, finished).await;
-        if self.settle(cluster, &mut nemesis, observer, &excused).await {
-            observer.judge_keys(cluster, self.history);
+        if self.settle(cluster, &mut nemesis, observer, &exempt).await {
+            observer.check_keys(cluster, self.history);
             let image = Arc::clone(observer.newest());
-            let probed = Box::pin(self.probe(self.router(cluster), &image, &excused));
+            let probed = Box::pin(self.probe(self.router(cluster), &image, &exempt));
             self.watch_during(cluster, &mut nemesis, observer, probed).await;
-            self.history.judge_metadata(observer.newest());
+            self.history.check_metadata(observer.newest());
         }
         clients.background.shutdown().await;
-        observer.look(cluster, self.history);
+        observer.observe(cluster, self.history);
         observer.compare(cluster, self.history);
-        let rotten = cluster.hosts.iter().flat_map(|host| host.rotten.iter().cloned()).collect();
-        self.history.judge_damage(&rotten);
+        let flipped = cluster.hosts.iter().flat_map(|host| host.flipped.iter().cloned()).collect();
+        self.history.check_corruption(&flipped);
     }
 
-    /// Lets the nemesis do its work, and looks into the nodes.
+    /// Runs the nemesis and the observer until the deadline.
     async fn watch(
         &self,
         cluster: &mut Cluster,
@@ -213,9 +214,9 @@ impl Run<'_> {
         until: Instant,
     ) {
         while Instant::now() < until {
-            let next = until.min(Instant::now() + LOOK);
+            let next = until.min(Instant::now() + POLL_INTERVAL);
             nemesis.run(cluster, next).await;
-            observer.look(cluster, self.history);
+            observer.observe(cluster, self.history);
         }
     }
 
@@ -235,20 +236,20 @@ impl Run<'_> {
         }
     }
 
-    /// Waits until everything that is not excused has recovered. Returns whether it did in time.
+    /// Waits for everything not exempted to recover. Returns `false` on timeout.
     async fn settle(
         &self,
         cluster: &mut Cluster,
         nemesis: &mut Nemesis,
         observer: &mut Observer,
-        excused: &Excused,
+        exempt: &Exemptions,
     ) -> bool {
-        let deadline = Instant::now() + RECOVERY;
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
         let metadata_end = observer.newest().provenance.end_offset();
-        let goal = Goal { metadata_end, min_isr: self.scenario.min_isr, excused };
+        let goal = RecoveryGoal { metadata_end, min_isr: self.scenario.min_isr, exempt };
         loop {
-            self.watch(cluster, nemesis, observer, Instant::now() + LOOK).await;
-            let Some((kind, text)) = observer.obstacle(cluster, goal) else { return true };
+            self.watch(cluster, nemesis, observer, Instant::now() + POLL_INTERVAL).await;
+            let Some((kind, text)) = observer.unmet_condition(cluster, goal) else { return true };
             if Instant::now() >= deadline {
                 self.history.violation(kind, text);
                 return false;
@@ -256,21 +257,21 @@ impl Run<'_> {
         }
     }
 
-    /// Nothing may be left of nodes that have stopped.
-    async fn bury(&self, cluster: &Cluster) {
+    /// Checks that no task outlives its node.
+    async fn check_leaked_tasks(&self, cluster: &Cluster) {
         debug_assert!(cluster.hosts.iter().all(|host| !host.is_running()));
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }
         let left = tokio::runtime::Handle::current().metrics().num_alive_tasks();
         if left > 0 {
-            let text = format!("{left} tasks run on after all nodes have stopped");
-            self.history.violation(Kind::Survivor, text);
+            let text = format!("{left} tasks are still running after all nodes stopped");
+            self.history.violation(ViolationKind::Survivor, text);
         }
     }
 
     fn partitions(&self) -> Vec<Partition> {
-        let of = |topic: &crate::client::TopicPlan| {
+        let of = |topic: &crate::client::TopicSpec| {
             let name = topic.name.clone();
             (0..topic.partitions).map(move |number| Partition::new(&name, number))
         };

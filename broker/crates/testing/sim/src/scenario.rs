@@ -1,4 +1,4 @@
-//! What a seed decides: the cluster, its topics, its clients and its faults.
+//! Derives the cluster, topics, clients and faults from a seed.
 
 mod layout;
 mod limits;
@@ -12,22 +12,21 @@ use barnabas_security::sasl::Login;
 use barnabas_wire::Uuid;
 use serde::Serialize;
 
-use crate::client::{LEAST_VOTERS, TopicPlan};
-use crate::history::{DELIVERIES_MAX, Guarantee, LOCK_MS, Promise};
+use crate::client::{MIN_VOTERS, TopicSpec};
+use crate::history::{ClusterGuarantees, DELIVERIES_MAX, Guarantee, LOCK_MS};
 use crate::identity;
 use crate::network::{CLIENT_PORT, CONTROLLER_PORT, address_of};
 use crate::random::Random;
 use crate::workload::Workload;
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
-pub use mix::{Mix, Target, Traffic};
+pub use mix::{FaultMix, FaultTarget, Traffic};
 
-/// After how long the coordinator removes a silent member: later than a coordinator learns that it
-/// was replaced, whatever the network does.
+/// Group session timeout. Longer than a deposed coordinator can take to learn of its replacement,
+/// under any network fault.
 const SESSION_MS: &str = "16000";
 
-/// What a seed chooses from. Each choice has a stream of randomness by its name, so that a new one
-/// leaves all others as they are.
+/// Named random streams of a seed, so that adding a choice does not affect the others.
 #[derive(Clone, Copy, Debug)]
 struct Choices(u64);
 
@@ -41,10 +40,10 @@ impl Choices {
     }
 }
 
-/// Bounds of what seeds choose from.
+/// Size and duration of the generated scenarios.
 #[derive(Clone, Copy, Debug)]
 pub struct Scale {
-    /// Nodes, if not the seed's choice.
+    /// Number of nodes; `None` derives it from the seed.
     pub nodes: Option<i32>,
     /// How long faults are injected, simulated seconds.
     pub seconds: u64,
@@ -63,7 +62,7 @@ pub struct Faults {
     pub kill: bool,
     /// Processes are stopped and started.
     pub restart: bool,
-    /// Machines lose their power, and what was not synced.
+    /// Machines lose power and unsynced data.
     pub power: bool,
     /// All machines lose their power at once.
     pub blackout: bool,
@@ -73,35 +72,35 @@ pub struct Faults {
     pub delay: bool,
     /// Connections break.
     pub reset: bool,
-    /// Processes stand still.
+    /// Processes are suspended.
     pub pause: bool,
     /// Disks are slow.
     pub slow_disk: bool,
-    /// Disks refuse to read, write or sync.
+    /// Disk reads, writes or syncs fail.
     pub disk_error: bool,
     /// Disks are full.
     pub disk_full: bool,
-    /// Clocks on the wall jump.
+    /// Wall clocks jump.
     pub clock: bool,
     /// Replicas move to other brokers.
     pub moves: bool,
-    /// Controllers stop to vote, and vote again.
+    /// Voters are removed and added back.
     pub voters: bool,
     /// Two controllers become candidates of the same epoch.
     pub split_votes: bool,
     /// Bits flip on a disk.
     pub rot: bool,
-    /// Voters move from the settings into the log.
+    /// The static quorum is upgraded to a dynamic quorum.
     pub upgrade: bool,
     /// Records are deleted.
     pub deletion: bool,
-    /// A topic is deleted and made again.
+    /// A topic is deleted and recreated.
     pub remaking: bool,
     /// Volumes fill up, one or all at once.
     pub full_volumes: bool,
-    /// Users get passwords and rights, and lose them: everybody has to say who they are.
+    /// Authentication is required, and credentials and ACLs are created and deleted.
     pub access: bool,
-    /// Ends of transactions, their markers and their records come late, twice or out of order.
+    /// EndTxn requests, markers and transactional records are delayed, duplicated or reordered.
     pub late: bool,
     /// Brokers are killed while they end a transaction.
     pub coordinators: bool,
@@ -111,13 +110,13 @@ pub struct Faults {
     pub flaky: bool,
     /// Links have little bandwidth.
     pub narrow: bool,
-    /// Brokers get no metadata while their heartbeats go on.
+    /// Brokers receive no metadata while their heartbeats continue.
     pub metadata_lag: bool,
     /// Nodes stay down for long.
     pub absence: bool,
     /// Volumes fail until an administrator repairs them.
     pub failed_volumes: bool,
-    /// The victim loses volumes and files for good.
+    /// The victim permanently loses volumes and files.
     pub data_loss: bool,
     /// The only data that the victim loses are log directories that are removed from `log.dirs`.
     pub removed_log_dirs: bool,
@@ -132,8 +131,8 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Turns off what ends in an unclean shutdown. After one, the controller distrusts all replicas
-    /// of a broker, whether or not it notices that a log directory is gone.
+    /// Disables the faults that cause unclean shutdowns. After one, the controller distrusts all
+    /// replicas of the broker, whether or not it detects a missing log directory.
     fn keep_shutdowns_clean(&mut self) {
         (self.kill, self.power, self.rot) = (false, false, false);
         (self.disk_error, self.disk_full) = (false, false);
@@ -144,7 +143,7 @@ impl Faults {
     /// Leaves only a lasting fault under which the cluster can make progress.
     fn restrict_lasting(&mut self, victim: Member, brokers: i32, controllers: usize) {
         self.lasting_narrow_link &= brokers > 1;
-        // The quorum has to do without the victim.
+        // The quorum must keep a majority without the victim.
         self.lasting_metadata_failure &= !victim.controller || controllers > 2 && !self.voters;
         // Transactions need enough replicas on other volumes, and their timeouts a steady clock.
         self.small_volume &= !self.moves;
@@ -165,43 +164,43 @@ pub struct Member {
     pub rack: Option<&'static str>,
 }
 
-/// One simulation.
+/// The parameters of one simulation.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// Where it comes from.
+    /// The seed that the scenario was derived from.
     pub seed: u64,
     /// All nodes of the cluster: brokers and controllers.
     pub members: Vec<Member>,
-    /// Whether the voters are in the log, and not in the settings.
+    /// Whether the quorum is dynamic (KIP-853).
     pub dynamic: bool,
     /// Whether controllers add themselves to the voters, as in a cluster of the operator.
     pub auto_join: bool,
     /// Topics.
-    pub topics: Vec<TopicPlan>,
+    pub topics: Vec<TopicSpec>,
     /// A producer's guarantee, per producer and partition.
     pub producers: Vec<Guarantee>,
     /// Number of groups without members.
     pub groups: usize,
-    /// Members of a group that shares a topic.
+    /// Number of classic group members.
     pub members_of_group: usize,
-    /// Members of a group to which the coordinator assigns a topic.
+    /// Number of consumer group members (KIP-848).
     pub subscribers: usize,
-    /// Members of a streams group that reads the same topic.
+    /// Number of streams group members.
     pub streams_members: usize,
-    /// Members of a share group. What is promised to them needs logs that last.
-    pub sharers: usize,
+    /// Number of share group members. Their checks require durable logs.
+    pub share_consumers: usize,
     /// Mean pause of a client, ms.
     pub pause_ms: u64,
     /// The optional clients.
     pub workload: Workload,
     /// Faults.
     pub faults: Faults,
-    /// How they are mixed.
-    pub mix: Mix,
+    /// Frequency, duration and targets of the faults.
+    pub mix: FaultMix,
     /// The id of the only node that loses data or has a lasting fault.
     pub victim: i32,
-    /// What the cluster promises under them.
-    pub promise: Promise,
+    /// The cluster's guarantees under these faults.
+    pub promise: ClusterGuarantees,
     /// `min.insync.replicas`.
     pub min_isr: usize,
     /// How long faults are injected, simulated seconds.
@@ -227,7 +226,7 @@ impl Scenario {
         let mut faults = faults(choices, nodes, controllers);
         let synced = !(faults.power || faults.blackout) || choices.may("synced", 0.8);
         faults.deletion &= synced;
-        faults.voters &= dynamic && controllers > LEAST_VOTERS;
+        faults.voters &= dynamic && controllers > MIN_VOTERS;
         faults.upgrade &= !dynamic;
         faults.data_loss &= synced && min_isr > 1;
         if faults.data_loss {
@@ -238,10 +237,11 @@ impl Scenario {
         if faults.removed_log_dirs {
             faults.keep_shutdowns_clean();
         }
-        // What takes several replicas at once takes the copies of what rotted, too.
+        // Faults that hit several replicas at once could destroy the intact copies of a corrupt
+        // batch.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
         faults.rot &= copied && !faults.moves;
-        // The timeout goes by the clock on the wall.
+        // The transaction timeout uses the wall clock.
         faults.orphans &= !faults.clock;
         // Where bits flip, only one broker may be killed.
         faults.coordinators &= !faults.rot;
@@ -250,11 +250,11 @@ impl Scenario {
         let workload = workload(choices, nodes, synced, &mut faults);
         let length = length(choices, &workload);
         let producers = choices.of("producers");
-        let has_sharers = synced && choices.may("sharers", 0.125);
-        let mix = Mix::new(&choices.of("mix"), faults.flaky);
+        let has_share_group = synced && choices.may("sharers", 0.125);
+        let mix = FaultMix::new(&choices.of("mix"), faults.flaky);
         let mut settings = settings(choices, replication, min_isr, synced, &faults, mix);
-        if has_sharers {
-            settings.extend(of_share_group(&choices.of("settings of sharers"), min_isr));
+        if has_share_group {
+            settings.extend(share_group_settings(&choices.of("settings of sharers"), min_isr));
         }
         settings.extend(workload.settings());
         Self {
@@ -270,14 +270,14 @@ impl Scenario {
             members_of_group: choices.of("members of a group").pick(&[0, 0, 2, 3]),
             subscribers: choices.of("subscribers").pick(&[0, 0, 0, 2, 3]),
             streams_members: choices.of("streams members").pick(&[0, 0, 0, 0, 0, 0, 0, 2]),
-            sharers: if has_sharers { 3 } else { 0 },
+            share_consumers: if has_share_group { 3 } else { 0 },
             pause_ms: choices.of("pause").pick(&[20, 100, 300]) * length,
             settings,
             faults,
             mix,
             victim: victim.id,
-            // What is below the high watermark is on min_isr disks; synced if power may go.
-            promise: Promise { durable: synced },
+            // Committed records are on `min_isr` disks, and must be synced to survive a power loss.
+            promise: ClusterGuarantees { durable: synced },
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds * length,
         }
@@ -296,7 +296,7 @@ impl Scenario {
         settings.find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    /// Who votes at the beginning.
+    /// The initial voters.
     #[must_use]
     pub fn first_voters(&self) -> FirstVoters {
         if !self.dynamic {
@@ -333,7 +333,7 @@ impl Scenario {
         self.members.iter().filter(|member| member.broker).map(|member| member.id).collect()
     }
 
-    /// Who clients are; nobody if brokers do not ask.
+    /// The clients' SASL credentials; `None` without authentication.
     #[must_use]
     pub fn login(&self) -> Option<Login> {
         self.faults.access.then(identity::client)
@@ -402,7 +402,7 @@ impl Scenario {
     }
 }
 
-/// Nodes with both roles, or as many brokers and some controllers.
+/// Creates combined nodes, or `nodes` brokers with dedicated controllers.
 fn members(random: &Random, nodes: i32) -> Vec<Member> {
     let separate = nodes > 1 && random.chance(0.3);
     let both = |id| Member { id, broker: true, controller: !separate && id <= 3, rack: None };
@@ -440,11 +440,11 @@ fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
     random.pick(&candidates)
 }
 
-/// The optional clients. Some workloads and faults are mostly of use together.
+/// Chooses the optional clients and enables the faults that they need.
 fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults) -> Workload {
     let mut workload = Workload::new(choices.0, nodes, is_durable);
     workload.transactions |= is_durable && faults.small_volume;
-    // A leader forgets the sequence of a producer whose records are deleted.
+    // A leader drops the sequence of a producer whose records are deleted.
     workload.corrupt_batches &= !faults.deletion;
     faults.flaky |= workload.epoch_keepers;
     faults.metadata_lag |= workload.long_transactions;
@@ -461,7 +461,7 @@ fn length(choices: Choices, workload: &Workload) -> u64 {
     choices.of("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]).max(least)
 }
 
-/// What may happen if nothing else speaks against it.
+/// Chooses the faults, before incompatible combinations are removed.
 fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
     let may = |fault, probability| choices.may(fault, probability);
     let data_loss = may("data loss", 0.3);
@@ -514,12 +514,12 @@ fn guarantee(random: &Random) -> Guarantee {
 }
 
 /// The second topic may have no replica to spare, so that its eligible leader replicas matter.
-fn topics(random: &Random, nodes: i32, min_isr: i32, loses_data: bool) -> Vec<TopicPlan> {
+fn topics(random: &Random, nodes: i32, min_isr: i32, loses_data: bool) -> Vec<TopicSpec> {
     let count = if loses_data { 2 } else { random.within(1..3) };
     let replicas = [3, if loses_data || random.chance(0.3) { 2 } else { 3 }];
     // A lost volume should hold a partition with two replicas: its replica enters the ELR at once.
     let partitions = |index: u64| if loses_data && index == 1 { 3..5 } else { 1..4 };
-    let topic = |index: u64| TopicPlan {
+    let topic = |index: u64| TopicSpec {
         name: format!("topic{index}"),
         partitions: i32::try_from(random.within(partitions(index))).unwrap_or(1),
         replication: i16::try_from(nodes.min(replicas[index as usize])).unwrap_or(1),
@@ -534,7 +534,7 @@ fn settings(
     min_isr: i32,
     synced: bool,
     faults: &Faults,
-    mix: Mix,
+    mix: FaultMix,
 ) -> Vec<(String, String)> {
     let mut settings = BTreeMap::from([
         ("offsets.topic.num.partitions", "2".to_owned()),
@@ -558,7 +558,7 @@ fn settings(
         is_set
     };
     let rolls = sometimes("log.roll.ms", 0.5, 500..10_000);
-    // Who was away gets a snapshot where the others have shortened their logs.
+    // With short retention, a node that was down must fetch a snapshot.
     if sometimes(SNAPSHOT_BYTES, 0.3, 2_000..50_000) {
         sometimes("metadata.max.retention.bytes", 0.5, 1_000..40_000);
     } else if faults.remaking || faults.access {
@@ -595,8 +595,8 @@ fn compacted(random: &Random, rolls: bool) -> Vec<(&'static str, String)> {
     settings
 }
 
-/// Locks end soon, and the coordinators are as many as those of other groups.
-fn of_share_group(random: &Random, min_isr: i32) -> Vec<(String, String)> {
+/// Short acquisition locks, and as many state partitions as the other coordinators have.
+fn share_group_settings(random: &Random, min_isr: i32) -> Vec<(String, String)> {
     let settings = [
         ("group.share.delivery.count.limit", DELIVERIES_MAX.to_string()),
         ("group.share.min.record.lock.duration.ms", LOCK_MS.to_string()),
@@ -623,7 +623,7 @@ mod tests {
         for seed in 0..500 {
             let faults = Scenario::new(seed, Scale::default()).faults;
             let Ok(serde_json::Value::Object(faults)) = serde_json::to_value(faults) else {
-                panic!("no names of faults");
+                panic!("faults must serialize as an object");
             };
             for (fault, happens) in faults {
                 seen.entry(fault).or_default()[usize::from(happens == true)] += 1;

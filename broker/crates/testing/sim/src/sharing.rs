@@ -1,4 +1,4 @@
-//! A share group of a simulation: its members get the records of a topic, each for a while.
+//! The share group workload.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::client::{
-    Producer, Router, ShareGroup, Sharer, TopicPlan, begin_share_group, configure_group,
+    Producer, Router, ShareConsumer, ShareGroup, TopicSpec, configure_group, create_share_group,
     create_topics,
 };
 use crate::history::{Guarantee, History, Partition};
@@ -40,28 +40,28 @@ pub fn group(scenario: &Scenario) -> Option<ShareGroup> {
         renewals,
         is_slow: scenario.workload.slow_sharers,
     };
-    (scenario.sharers > 0).then_some(group)
+    (scenario.share_consumers > 0).then_some(group)
 }
 
-/// Makes the topic and the group. Returns whether that was possible.
+/// Creates the topic and the group. Returns `false` on timeout.
 pub async fn prepare(
     group: &ShareGroup,
     scenario: &Scenario,
     router: &mut Router,
-    patience: Duration,
+    max_wait: Duration,
 ) -> bool {
     let topic =
-        TopicPlan { name: TOPIC.to_owned(), partitions: PARTITIONS, ..scenario.topics[0].clone() };
+        TopicSpec { name: TOPIC.to_owned(), partitions: PARTITIONS, ..scenario.topics[0].clone() };
     let prepared = async {
-        // Whoever knows the topic knows where the group starts.
+        // Set the config first, so that any broker with the topic also has it.
         configure_group(router, &group.name, "share.auto.offset.reset", "earliest").await;
         create_topics(router, &[topic]).await;
-        begin_share_group(router, group).await;
+        create_share_group(router, group).await;
     };
-    timeout(patience, Box::pin(prepared)).await.is_ok()
+    timeout(max_wait, Box::pin(prepared)).await.is_ok()
 }
 
-/// Starts the members, and who writes for them. `router` makes each of them its way to the brokers.
+/// Starts the members and their producers. `router` creates a router for each.
 pub fn start(
     group: &ShareGroup,
     members: usize,
@@ -89,15 +89,15 @@ pub fn start(
         });
     }
     for _ in 0..members {
-        let sharer = Sharer::new(router(), Arc::clone(history), group.clone());
-        clients.spawn(sharer.run(stop.clone()));
+        let share_consumer = ShareConsumer::new(router(), Arc::clone(history), group.clone());
+        clients.spawn(share_consumer.run(stop.clone()));
     }
 }
 
-/// Judges what became of all records, when all clients have stopped.
-pub fn judge(group: &ShareGroup, history: &History) {
+/// Checks all deliveries after the clients have stopped.
+pub fn check(group: &ShareGroup, history: &History) {
     for partition in &group.partitions {
-        history.judge_shares(partition);
+        history.check_shares(partition);
     }
 }
 

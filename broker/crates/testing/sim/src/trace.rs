@@ -1,11 +1,11 @@
-//! What happened, as a hash: the same seed must yield the same one.
+//! The event trace. The same seed must produce the same hash.
 
 use std::sync::{Arc, Mutex};
 
 use barnabas_runtime::Unpoisoned;
 use tokio::time::Instant;
 
-/// Everything that happened so far; clones share it.
+/// A running hash of all events, shared by clones.
 #[derive(Clone, Debug)]
 pub struct Trace {
     inner: Arc<Mutex<Inner>>,
@@ -29,7 +29,7 @@ impl Trace {
         Self { inner: Arc::new(Mutex::new(inner)) }
     }
 
-    /// Something happened now.
+    /// Records an event at the current time.
     pub fn event(&self, describe: impl FnOnce() -> String) {
         let mut inner = self.inner.lock().unpoisoned();
         let at_ms = inner.start.elapsed().as_millis() as u64;

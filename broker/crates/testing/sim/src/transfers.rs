@@ -1,5 +1,4 @@
-//! Transactions of a simulation: clients write to several partitions of a topic at once, and others
-//! read what is committed there.
+//! The transactional workload: multi-partition transactions and `read_committed` consumers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +6,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::client::{Auditor, Habits, Late, Router, TopicPlan, Transactor, read_committed};
+use crate::client::{
+    CommittedConsumer, DelayedRequests, Router, TopicSpec, TxnProducer, TxnProfile, read_committed,
+};
 use crate::history::{History, Partition};
 use crate::scenario::Scenario;
 use crate::workload::LONG_TRANSACTION_MS;
@@ -16,22 +17,21 @@ use crate::workload::LONG_TRANSACTION_MS;
 pub const STATE_TOPIC: &str = "__transaction_state";
 
 const PARTITIONS: i32 = 3;
-/// Transactional producers: one of today, and one of before KIP-890.
+/// Transactional producers: one with KIP-890 and one without.
 const PRODUCERS: usize = 2;
 /// Producers that keep their epoch: more than there are coordinator shards.
 const EPOCH_KEEPERS: usize = 4;
 /// Producers whose transactions stay open for long.
 const SLOW_PRODUCERS: usize = 3;
-/// The number of the first one. Other producers have lower ones.
+/// The number of the first producer. Other producers have lower numbers.
 const FIRST: u32 = 10_000;
 /// Mean pause between two transactions, ms.
 const PAUSE_MS: u64 = 100;
 
-/// The topic that gets the transactions; none in some simulations. What is promised about
-/// transactions needs logs that last.
+/// The workload's topic, if enabled. The transaction checks require durable logs.
 #[must_use]
-pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
-    let mut topic = TopicPlan {
+pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
+    let mut topic = TopicSpec {
         name: "transfers".to_owned(),
         partitions: PARTITIONS,
         ..scenario.topics[0].clone()
@@ -43,9 +43,9 @@ pub fn topic(scenario: &Scenario) -> Option<TopicPlan> {
     scenario.workload.transactions.then_some(topic)
 }
 
-/// Starts the clients. `router` makes each of them its way to the brokers.
+/// Starts the clients. `router` creates a router for each.
 pub fn start(
-    topic: &TopicPlan,
+    topic: &TopicSpec,
     scenario: &Scenario,
     history: &Arc<History>,
     router: impl Fn() -> Router,
@@ -53,14 +53,14 @@ pub fn start(
     clients: &mut JoinSet<()>,
 ) {
     let Scenario { faults, workload, .. } = scenario;
-    let transactor = |number: u32, habits: Habits| Transactor {
+    let txn_producer = |number: u32, profile: TxnProfile| TxnProducer {
         router: router(),
         history: Arc::clone(history),
         transactional_id: format!("transactor{number}"),
         number: FIRST + number,
         partitions: partitions(topic),
-        has_epoch_per_transaction: !habits.keeps_epoch,
-        habits,
+        has_epoch_per_transaction: !profile.keeps_epoch,
+        profile,
         has_stray_request: false,
         late: None,
         dies: false,
@@ -69,67 +69,70 @@ pub fn start(
     };
     let mut numbers = 0_u32..;
     for number in numbers.by_ref().take(PRODUCERS) {
-        let transactor = Transactor {
+        let txn_producer = TxnProducer {
             has_epoch_per_transaction: number == 0,
-            late: faults.late.then(Late::default),
+            late: faults.late.then(DelayedRequests::default),
             dies: faults.orphans,
             pause_ms: PAUSE_MS,
-            ..transactor(number, Habits { bumps_epoch: workload.epoch_bumps, ..Habits::default() })
+            ..txn_producer(
+                number,
+                TxnProfile { bumps_epoch: workload.epoch_bumps, ..TxnProfile::default() },
+            )
         };
-        clients.spawn(transactor.run());
+        clients.spawn(txn_producer.run());
     }
     for number in numbers.by_ref().take(if workload.epoch_keepers { EPOCH_KEEPERS } else { 0 }) {
         // Small transactions with mixed outcomes, so that a missing marker changes an outcome.
-        let habits = Habits {
+        let profile = TxnProfile {
             keeps_epoch: true,
             commits_offsets: number.is_multiple_of(4),
             partition_probability: 0.2,
             commit_probability: 0.55,
             open_max_ms: 2 * PAUSE_MS,
-            ..Habits::default()
+            ..TxnProfile::default()
         };
-        clients.spawn(transactor(number, habits).run());
+        clients.spawn(txn_producer(number, profile).run());
     }
     for number in numbers.take(if workload.long_transactions { SLOW_PRODUCERS } else { 0 }) {
-        let habits = Habits {
+        let profile = TxnProfile {
             keeps_epoch: number.is_multiple_of(2),
             commits_offsets: false,
             // Some of them time out.
             open_max_ms: u64::from(LONG_TRANSACTION_MS.unsigned_abs()) * 5 / 4,
             timeout_ms: LONG_TRANSACTION_MS,
-            ..Habits::default()
+            ..TxnProfile::default()
         };
-        clients.spawn(transactor(number, habits).run());
+        clients.spawn(txn_producer(number, profile).run());
     }
     for partition in partitions(topic) {
         let (history, stop) = (Arc::clone(history), stop.clone());
-        let auditor = Auditor { router: router(), history, partition, stop };
-        clients.spawn(auditor.run());
+        let committed_consumer = CommittedConsumer { router: router(), history, partition, stop };
+        clients.spawn(committed_consumer.run());
     }
 }
 
-/// Reads everything that is committed, when all clients have stopped, and judges it.
-pub async fn judge(topic: &TopicPlan, history: &History, router: &mut Router, patience: Duration) {
+/// Reads and checks all committed records after the clients have stopped.
+pub async fn check(topic: &TopicSpec, history: &History, router: &mut Router, max_wait: Duration) {
     let mut reads = Vec::new();
     for partition in partitions(topic) {
         let end = history.transactional_end(&partition);
-        let Some(committed) = read_committed(router, &partition, end, patience).await else {
+        let Some(committed) = read_committed(router, &partition, end, max_wait).await else {
             history.unavailable(&format!("the end of the transactions of {partition}"));
             return;
         };
-        history.judge_reader(&partition, &committed);
+        history.check_reader(&partition, &committed);
         reads.extend(committed);
     }
-    history.judge_transactions(&reads);
+    history.check_transactions(&reads);
 }
 
 /// All partitions that transactions need, those of their coordinators included.
 #[must_use]
-pub fn involved(topic: &TopicPlan) -> Vec<Partition> {
+pub fn involved(topic: &TopicSpec) -> Vec<Partition> {
     let coordinators = (0..2).map(|number| Partition::new(STATE_TOPIC, number));
     partitions(topic).into_iter().chain(coordinators).collect()
 }
 
-fn partitions(topic: &TopicPlan) -> Vec<Partition> {
+fn partitions(topic: &TopicSpec) -> Vec<Partition> {
     (0..topic.partitions).map(|number| Partition::new(&topic.name, number)).collect()
 }

@@ -1,4 +1,4 @@
-//! Administration.
+//! Admin request helpers.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,15 +13,15 @@ use barnabas_wire::api::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_millis(200);
 const VERSION: i16 = 7;
 const CONFIGS_VERSION: i16 = 1;
 const ELECT_VERSION: i16 = 2;
 /// Timeout of requests that are sent once, during faults.
-const ONCE: Duration = Duration::from_secs(3);
+const SINGLE_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// `ElectionType.PREFERRED`.
 const PREFERRED: i8 = 0;
 /// `AlterConfigOp.OpType.SET`.
@@ -31,20 +31,20 @@ const DELETE: i8 = 1;
 
 /// A topic of a scenario.
 #[derive(Clone, Debug)]
-pub struct TopicPlan {
+pub struct TopicSpec {
     /// The name that the topic is created with.
     pub name: String,
     /// Number of partitions.
     pub partitions: i32,
-    /// Replicas of each.
+    /// Replication factor.
     pub replication: i16,
     /// The topic configs to create it with, as names and values.
     pub configs: Vec<(String, String)>,
 }
 
-/// Creates topics; tries until the cluster has them. Returns whether none of them existed.
-pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) -> bool {
-    let mut missing: Vec<&TopicPlan> = topics.iter().collect();
+/// Creates topics, retrying until they exist. Returns whether all of them were new.
+pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
+    let mut missing: Vec<&TopicSpec> = topics.iter().collect();
     let mut are_new = true;
     while !missing.is_empty() {
         let request = CreateTopicsRequest {
@@ -52,7 +52,7 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) -> bool {
             timeout_ms: 5_000,
             validate_only: false,
         };
-        if let Ok(response) = router.any(VERSION, &request, PATIENCE).await {
+        if let Ok(response) = router.any(VERSION, &request, REQUEST_TIMEOUT).await {
             let exists = |name: &str| {
                 response.topics.iter().any(|topic| {
                     topic.name == name
@@ -69,7 +69,7 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicPlan]) -> bool {
     are_new
 }
 
-/// Sets a config of a group; tries until the cluster has it.
+/// Sets a group config, retrying until it succeeds.
 pub async fn configure_group(router: &mut Router, group: &str, name: &str, value: &str) {
     let (group, configs) = (ConfigResource::group(group), [(name, Some(value))]);
     loop {
@@ -87,7 +87,7 @@ pub(super) async fn alter_configs(
     broker: SocketAddr,
     resource: &ConfigResource,
     configs: &[(&str, Option<&str>)],
-) -> Result<ErrorCode, Lost> {
+) -> Result<ErrorCode, NoResponse> {
     let config = |(name, value): &(&str, Option<&str>)| AlterableConfig {
         name: (*name).to_owned(),
         config_operation: if value.is_some() { SET } else { DELETE },
@@ -100,34 +100,34 @@ pub(super) async fn alter_configs(
     };
     let request =
         IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    let response = router.at(broker, CONFIGS_VERSION, &request, ONCE).await?;
-    Ok(response.responses.first().ok_or(Lost)?.error_code)
+    let response = router.at(broker, CONFIGS_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?;
+    Ok(response.responses.first().ok_or(NoResponse)?.error_code)
 }
 
 /// Sends one CreateTopics to any broker.
 pub(super) async fn create_topic(
     router: &mut Router,
-    plan: &TopicPlan,
+    plan: &TopicSpec,
     validate_only: bool,
-) -> Result<CreatableTopicResult, Lost> {
+) -> Result<CreatableTopicResult, NoResponse> {
     let topics = vec![creatable(plan)];
     let request = CreateTopicsRequest { topics, timeout_ms: 2_000, validate_only };
-    router.any(VERSION, &request, ONCE).await?.topics.pop().ok_or(Lost)
+    router.any(VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?.topics.pop().ok_or(NoResponse)
 }
 
 /// Requests the preferred leaders of some partitions of a topic, or of all partitions.
 pub(super) async fn elect_preferred(
     router: &mut Router,
     only: Option<(&str, Vec<i32>)>,
-) -> Result<(), Lost> {
+) -> Result<(), NoResponse> {
     let topic_partitions = only
         .map(|(topic, partitions)| vec![TopicPartitions { topic: topic.to_owned(), partitions }]);
     let request =
         ElectLeadersRequest { election_type: PREFERRED, topic_partitions, timeout_ms: 2_000 };
-    router.any(ELECT_VERSION, &request, ONCE).await.map(drop)
+    router.any(ELECT_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await.map(drop)
 }
 
-fn creatable(plan: &TopicPlan) -> CreatableTopic {
+fn creatable(plan: &TopicSpec) -> CreatableTopic {
     let config = |(name, value): &(String, String)| CreatableTopicConfig {
         name: name.clone(),
         value: Some(value.clone()),

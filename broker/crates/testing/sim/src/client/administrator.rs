@@ -1,4 +1,4 @@
-//! An administrator who creates topics and partitions, changes configs and elects leaders.
+//! Admin client that creates topics and partitions, changes configs and elects leaders.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::admin::{alter_configs, create_topic, elect_preferred};
-use super::{Lost, Router, TopicPlan};
-use crate::history::{Fact, History};
+use super::{NoResponse, Router, TopicSpec};
+use crate::history::{History, MetadataFact};
 
 const PARTITIONS_VERSION: i16 = 3;
-const REQUEST: Duration = Duration::from_secs(5);
-/// Partitions that it tries to create at most. Further requests are only validated.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum number of partitions to create. Further requests are validate-only.
 const PARTITIONS_MAX: usize = 8;
-/// Long enough for the observer to look at the nodes.
+/// Long enough for the observer to sample the nodes.
 const OBSERVED: Duration = Duration::from_millis(300);
 /// Topic configs without an effect on a simulation.
 const TOPIC_CONFIGS: [&str; 3] = ["retention.bytes", "max.message.bytes", "flush.ms"];
@@ -28,8 +28,8 @@ const TOPIC_CONFIGS: [&str; 3] = ["retention.bytes", "max.message.bytes", "flush
 pub struct Administrator {
     router: Router,
     history: Arc<History>,
-    /// The least replication factor and the configs of new topics.
-    template: TopicPlan,
+    /// Minimum replication factor and configs of new topics.
+    template: TopicSpec,
     brokers: i16,
     topics: Vec<Created>,
     requested_partitions: usize,
@@ -46,9 +46,9 @@ struct Created {
 }
 
 impl Administrator {
-    /// An administrator of a cluster with this many brokers, whose topics resemble `template`.
+    /// Creates a client for a cluster of `brokers` brokers. New topics are based on `template`.
     #[must_use]
-    pub fn new(router: Router, history: Arc<History>, template: TopicPlan, brokers: i16) -> Self {
+    pub fn new(router: Router, history: Arc<History>, template: TopicSpec, brokers: i16) -> Self {
         let topics = Vec::new();
         Self { router, history, template, brokers, topics, requested_partitions: 0, serial: 0 }
     }
@@ -59,7 +59,7 @@ impl Administrator {
             let pause = self.router.random().millis(100..1_500);
             tokio::time::sleep(pause).await;
             self.serial += 1;
-            // A request without a response promises nothing.
+            // A request without a response guarantees nothing.
             let _ = match self.router.random().index(10) {
                 0..5 => self.create_topic().await,
                 5 => self.add_partition().await,
@@ -70,13 +70,13 @@ impl Administrator {
         }
     }
 
-    async fn create_topic(&mut self) -> Result<(), Lost> {
+    async fn create_topic(&mut self) -> Result<(), NoResponse> {
         let random = self.router.random();
         let replication = random.pick(&[self.template.replication, self.brokers]);
         let is_real = self.requested_partitions < PARTITIONS_MAX && random.chance(0.5);
         self.requested_partitions += usize::from(is_real);
         let name = format!("created{}", self.serial);
-        let plan = TopicPlan { name, partitions: 1, replication, ..self.template.clone() };
+        let plan = TopicSpec { name, partitions: 1, replication, ..self.template.clone() };
         let since = Instant::now();
         let result = create_topic(&mut self.router, &plan, !is_real).await?;
         match result.error_code {
@@ -98,7 +98,7 @@ impl Administrator {
         Ok(())
     }
 
-    async fn add_partition(&mut self) -> Result<(), Lost> {
+    async fn add_partition(&mut self) -> Result<(), NoResponse> {
         if self.topics.is_empty() || self.requested_partitions >= PARTITIONS_MAX {
             return Ok(());
         }
@@ -112,14 +112,14 @@ impl Administrator {
             timeout_ms: 3_000,
             validate_only: false,
         };
-        let response = self.router.any(PARTITIONS_VERSION, &request, REQUEST).await?;
-        if response.results.first().ok_or(Lost)?.error_code == ErrorCode::NONE {
+        let response = self.router.any(PARTITIONS_VERSION, &request, REQUEST_TIMEOUT).await?;
+        if response.results.first().ok_or(NoResponse)?.error_code == ErrorCode::NONE {
             self.history.metadata_acknowledged(topic.fact());
         }
         Ok(())
     }
 
-    async fn configure_topic(&mut self) -> Result<(), Lost> {
+    async fn configure_topic(&mut self) -> Result<(), NoResponse> {
         let mut topics = self.topics.iter_mut();
         let unset = topics.find_map(|topic| Some((topic.unset_configs.pop()?, topic.name.clone())));
         let Some((name, topic)) = unset else { return Ok(()) };
@@ -127,7 +127,7 @@ impl Administrator {
         self.configure(ConfigResource::topic(topic), name, value).await
     }
 
-    async fn configure_group(&mut self) -> Result<(), Lost> {
+    async fn configure_group(&mut self) -> Result<(), NoResponse> {
         let group = ConfigResource::group(format!("configured{}", self.serial));
         self.configure(group, "share.auto.offset.reset", "earliest".to_owned()).await
     }
@@ -138,19 +138,27 @@ impl Administrator {
         resource: ConfigResource,
         name: &str,
         value: String,
-    ) -> Result<(), Lost> {
+    ) -> Result<(), NoResponse> {
         let broker = self.router.random().pick(self.router.bootstrap());
         let configs = [(name, Some(value.as_str()))];
         if alter_configs(&mut self.router, broker, &resource, &configs).await? != ErrorCode::NONE {
-            return Err(Lost);
+            return Err(NoResponse);
         }
-        self.history.metadata_acknowledged(Fact::Config { resource, name: name.to_owned(), value });
+        self.history.metadata_acknowledged(MetadataFact::Config {
+            resource,
+            name: name.to_owned(),
+            value,
+        });
         Ok(())
     }
 }
 
 impl Created {
-    fn fact(&self) -> Fact {
-        Fact::Partition { topic: self.name.clone(), id: self.id.0, number: self.partitions - 1 }
+    fn fact(&self) -> MetadataFact {
+        MetadataFact::Partition {
+            topic: self.name.clone(),
+            id: self.id.0,
+            number: self.partitions - 1,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The only committer of a group, as a consumer without members.
+//! A standalone consumer that is the only committer of its group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,18 +6,18 @@ use std::time::Duration;
 use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 
-use super::offsets::{Committing, commit, committed};
-use super::{Lost, Router};
+use super::offsets::{CommitIdentity, commit, committed};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition};
 
 const BACKOFF: Duration = Duration::from_millis(100);
 
-/// Commits ever higher offsets, and asks for them.
+/// Commits increasing offsets and fetches them back.
 #[derive(Debug)]
 pub struct Committer {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down the answers.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// The group that it commits offsets for.
     pub group: String,
@@ -25,23 +25,24 @@ pub struct Committer {
     pub partition: Partition,
     /// Mean pause between two commits, ms.
     pub pause_ms: u64,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
 impl Committer {
-    /// Runs until stopped, then checks the last commit: returns whether that was possible.
+    /// Runs until stopped. Returns the client for the final check.
     pub async fn run(mut self) -> Self {
         let mut offset = 0;
-        let alone = Committing::without_members();
+        let standalone = CommitIdentity::without_members();
         while !*self.stop.borrow() {
             offset += 1;
             self.history.committing(&self.group, &self.partition, offset);
-            match commit(&mut self.router, &self.group, &alone, &self.partition, offset).await {
+            match commit(&mut self.router, &self.group, &standalone, &self.partition, offset).await
+            {
                 Ok(ErrorCode::NONE) => {
                     self.history.committed(&self.group, &self.partition, offset);
                 }
-                Ok(_) | Err(Lost) => self.router.forget_coordinator(&self.group),
+                Ok(_) | Err(NoResponse) => self.router.invalidate_coordinator(&self.group),
             }
             if self.router.random().chance(0.3) {
                 self.check().await;
@@ -52,14 +53,14 @@ impl Committer {
         self
     }
 
-    /// Asks for the committed offset once everything is well again.
-    pub async fn check_finally(mut self, patience: Duration) {
-        let asked = async {
+    /// Checks the committed offset after the cluster has recovered.
+    pub async fn check_finally(mut self, max_wait: Duration) {
+        let retries = async {
             while !self.check().await {
                 tokio::time::sleep(BACKOFF).await;
             }
         };
-        if tokio::time::timeout(patience, asked).await.is_err() {
+        if tokio::time::timeout(max_wait, retries).await.is_err() {
             self.history.unavailable(&format!("offsets of {}", self.group));
         }
     }
@@ -70,8 +71,8 @@ impl Committer {
                 self.history.fetched_commit(&self.group, &self.partition, offset);
                 true
             }
-            Ok(Err(_)) | Err(Lost) => {
-                self.router.forget_coordinator(&self.group);
+            Ok(Err(_)) | Err(NoResponse) => {
+                self.router.invalidate_coordinator(&self.group);
                 false
             }
         }

@@ -20,21 +20,21 @@ use tokio::task::AbortHandle;
 
 use crate::network::{HostNetwork, SimStream};
 
-/// How long a client waits for a connection.
-const CONNECT: Duration = Duration::from_secs(5);
-/// How long a broker may take for one step of an authentication.
-const LOGIN: Duration = Duration::from_secs(5);
+/// Connection timeout.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout of each SASL request.
+const SASL_TIMEOUT: Duration = Duration::from_secs(5);
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
-/// Frames of a broker are shorter, unless it is broken.
+/// Maximum size of a valid response frame.
 const FRAME_MAX: usize = 64 << 20;
 
-/// The connection ended, or no answer came: the request was done or not.
+/// The connection closed or the request timed out, so the outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the connection was lost")]
-pub struct Lost;
+pub struct NoResponse;
 
-/// A connection to a broker; clones share it. Answers come in the order of the requests.
+/// A connection to a broker, shared by clones. Responses arrive in request order.
 #[derive(Clone, Debug)]
 pub(super) struct Connection {
     shared: Arc<Shared>,
@@ -49,9 +49,8 @@ struct Shared {
     reader: Mutex<Option<AbortHandle>>,
 }
 
-/// An answer that is awaited.
 #[derive(Debug)]
-pub(super) struct Answer<R> {
+pub(super) struct PendingResponse<R> {
     connection: Connection,
     version: i16,
     frame: oneshot::Receiver<Bytes>,
@@ -59,9 +58,9 @@ pub(super) struct Answer<R> {
 }
 
 impl Connection {
-    pub(super) async fn open(network: &HostNetwork, to: SocketAddr) -> Result<Self, Lost> {
-        let opened = tokio::time::timeout(CONNECT, network.connect(to)).await;
-        let stream = opened.map_err(|_| Lost)?.map_err(|_| Lost)?;
+    pub(super) async fn open(network: &HostNetwork, to: SocketAddr) -> Result<Self, NoResponse> {
+        let opened = tokio::time::timeout(CONNECT_TIMEOUT, network.connect(to)).await;
+        let stream = opened.map_err(|_| NoResponse)?.map_err(|_| NoResponse)?;
         let (reader, writer) = split(stream);
         let shared = Arc::new(Shared {
             pending: Mutex::default(),
@@ -74,24 +73,28 @@ impl Connection {
         Ok(Self { shared, writer: Arc::new(tokio::sync::Mutex::new(writer)) })
     }
 
-    /// Says who the client is. Returns whether the broker lets it in.
-    pub(super) async fn log_in(&self, login: &Login, nonce: String) -> Result<bool, Lost> {
+    /// Authenticates with SASL. Returns whether the broker accepted the credentials.
+    pub(super) async fn authenticate(
+        &self,
+        login: &Login,
+        nonce: String,
+    ) -> Result<bool, NoResponse> {
         let mechanism = login.mechanism.name().to_owned();
         let request = SaslHandshakeRequest { mechanism };
-        let agreed = self.call(HANDSHAKE_VERSION, &request, LOGIN).await?;
-        if agreed.error_code != ErrorCode::NONE {
-            return Err(Lost);
+        let handshake = self.call(HANDSHAKE_VERSION, &request, SASL_TIMEOUT).await?;
+        if handshake.error_code != ErrorCode::NONE {
+            return Err(NoResponse);
         }
         let (mut message, mut proof) = login.begin(nonce);
         loop {
             let request = SaslAuthenticateRequest { auth_bytes: SecretBytes(message.into()) };
-            let answer = self.call(AUTHENTICATE_VERSION, &request, LOGIN).await?;
-            match answer.error_code {
+            let response = self.call(AUTHENTICATE_VERSION, &request, SASL_TIMEOUT).await?;
+            match response.error_code {
                 ErrorCode::NONE => {}
                 ErrorCode::SASL_AUTHENTICATION_FAILED => return Ok(false),
-                _ => return Err(Lost),
+                _ => return Err(NoResponse),
             }
-            match proof.next(&answer.auth_bytes.0).map_err(|_| Lost)? {
+            match proof.next(&response.auth_bytes.0).map_err(|_| NoResponse)? {
                 Some(next) => message = next,
                 None => return Ok(true),
             }
@@ -109,34 +112,40 @@ impl Connection {
         }
     }
 
-    /// Sends a request; the answer may be awaited later.
+    /// Sends a request without waiting for the response.
     pub(super) async fn send<R: Request>(
         &self,
         version: i16,
         request: &R,
-    ) -> Result<Answer<R>, Lost> {
+    ) -> Result<PendingResponse<R>, NoResponse> {
         let correlation = self.shared.next.fetch_add(1, Ordering::Relaxed);
-        let frame = encode_request(version, correlation, Some("sim"), request).map_err(|_| Lost)?;
+        let frame =
+            encode_request(version, correlation, Some("sim"), request).map_err(|_| NoResponse)?;
         let (sender, receiver) = oneshot::channel();
         let mut writer = self.writer.lock().await;
         if !self.is_open() {
-            return Err(Lost);
+            return Err(NoResponse);
         }
         lock(&self.shared.pending).push_back((correlation, sender));
         if writer.write_all(&frame.bytes).await.is_err() {
             self.close();
-            return Err(Lost);
+            return Err(NoResponse);
         }
-        Ok(Answer { connection: self.clone(), version, frame: receiver, request: PhantomData })
+        Ok(PendingResponse {
+            connection: self.clone(),
+            version,
+            frame: receiver,
+            request: PhantomData,
+        })
     }
 
     /// Sends encoded requests in one write and disconnects without reading a response.
-    pub(super) async fn hang_up_after(&self, frames: &[u8]) -> Result<(), Lost> {
+    pub(super) async fn send_and_close(&self, frames: &[u8]) -> Result<(), NoResponse> {
         let mut writer = self.writer.lock().await;
         let written = writer.write_all(frames).await;
         let closed = writer.shutdown().await;
         self.close();
-        written.and(closed).map_err(|_| Lost)
+        written.and(closed).map_err(|_| NoResponse)
     }
 
     pub(super) async fn call<R: Request>(
@@ -144,26 +153,26 @@ impl Connection {
         version: i16,
         request: &R,
         timeout: Duration,
-    ) -> Result<R::Response, Lost> {
+    ) -> Result<R::Response, NoResponse> {
         let called = async { self.send(version, request).await?.receive(timeout).await };
-        let Ok(answer) = tokio::time::timeout(timeout, called).await else {
+        let Ok(response) = tokio::time::timeout(timeout, called).await else {
             self.close();
-            return Err(Lost);
+            return Err(NoResponse);
         };
-        answer
+        response
     }
 }
 
-impl<R: Request> Answer<R> {
-    /// Waits for the answer; without one in time, the connection is given up.
-    pub(super) async fn receive(self, timeout: Duration) -> Result<R::Response, Lost> {
+impl<R: Request> PendingResponse<R> {
+    /// Waits for the response. Closes the connection on timeout.
+    pub(super) async fn receive(self, timeout: Duration) -> Result<R::Response, NoResponse> {
         let Ok(Ok(frame)) = tokio::time::timeout(timeout, self.frame).await else {
             self.connection.close();
-            return Err(Lost);
+            return Err(NoResponse);
         };
         let mut decoder = Decoder::new(frame);
-        ResponseHeader::decode(&mut decoder, R::KEY, self.version).map_err(|_| Lost)?;
-        R::Response::decode(&mut decoder, self.version).map_err(|_| Lost)
+        ResponseHeader::decode(&mut decoder, R::KEY, self.version).map_err(|_| NoResponse)?;
+        R::Response::decode(&mut decoder, self.version).map_err(|_| NoResponse)
     }
 }
 

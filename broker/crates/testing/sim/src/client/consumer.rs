@@ -1,4 +1,4 @@
-//! Consumers of one partition, and the reading of everything at the end.
+//! Single-partition consumers, and the final full read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,26 +9,26 @@ use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, Partit
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition, Read, Value};
 
 const VERSION: i16 = 11;
 const BACKOFF: Duration = Duration::from_millis(100);
-const REQUEST: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const WAIT_MS: i32 = 500;
-/// The isolation level of those who read everything.
+/// `IsolationLevel.READ_UNCOMMITTED`.
 const UNCOMMITTED: i8 = 0;
 
-/// Reads a partition from the beginning, over and over.
+/// Consumes a partition from the beginning, occasionally seeking backwards.
 #[derive(Debug)]
 pub struct Consumer {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it read.
+    /// The history that records the results.
     pub history: Arc<History>,
-    /// The partition that it reads.
+    /// The partition to consume.
     pub partition: Partition,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
@@ -39,7 +39,7 @@ impl Consumer {
         while !*self.stop.borrow() {
             match fetch(&mut self.router, &self.partition, offset, WAIT_MS).await {
                 Ok(fetched) => {
-                    fetched.note(&self.history, &self.partition, offset);
+                    fetched.record(&self.history, &self.partition, offset);
                     offset = fetched.next(offset);
                     if offset > 0 && self.router.random().chance(0.002) {
                         let back = self.router.random().within(0..offset.unsigned_abs());
@@ -52,7 +52,7 @@ impl Consumer {
                     tokio::time::sleep(BACKOFF).await;
                 }
                 Err(_) => {
-                    self.router.forget_leader(&self.partition);
+                    self.router.invalidate_leader(&self.partition);
                     tokio::time::sleep(BACKOFF).await;
                 }
             }
@@ -60,29 +60,30 @@ impl Consumer {
     }
 }
 
-/// Reads a partition from the first record that nobody asked to delete to the high watermark, and
-/// at least to the end that clients have seen.
+/// Reads a partition from the highest requested deletion offset to the high watermark, and at least
+/// to the end offset that clients have seen.
 ///
 /// # Errors
-/// The code of the last failure, when it cannot be read for so long.
+///
+/// Returns the last error code on timeout.
 pub async fn read_all(
     router: &mut Router,
     partition: &Partition,
     history: &History,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Result<Vec<Read>, ErrorCode> {
-    let deadline = tokio::time::Instant::now() + patience;
+    let deadline = tokio::time::Instant::now() + max_wait;
     let end = history.end(partition);
     let mut all = Vec::new();
     let mut offset = history.start(partition);
     loop {
         match fetch(router, partition, offset, 0).await {
             Ok(fetched) => {
-                fetched.note(history, partition, offset);
+                fetched.record(history, partition, offset);
                 offset = fetched.next(offset);
                 all.extend(fetched.decoded.reads);
-                let everything = offset >= fetched.high_watermark.max(end);
-                if everything {
+                let is_complete = offset >= fetched.high_watermark.max(end);
+                if is_complete {
                     return Ok(all);
                 }
                 // Records above a high watermark that does not advance are not known to be lost.
@@ -95,7 +96,7 @@ pub async fn read_all(
             }
             Err(code) if tokio::time::Instant::now() > deadline => return Err(code),
             Err(_) => {
-                router.forget_leader(partition);
+                router.invalidate_leader(partition);
                 tokio::time::sleep(BACKOFF).await;
             }
         }
@@ -110,14 +111,14 @@ struct Fetched {
 impl Fetched {
     fn next(&self, offset: i64) -> i64 {
         let last = self.decoded.reads.last().map(|read| read.offset + 1);
-        // What is damaged is left out: another leader may have it intact.
-        self.decoded.damaged.map(|(_, end)| end).or(last).unwrap_or(offset)
+        // Skip a corrupt batch; another leader may have an intact copy.
+        self.decoded.corrupt.map(|(_, end)| end).or(last).unwrap_or(offset)
     }
 
-    fn note(&self, history: &History, partition: &Partition, offset: i64) {
+    fn record(&self, history: &History, partition: &Partition, offset: i64) {
         history.read(partition, offset, &self.decoded.reads);
-        if let Some((base, end)) = self.decoded.damaged {
-            history.damaged(partition, base, end);
+        if let Some((base, end)) = self.decoded.corrupt {
+            history.corrupt_batch(partition, base, end);
         }
     }
 }
@@ -128,23 +129,23 @@ async fn fetch(
     offset: i64,
     max_wait_ms: i32,
 ) -> Result<Fetched, ErrorCode> {
-    let data = ask(router, partition, offset, max_wait_ms, UNCOMMITTED).await?;
+    let data = fetch_partition(router, partition, offset, max_wait_ms, UNCOMMITTED).await?;
     let decoded = reads(&data, offset).map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
     Ok(Fetched { high_watermark: data.high_watermark, decoded })
 }
 
-/// Asks the leader for the records of a partition from an offset on.
-pub(super) async fn ask(
+/// Fetches from the partition leader, starting at `offset`.
+pub(super) async fn fetch_partition(
     router: &mut Router,
     partition: &Partition,
     offset: i64,
     max_wait_ms: i32,
     isolation_level: i8,
 ) -> Result<PartitionData, ErrorCode> {
-    let lost = |_: Lost| ErrorCode::NETWORK_EXCEPTION;
+    let lost = |_: NoResponse| ErrorCode::NETWORK_EXCEPTION;
     let connection = router.leader(partition).await.map_err(lost)?;
     let max_bytes = if router.random().chance(0.2) { 200 } else { 1 << 20 };
-    let wanted = FetchPartition {
+    let requested = FetchPartition {
         partition: partition.number,
         fetch_offset: offset,
         current_leader_epoch: router.leader_epoch(partition),
@@ -160,12 +161,12 @@ pub(super) async fn ask(
         session_epoch: -1,
         topics: vec![FetchTopic {
             topic: partition.topic.to_string(),
-            partitions: vec![wanted],
+            partitions: vec![requested],
             ..FetchTopic::default()
         }],
         ..FetchRequest::default()
     };
-    let response = connection.call(VERSION, &request, REQUEST).await.map_err(lost)?;
+    let response = connection.call(VERSION, &request, REQUEST_TIMEOUT).await.map_err(lost)?;
     if response.error_code != ErrorCode::NONE {
         return Err(response.error_code);
     }
@@ -180,13 +181,12 @@ fn reads(data: &PartitionData, offset: i64) -> Result<Decoded, BatchError> {
     decode(bytes.unwrap_or_default(), offset)
 }
 
-/// What is in batches.
 #[derive(Debug, Default)]
 struct Decoded {
-    /// Up to the first batch that is damaged.
+    /// Records before the first corrupt batch.
     reads: Vec<Read>,
-    /// Its base offset and end.
-    damaged: Option<(i64, i64)>,
+    /// Base and end offset of the first corrupt batch.
+    corrupt: Option<(i64, i64)>,
 }
 
 /// The records of batches, at and above an offset.
@@ -195,7 +195,7 @@ fn decode(bytes: Bytes, offset: i64) -> Result<Decoded, BatchError> {
     for batch in Batches::new(bytes) {
         let batch = batch?;
         if batch.verify().is_err() {
-            found.damaged = Some((batch.header.base_offset, batch.header.next_offset()));
+            found.corrupt = Some((batch.header.base_offset, batch.header.next_offset()));
             break;
         }
         if batch.header.is_control() {

@@ -1,4 +1,4 @@
-//! An administrator who deletes old records.
+//! Admin client that sends DeleteRecords.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,22 +9,22 @@ use barnabas_wire::api::delete_records::{
 };
 use tokio::sync::watch;
 
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition};
 
 const VERSION: i16 = 2;
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Moves the starts of logs up until it is stopped; now and then it asks for less than before.
+/// Advances log start offsets, sometimes requesting a lower offset than before.
 #[derive(Debug)]
 pub struct Deleter {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what may be gone.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// The partitions that it may delete records from.
     pub partitions: Vec<Partition>,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
@@ -36,32 +36,33 @@ impl Deleter {
             tokio::time::sleep(pause).await;
             let partition = self.router.random().index(self.partitions.len());
             let partition = self.partitions[partition].clone();
-            // Half of it stays, for the checks at the end.
+            // Keep half of the log for the final checks.
             let most = self.history.end(&partition).unsigned_abs() / 2;
             let before = self.router.random().within(0..most + 1);
             let before = i64::try_from(before).unwrap_or(0);
             self.history.deleting(&partition, before);
             match self.delete(&partition, before).await {
                 Ok((ErrorCode::NONE, start)) => self.history.deleted(&partition, before, start),
-                Ok(_) | Err(Lost) => self.router.forget_leader(&partition),
+                Ok(_) | Err(NoResponse) => self.router.invalidate_leader(&partition),
             }
         }
     }
 
-    /// The code, and where the log starts now.
+    /// Returns the error code and the new log start offset.
     async fn delete(
         &mut self,
         partition: &Partition,
         before: i64,
-    ) -> Result<(ErrorCode, i64), Lost> {
+    ) -> Result<(ErrorCode, i64), NoResponse> {
         let connection = self.router.leader(partition).await?;
-        let asked = DeleteRecordsPartition { partition_index: partition.number, offset: before };
+        let requested =
+            DeleteRecordsPartition { partition_index: partition.number, offset: before };
         let topic =
-            DeleteRecordsTopic { name: partition.topic.to_string(), partitions: vec![asked] };
+            DeleteRecordsTopic { name: partition.topic.to_string(), partitions: vec![requested] };
         let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 5_000 };
-        let response = connection.call(VERSION, &request, PATIENCE).await?;
-        let topic = response.topics.first().ok_or(Lost)?;
-        let answer = topic.partitions.first().ok_or(Lost)?;
-        Ok((answer.error_code, answer.low_watermark))
+        let response = connection.call(VERSION, &request, REQUEST_TIMEOUT).await?;
+        let topic = response.topics.first().ok_or(NoResponse)?;
+        let result = topic.partitions.first().ok_or(NoResponse)?;
+        Ok((result.error_code, result.low_watermark))
     }
 }

@@ -7,7 +7,7 @@ use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 
 use super::producer::produce_once;
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::{History, KeyedWrite, Partition, Value};
 
 /// Writes to a compacted topic with `acks=all`, and never sends a batch twice.
@@ -19,7 +19,7 @@ pub struct KeyedProducer {
     pub history: Arc<History>,
     /// Makes its keys and values unique.
     pub number: u32,
-    /// The partition that it writes to.
+    /// The partition to produce to.
     pub partition: Partition,
     /// Mean pause between two batches, ms.
     pub pause_ms: u64,
@@ -46,14 +46,14 @@ impl KeyedProducer {
             let write = match produce_once(&mut self.router, &self.partition, batch).await {
                 Ok(ErrorCode::NONE) => KeyedWrite::Acknowledged,
                 Ok(_) => KeyedWrite::Failed,
-                Err(Lost) => KeyedWrite::Unanswered,
+                Err(NoResponse) => KeyedWrite::NoResponse,
             };
             self.history.wrote_keys(&self.partition, &values, write);
         }
     }
 }
 
-/// Appends the value with its key, or the tombstone that it stands for.
+/// Appends the value with its key, or the corresponding tombstone.
 pub(super) fn append_keyed(batch: &mut BatchBuilder, value: Value) {
     let text = (!value.is_tombstone()).then(|| value.to_string());
     let key = value.key();

@@ -1,4 +1,4 @@
-//! A member of a group, which shares partitions with others and commits for those that it has.
+//! A classic group member that commits offsets for its assigned partitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use barnabas_wire::{ErrorCode, Request};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use super::offsets::{CLASSIC_VERSION, Committing, commit, committed};
-use super::{Lost, Router};
+use super::offsets::{CLASSIC_VERSION, CommitIdentity, commit, committed};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition};
 
 const JOIN_VERSION: i16 = 9;
@@ -23,17 +23,17 @@ const SYNC_VERSION: i16 = 5;
 const HEARTBEAT_VERSION: i16 = 4;
 const LEAVE_VERSION: i16 = 5;
 const BACKOFF: Duration = Duration::from_millis(100);
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const SESSION_MS: i32 = 6_000;
 const REBALANCE_MS: i32 = 4_000;
 const PROTOCOL: &str = "share-alike";
 
-/// Joins, commits ever higher offsets for what it is given, leaves or dies, and joins again.
+/// Joins, commits increasing offsets, leaves or crashes, and rejoins.
 #[derive(Debug)]
 pub struct Member {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down the answers.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// The id of the group that it joins.
     pub group: String,
@@ -41,15 +41,15 @@ pub struct Member {
     pub partitions: Vec<Partition>,
     /// Mean pause between two commits, ms.
     pub pause_ms: u64,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
-    /// As the coordinator knows it.
+    /// Member id assigned by the coordinator.
     pub id: String,
 }
 
-struct Turn {
-    by: Committing,
-    /// The next offset of each partition that it has.
+struct Generation {
+    by: CommitIdentity,
+    /// Next offset of each assigned partition.
     next: BTreeMap<Partition, i64>,
 }
 
@@ -57,16 +57,16 @@ impl Member {
     /// Runs until stopped.
     pub async fn run(mut self) {
         while !*self.stop.borrow() {
-            let Some(mut turn) = self.join().await else {
+            let Some(mut current) = self.join().await else {
                 tokio::time::sleep(BACKOFF).await;
                 continue;
             };
-            while !*self.stop.borrow() && self.work(&mut turn).await {}
+            while !*self.stop.borrow() && self.work(&mut current).await {}
         }
         self.leave().await;
     }
 
-    async fn join(&mut self) -> Option<Turn> {
+    async fn join(&mut self) -> Option<Generation> {
         let request = JoinGroupRequest {
             group_id: self.group.clone(),
             session_timeout_ms: SESSION_MS,
@@ -79,8 +79,8 @@ impl Member {
             }],
             ..JoinGroupRequest::default()
         };
-        let joined = self.ask(JOIN_VERSION, &request).await.ok()?;
-        match self.judge(joined.error_code) {
+        let joined = self.send(JOIN_VERSION, &request).await.ok()?;
+        match self.handle_error(joined.error_code) {
             ErrorCode::NONE => self.sync(joined).await,
             ErrorCode::MEMBER_ID_REQUIRED => {
                 self.id = joined.member_id;
@@ -90,12 +90,12 @@ impl Member {
         }
     }
 
-    async fn sync(&mut self, joined: JoinGroupResponse) -> Option<Turn> {
+    async fn sync(&mut self, joined: JoinGroupResponse) -> Option<Generation> {
         self.id.clone_from(&joined.member_id);
         let members: Vec<_> = joined.members.iter().map(|member| &member.member_id).collect();
         let assignment = |(index, member): (usize, &&String)| SyncGroupRequestAssignment {
             member_id: (*member).clone(),
-            assignment: self.share(index, members.len()),
+            assignment: self.assignment_for(index, members.len()),
         };
         let request = SyncGroupRequest {
             group_id: self.group.clone(),
@@ -106,58 +106,58 @@ impl Member {
             assignments: members.iter().enumerate().map(assignment).collect(),
             ..SyncGroupRequest::default()
         };
-        let synced = self.ask(SYNC_VERSION, &request).await.ok()?;
-        if self.judge(synced.error_code) != ErrorCode::NONE {
+        let synced = self.send(SYNC_VERSION, &request).await.ok()?;
+        if self.handle_error(synced.error_code) != ErrorCode::NONE {
             return None;
         }
         let (member, generation) = (self.id.clone(), joined.generation_id);
-        let by = Committing { member, generation, version: CLASSIC_VERSION };
-        let mut turn = Turn { by, next: BTreeMap::new() };
+        let by = CommitIdentity { member, generation, version: CLASSIC_VERSION };
+        let mut current = Generation { by, next: BTreeMap::new() };
         for number in &synced.assignment {
             let partition = self.partitions.get(usize::from(*number))?.clone();
-            let Committing { member, generation, .. } = &turn.by;
+            let CommitIdentity { member, generation, .. } = &current.by;
             self.history.owned(&self.group, *generation, &partition, member);
             let found = committed(&mut self.router, &self.group, &partition).await;
             let Ok(Ok(offset)) = found else {
-                self.router.forget_coordinator(&self.group);
+                self.router.invalidate_coordinator(&self.group);
                 return None;
             };
             self.history.fetched_commit(&self.group, &partition, offset);
-            turn.next.insert(partition, offset.max(0) + 1);
+            current.next.insert(partition, offset.max(0) + 1);
         }
-        Some(turn)
+        Some(current)
     }
 
     /// Indexes of the partitions that a member gets.
-    fn share(&self, index: usize, of: usize) -> Bytes {
+    fn assignment_for(&self, index: usize, of: usize) -> Bytes {
         let numbers = 0..u8::try_from(self.partitions.len()).unwrap_or(u8::MAX);
         numbers.filter(|number| usize::from(*number) % of == index).collect()
     }
 
-    /// One round; false: it has to join again.
-    async fn work(&mut self, turn: &mut Turn) -> bool {
+    /// Sends one heartbeat and commits. Returns `false` if the member must rejoin.
+    async fn work(&mut self, current: &mut Generation) -> bool {
         let pause = self.router.random().millis(0..self.pause_ms * 2 + 1);
         tokio::time::sleep(pause).await;
         let heartbeat = HeartbeatRequest {
             group_id: self.group.clone(),
-            generation_id: turn.by.generation,
-            member_id: turn.by.member.clone(),
+            generation_id: current.by.generation,
+            member_id: current.by.member.clone(),
             ..HeartbeatRequest::default()
         };
-        let Ok(answer) = self.ask(HEARTBEAT_VERSION, &heartbeat).await else { return true };
-        if !self.may_go_on(answer.error_code) {
+        let Ok(response) = self.send(HEARTBEAT_VERSION, &heartbeat).await else { return true };
+        if !self.keeps_assignment(response.error_code) {
             return false;
         }
-        for (partition, next) in &mut turn.next {
+        for (partition, next) in &mut current.next {
             self.history.committing(&self.group, partition, *next);
-            let code = commit(&mut self.router, &self.group, &turn.by, partition, *next).await;
+            let code = commit(&mut self.router, &self.group, &current.by, partition, *next).await;
             match code {
                 Ok(ErrorCode::NONE) => {
                     self.history.committed(&self.group, partition, *next);
                     *next += 1;
                 }
-                Ok(code) => return self.may_go_on(code),
-                Err(Lost) => self.router.forget_coordinator(&self.group),
+                Ok(code) => return self.keeps_assignment(code),
+                Err(NoResponse) => self.router.invalidate_coordinator(&self.group),
             }
         }
         if self.router.random().chance(0.01) {
@@ -165,16 +165,16 @@ impl Member {
             return false;
         }
         if self.router.random().chance(0.01) {
-            // It died, and another one comes.
+            // Simulate a crash and rejoin as a new member.
             self.id.clear();
             return false;
         }
         true
     }
 
-    /// Whether a member keeps what it was given after such an answer.
-    fn may_go_on(&mut self, code: ErrorCode) -> bool {
-        let code = self.judge(code);
+    /// Whether the member keeps its assignment after this error code.
+    fn keeps_assignment(&mut self, code: ErrorCode) -> bool {
+        let code = self.handle_error(code);
         ![
             ErrorCode::REBALANCE_IN_PROGRESS,
             ErrorCode::ILLEGAL_GENERATION,
@@ -183,14 +183,14 @@ impl Member {
         .contains(&code)
     }
 
-    fn judge(&mut self, code: ErrorCode) -> ErrorCode {
+    fn handle_error(&mut self, code: ErrorCode) -> ErrorCode {
         match code {
             ErrorCode::UNKNOWN_MEMBER_ID => self.id.clear(),
             ErrorCode::NONE
             | ErrorCode::MEMBER_ID_REQUIRED
             | ErrorCode::REBALANCE_IN_PROGRESS
             | ErrorCode::ILLEGAL_GENERATION => {}
-            _ => self.router.forget_coordinator(&self.group),
+            _ => self.router.invalidate_coordinator(&self.group),
         }
         code
     }
@@ -208,12 +208,16 @@ impl Member {
             members,
             ..LeaveGroupRequest::default()
         };
-        let _ = self.ask(LEAVE_VERSION, &request).await;
+        let _ = self.send(LEAVE_VERSION, &request).await;
     }
 
-    async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Lost> {
+    async fn send<R: Request>(
+        &mut self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, NoResponse> {
         let connection = self.router.coordinator(&self.group).await?;
-        let answer = connection.call(version, request, REQUEST).await;
-        answer.inspect_err(|Lost| self.router.forget_coordinator(&self.group))
+        let response = connection.call(version, request, REQUEST_TIMEOUT).await;
+        response.inspect_err(|NoResponse| self.router.invalidate_coordinator(&self.group))
     }
 }

@@ -1,4 +1,4 @@
-//! Committing and asking for the offset of one partition.
+//! OffsetCommit and OffsetFetch for a single partition.
 
 use std::time::Duration;
 
@@ -10,25 +10,25 @@ use barnabas_wire::api::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::Partition;
 
-/// OffsetCommit of groups whose members assign the partitions, or that have none.
+/// OffsetCommit version for classic groups and standalone consumers.
 pub(super) const CLASSIC_VERSION: i16 = 8;
-/// OffsetCommit of members whose coordinator assigns the partitions.
+/// OffsetCommit version for groups with server-side assignment.
 pub(super) const CONSUMER_VERSION: i16 = 9;
 const FETCH_VERSION: i16 = 8;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Who commits: a member of a generation, or nobody.
+/// Member id and generation of a commit. Unset for a standalone consumer.
 #[derive(Clone, Debug)]
-pub(super) struct Committing {
+pub(super) struct CommitIdentity {
     pub(super) member: String,
     pub(super) generation: i32,
     pub(super) version: i16,
 }
 
-impl Committing {
+impl CommitIdentity {
     pub(super) fn without_members() -> Self {
         Self { member: String::new(), generation: -1, version: CLASSIC_VERSION }
     }
@@ -37,20 +37,20 @@ impl Committing {
 pub(super) async fn commit(
     router: &mut Router,
     group: &str,
-    by: &Committing,
+    by: &CommitIdentity,
     partition: &Partition,
     offset: i64,
-) -> Result<ErrorCode, Lost> {
+) -> Result<ErrorCode, NoResponse> {
     let connection = router.coordinator(group).await?;
     let request = commit_request(group, by, partition, offset);
-    let response = connection.call(by.version, &request, REQUEST).await?;
-    let answer = response.topics.first().and_then(|topic| topic.partitions.first());
-    Ok(answer.ok_or(Lost)?.error_code)
+    let response = connection.call(by.version, &request, REQUEST_TIMEOUT).await?;
+    let result = response.topics.first().and_then(|topic| topic.partitions.first());
+    Ok(result.ok_or(NoResponse)?.error_code)
 }
 
 pub(super) fn commit_request(
     group: &str,
-    by: &Committing,
+    by: &CommitIdentity,
     partition: &Partition,
     offset: i64,
 ) -> OffsetCommitRequest {
@@ -72,12 +72,12 @@ pub(super) fn commit_request(
     }
 }
 
-/// -1: there is none.
+/// Fetches the committed offset; -1 if there is none.
 pub(super) async fn committed(
     router: &mut Router,
     group: &str,
     partition: &Partition,
-) -> Result<Result<i64, ErrorCode>, Lost> {
+) -> Result<Result<i64, ErrorCode>, NoResponse> {
     let connection = router.coordinator(group).await?;
     let request = OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
@@ -92,13 +92,13 @@ pub(super) async fn committed(
         require_stable: true,
         ..OffsetFetchRequest::default()
     };
-    let response = connection.call(FETCH_VERSION, &request, REQUEST).await?;
-    let group = response.groups.first().ok_or(Lost)?;
+    let response = connection.call(FETCH_VERSION, &request, REQUEST_TIMEOUT).await?;
+    let group = response.groups.first().ok_or(NoResponse)?;
     if group.error_code != ErrorCode::NONE {
         return Ok(Err(group.error_code));
     }
     let topic = group.topics.first();
-    let found = topic.and_then(|topic| topic.partitions.first()).ok_or(Lost)?;
+    let found = topic.and_then(|topic| topic.partitions.first()).ok_or(NoResponse)?;
     if found.error_code != ErrorCode::NONE {
         return Ok(Err(found.error_code));
     }

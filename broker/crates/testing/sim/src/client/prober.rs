@@ -8,18 +8,19 @@ use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
 use tokio::time::Instant;
 
 use super::producer::produce_once;
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::clock::EPOCH_MS;
 use crate::history::Partition;
 
 const INIT_VERSION: i16 = 4;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
 
-/// Writes a record with `acks=all`, with retries until the deadline.
+/// Writes a record with `acks=all`, retrying until the deadline.
 ///
 /// # Errors
-/// The last error code.
+///
+/// Returns the last error code.
 pub async fn probe_write(
     router: &mut Router,
     partition: &Partition,
@@ -51,20 +52,20 @@ pub async fn probe_transactional_id(
     };
     loop {
         let result = async {
-            let coordinator = router.coordinator_of_transactions(transactional_id).await?;
-            Ok(coordinator.call(INIT_VERSION, &request, REQUEST).await?.error_code)
+            let coordinator = router.txn_coordinator(transactional_id).await?;
+            Ok(coordinator.call(INIT_VERSION, &request, REQUEST_TIMEOUT).await?.error_code)
         };
         let result = result.await;
         if let Some(result) = conclude(result, deadline).await {
             return result;
         }
-        router.forget_coordinator(transactional_id);
+        router.invalidate_coordinator(transactional_id);
     }
 }
 
 /// The final result, or `None` after a backoff if there is time for another attempt.
 async fn conclude(
-    result: Result<ErrorCode, Lost>,
+    result: Result<ErrorCode, NoResponse>,
     deadline: Instant,
 ) -> Option<Result<(), ErrorCode>> {
     match result.unwrap_or(ErrorCode::NETWORK_EXCEPTION) {

@@ -13,37 +13,37 @@ use barnabas_wire::api::produce::{
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::connection::Answer;
-use super::{Lost, Router};
+use super::connection::PendingResponse;
+use super::{NoResponse, Router};
 use crate::history::{Guarantee, History, Partition, Value};
 
 const VERSION: i16 = 9;
 const INIT_VERSION: i16 = 4;
 /// `max.in.flight.requests.per.connection` of an idempotent producer.
 const WINDOW_MAX: u64 = 5;
-/// `retry.backoff.ms`, about.
+/// Approximates `retry.backoff.ms`.
 const BACKOFF: Duration = Duration::from_millis(100);
 /// `request.timeout.ms`.
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// `delivery.timeout.ms`.
-const DELIVERY: Duration = Duration::from_secs(40);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(40);
 /// Large and small records alternate in runs of this many.
 const BURST_RECORDS: u32 = 32;
 /// Share of batches with a wrong checksum, for a producer that sends any.
 const CORRUPT_SHARE: f64 = 0.1;
 
-/// Produces values that are never repeated, until it is stopped.
+/// Produces unique values until stopped.
 #[derive(Debug)]
 pub struct Producer {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it did.
+    /// The history that records the results.
     pub history: Arc<History>,
-    /// Its number; makes its values unique.
+    /// Producer number, which makes its values unique.
     pub number: u32,
-    /// The partition that it writes to.
+    /// The partition to produce to.
     pub partition: Partition,
-    /// What it asks for.
+    /// Acks and idempotence settings.
     pub guarantee: Guarantee,
     /// Mean pause between two rounds, ms.
     pub pause_ms: u64,
@@ -52,7 +52,7 @@ pub struct Producer {
     /// Whether some batches have a wrong checksum at the first attempt. The broker has to reject
     /// them, and the batches that are in flight behind them.
     pub corrupts: bool,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
@@ -67,25 +67,25 @@ struct Batch {
     is_corrupt: bool,
 }
 
-/// Producer id and epoch, and what follows in sequence.
+/// Producer id, epoch and next sequence number.
 #[derive(Clone, Copy, Debug)]
 struct Session {
     fields: ProducerFields,
     next_sequence: i32,
 }
 
-enum Verdict {
+enum ProduceOutcome {
     Acked(Option<i64>),
     Retry {
         uncertain: bool,
     },
-    /// The broker does not know this producer as it should.
+    /// The broker's producer state does not match the client's.
     Fatal(ErrorCode),
 }
 
 impl Producer {
-    /// Runs until stopped; what is in flight then is still finished or given up. If the faults
-    /// kept the partition from acknowledging anything, the producer continues until it does.
+    /// Runs until stopped, then completes or abandons in-flight batches. If faults prevented any
+    /// acknowledgement on the partition, continues until there is one.
     pub async fn run(mut self) {
         let mut next_value = 0;
         let mut window: VecDeque<Batch> = VecDeque::new();
@@ -105,13 +105,14 @@ impl Producer {
                     tokio::time::sleep(pause).await;
                 }
                 Err(end) => {
-                    self.router.forget_leader(&self.partition);
+                    self.router.invalidate_leader(&self.partition);
                     if let Some(code) = end {
                         self.history.sequence_lost(&self.partition, code, self.guarantee);
                     }
-                    let expired = window.front().is_some_and(|b| b.since.elapsed() > DELIVERY);
+                    let expired =
+                        window.front().is_some_and(|b| b.since.elapsed() > DELIVERY_TIMEOUT);
                     if end.is_some() || expired {
-                        self.give_up(&mut window);
+                        self.abandon(&mut window);
                         session = None;
                     }
                     tokio::time::sleep(BACKOFF).await;
@@ -126,7 +127,7 @@ impl Producer {
                 false => ProducerFields::NONE,
                 true => match self.init_producer_id().await {
                     Ok(fields) => fields,
-                    Err(Lost) => {
+                    Err(NoResponse) => {
                         tokio::time::sleep(BACKOFF).await;
                         return None;
                     }
@@ -137,7 +138,7 @@ impl Producer {
         session.map(|session| session.fields)
     }
 
-    async fn init_producer_id(&mut self) -> Result<ProducerFields, Lost> {
+    async fn init_producer_id(&mut self) -> Result<ProducerFields, NoResponse> {
         let request = InitProducerIdRequest {
             transactional_id: None,
             transaction_timeout_ms: i32::MAX,
@@ -145,10 +146,10 @@ impl Producer {
             producer_epoch: -1,
             ..InitProducerIdRequest::default()
         };
-        let response = self.router.any(INIT_VERSION, &request, REQUEST).await?;
+        let response = self.router.any(INIT_VERSION, &request, REQUEST_TIMEOUT).await?;
         if response.error_code != ErrorCode::NONE {
-            self.history.refused("a producer id", response.error_code);
-            return Err(Lost);
+            self.history.rejected("a producer id", response.error_code);
+            return Err(NoResponse);
         }
         self.history.producer_id(response.producer_id, response.producer_epoch);
         Ok(ProducerFields {
@@ -180,23 +181,24 @@ impl Producer {
         }
     }
 
-    /// Sends everything in the window and takes the answers.
+    /// Sends all batches in the window and processes the responses.
     async fn round(
         &mut self,
         window: &mut VecDeque<Batch>,
         fields: ProducerFields,
     ) -> Result<(), Option<ErrorCode>> {
         let connection = self.router.leader(&self.partition).await.map_err(|_| None)?;
-        let mut answers: Vec<Answer<ProduceRequest>> = Vec::new();
+        let mut responses: Vec<PendingResponse<ProduceRequest>> = Vec::new();
         let mut failed = None;
         for batch in window.iter_mut() {
             let mut request = self.request(batch, fields);
             if std::mem::take(&mut batch.is_corrupt) {
                 corrupt(&mut request);
             }
-            let sent = tokio::time::timeout(REQUEST, connection.send(VERSION, &request)).await;
+            let sent =
+                tokio::time::timeout(REQUEST_TIMEOUT, connection.send(VERSION, &request)).await;
             match sent {
-                Ok(Ok(answer)) => answers.push(answer),
+                Ok(Ok(response)) => responses.push(response),
                 _ => {
                     batch.uncertain = true;
                     failed = Some(None);
@@ -206,24 +208,25 @@ impl Producer {
         }
         let mut acked = Vec::new();
         let mut first = true;
-        for (index, answer) in answers.into_iter().enumerate() {
-            let answer = answer.receive(REQUEST).await.ok();
-            let answer = answer
+        for (index, response) in responses.into_iter().enumerate() {
+            let response = response.receive(REQUEST_TIMEOUT).await.ok();
+            let response = response
                 .as_ref()
-                .and_then(|answer| answer.responses.first()?.partition_responses.first());
-            let verdict =
-                answer.map_or(Verdict::Retry { uncertain: true }, |answer| judge(answer, first));
-            match verdict {
-                Verdict::Acked(offset) => {
+                .and_then(|response| response.responses.first()?.partition_responses.first());
+            let outcome = response.map_or(ProduceOutcome::Retry { uncertain: true }, |response| {
+                classify(response, first)
+            });
+            match outcome {
+                ProduceOutcome::Acked(offset) => {
                     self.history.acked(&self.partition, &window[index].values, offset);
                     acked.push(index);
                 }
-                Verdict::Retry { uncertain } => {
+                ProduceOutcome::Retry { uncertain } => {
                     window[index].uncertain |= uncertain;
                     failed.get_or_insert(None);
                     first = false;
                 }
-                Verdict::Fatal(code) => {
+                ProduceOutcome::Fatal(code) => {
                     failed = Some(failed.flatten().or(Some(code)));
                     first = false;
                 }
@@ -250,9 +253,9 @@ impl Producer {
         produce_request(&self.partition, self.guarantee.acks, builder)
     }
 
-    fn give_up(&self, window: &mut VecDeque<Batch>) {
+    fn abandon(&self, window: &mut VecDeque<Batch>) {
         for batch in window.drain(..) {
-            self.history.gave_up(&self.partition, &batch.values, batch.uncertain);
+            self.history.abandoned(&self.partition, &batch.values, batch.uncertain);
         }
     }
 }
@@ -262,15 +265,15 @@ pub(super) async fn produce_once(
     router: &mut Router,
     partition: &Partition,
     batch: BatchBuilder,
-) -> Result<ErrorCode, Lost> {
+) -> Result<ErrorCode, NoResponse> {
     let request = produce_request(partition, -1, batch);
-    let response = router.leader(partition).await?.call(VERSION, &request, REQUEST).await;
+    let response = router.leader(partition).await?.call(VERSION, &request, REQUEST_TIMEOUT).await;
     let code = response.and_then(|response| {
-        let topic = response.responses.first().ok_or(Lost)?;
-        Ok(topic.partition_responses.first().ok_or(Lost)?.error_code)
+        let topic = response.responses.first().ok_or(NoResponse)?;
+        Ok(topic.partition_responses.first().ok_or(NoResponse)?.error_code)
     });
     if code != Ok(ErrorCode::NONE) {
-        router.forget_leader(partition);
+        router.invalidate_leader(partition);
     }
     code
 }
@@ -306,21 +309,21 @@ fn corrupt(request: &mut ProduceRequest) {
     }
 }
 
-/// `first`: everything before it in sequence is acknowledged.
-fn judge(answer: &PartitionProduceResponse, first: bool) -> Verdict {
-    match answer.error_code {
-        ErrorCode::NONE => Verdict::Acked(Some(answer.base_offset)),
-        ErrorCode::DUPLICATE_SEQUENCE_NUMBER => Verdict::Acked(None),
+/// `first` is true if all earlier batches are acknowledged.
+fn classify(response: &PartitionProduceResponse, first: bool) -> ProduceOutcome {
+    match response.error_code {
+        ErrorCode::NONE => ProduceOutcome::Acked(Some(response.base_offset)),
+        ErrorCode::DUPLICATE_SEQUENCE_NUMBER => ProduceOutcome::Acked(None),
         code @ (ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
         | ErrorCode::UNKNOWN_PRODUCER_ID
         | ErrorCode::INVALID_PRODUCER_EPOCH) => {
             if first {
-                Verdict::Fatal(code)
+                ProduceOutcome::Fatal(code)
             } else {
-                Verdict::Retry { uncertain: true }
+                ProduceOutcome::Retry { uncertain: true }
             }
         }
-        ErrorCode::NOT_ENOUGH_REPLICAS => Verdict::Retry { uncertain: false },
-        _ => Verdict::Retry { uncertain: true },
+        ErrorCode::NOT_ENOUGH_REPLICAS => ProduceOutcome::Retry { uncertain: false },
+        _ => ProduceOutcome::Retry { uncertain: true },
     }
 }

@@ -1,4 +1,4 @@
-//! Finding the broker that a request is for.
+//! Request routing.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -9,17 +9,17 @@ use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use barnabas_wire::{ErrorCode, Request};
 
-use super::Lost;
+use super::NoResponse;
 use super::connection::Connection;
 use crate::history::Partition;
 use crate::network::HostNetwork;
 use crate::random::Random;
 
-/// How long metadata may take.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// Timeout of Metadata and FindCoordinator requests.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 pub(super) const METADATA_VERSION: i16 = 12;
 const COORDINATOR_VERSION: i16 = 4;
-/// What has coordinators, as FindCoordinator names it.
+/// FindCoordinator key types.
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 
@@ -29,18 +29,18 @@ pub struct Router {
     network: HostNetwork,
     random: Random,
     bootstrap: Vec<SocketAddr>,
-    /// Who the client is, if brokers ask.
+    /// SASL credentials, if the cluster requires authentication.
     login: Option<Login>,
     brokers: BTreeMap<i32, SocketAddr>,
     leaders: BTreeMap<Partition, i32>,
-    /// The newest leader epochs: who says an older one leads no more, and does not know it yet.
+    /// Highest leader epochs seen, used to ignore stale metadata.
     epochs: BTreeMap<Partition, i32>,
     coordinators: BTreeMap<String, i32>,
     connections: BTreeMap<SocketAddr, Connection>,
 }
 
 impl Router {
-    /// A client that knows nothing yet.
+    /// Creates a router with empty caches.
     #[must_use]
     pub fn new(
         network: HostNetwork,
@@ -61,19 +61,19 @@ impl Router {
         }
     }
 
-    /// Where this client's choices come from.
+    /// The client's random number generator.
     #[must_use]
     pub fn random(&self) -> &Random {
         &self.random
     }
 
     /// The connection to a partition's leader.
-    pub(super) async fn leader(&mut self, partition: &Partition) -> Result<Connection, Lost> {
+    pub(super) async fn leader(&mut self, partition: &Partition) -> Result<Connection, NoResponse> {
         if !self.leaders.contains_key(partition) {
             self.refresh(&partition.topic).await?;
         }
-        let leader = self.leaders.get(partition).ok_or(Lost)?;
-        let address = *self.brokers.get(leader).ok_or(Lost)?;
+        let leader = self.leaders.get(partition).ok_or(NoResponse)?;
+        let address = *self.brokers.get(leader).ok_or(NoResponse)?;
         self.connection(address).await.inspect_err(|_| {
             self.leaders.remove(partition);
         })
@@ -85,100 +85,99 @@ impl Router {
         self.leaders.get(partition).copied()
     }
 
-    /// The newest leader epoch that was heard of; -1 if none was.
+    /// The highest leader epoch seen, or -1.
     pub(super) fn leader_epoch(&self, partition: &Partition) -> i32 {
         self.epochs.get(partition).copied().unwrap_or(-1)
     }
 
-    /// The leader is another one now.
-    pub(super) fn forget_leader(&mut self, partition: &Partition) {
+    pub(super) fn invalidate_leader(&mut self, partition: &Partition) {
         self.leaders.remove(partition);
     }
 
-    /// The topic may be another one of the same name, whose epochs begin anew.
-    pub(super) fn forget(&mut self, partition: &Partition) {
+    /// Also drops the leader epoch, which restarts when a topic is recreated.
+    pub(super) fn reset_partition(&mut self, partition: &Partition) {
         self.leaders.remove(partition);
         self.epochs.remove(partition);
     }
 
     /// The connection to a group's coordinator.
-    pub(super) async fn coordinator(&mut self, group: &str) -> Result<Connection, Lost> {
+    pub(super) async fn coordinator(&mut self, group: &str) -> Result<Connection, NoResponse> {
         self.coordinator_of(GROUP, group).await
     }
 
     /// The connection to the coordinator of a transactional id. No group has the same name.
-    pub(super) async fn coordinator_of_transactions(
+    pub(super) async fn txn_coordinator(
         &mut self,
         transactional_id: &str,
-    ) -> Result<Connection, Lost> {
+    ) -> Result<Connection, NoResponse> {
         self.coordinator_of(TRANSACTION, transactional_id).await
     }
 
-    async fn coordinator_of(&mut self, key_type: i8, key: &str) -> Result<Connection, Lost> {
+    async fn coordinator_of(&mut self, key_type: i8, key: &str) -> Result<Connection, NoResponse> {
         if !self.coordinators.contains_key(key) {
             let request = FindCoordinatorRequest {
                 key_type,
                 coordinator_keys: vec![key.to_owned()],
                 ..FindCoordinatorRequest::default()
             };
-            let response = self.any(COORDINATOR_VERSION, &request, PATIENCE).await?;
-            let found = response.coordinators.first().ok_or(Lost)?;
+            let response = self.any(COORDINATOR_VERSION, &request, REQUEST_TIMEOUT).await?;
+            let found = response.coordinators.first().ok_or(NoResponse)?;
             if found.error_code != ErrorCode::NONE {
-                return Err(Lost);
+                return Err(NoResponse);
             }
-            let address = address(&found.host, found.port).ok_or(Lost)?;
+            let address = address(&found.host, found.port).ok_or(NoResponse)?;
             self.brokers.insert(found.node_id, address);
             self.coordinators.insert(key.to_owned(), found.node_id);
         }
-        let coordinator = self.coordinators.get(key).ok_or(Lost)?;
-        let address = *self.brokers.get(coordinator).ok_or(Lost)?;
+        let coordinator = self.coordinators.get(key).ok_or(NoResponse)?;
+        let address = *self.brokers.get(coordinator).ok_or(NoResponse)?;
         self.connection(address).await.inspect_err(|_| {
             self.coordinators.remove(key);
         })
     }
 
-    /// The coordinator is another one now.
-    pub(super) fn forget_coordinator(&mut self, group: &str) {
+    pub(super) fn invalidate_coordinator(&mut self, group: &str) {
         self.coordinators.remove(group);
     }
 
-    /// Where the brokers are.
+    /// Addresses of all brokers.
     pub(super) fn bootstrap(&self) -> &[SocketAddr] {
         &self.bootstrap
     }
 
-    /// Asks any broker.
+    /// Sends a request to a random broker.
     pub(super) async fn any<R: Request>(
         &mut self,
         version: i16,
         request: &R,
         timeout: Duration,
-    ) -> Result<R::Response, Lost> {
+    ) -> Result<R::Response, NoResponse> {
         let address = self.random.pick(&self.bootstrap);
         self.at(address, version, request, timeout).await
     }
 
-    /// Asks this broker.
+    /// Sends a request to the broker at `address`.
     pub(super) async fn at<R: Request>(
         &mut self,
         address: SocketAddr,
         version: i16,
         request: &R,
         timeout: Duration,
-    ) -> Result<R::Response, Lost> {
+    ) -> Result<R::Response, NoResponse> {
         let connection = self.connection(address).await?;
         connection.call(version, request, timeout).await
     }
 
-    /// What a broker says about all topics.
+    /// Fetches metadata for one topic or all topics from a random broker.
     ///
     /// # Errors
-    /// [`Lost`].
-    pub async fn metadata(&mut self, topics: Option<&str>) -> Result<MetadataResponse, Lost> {
-        self.any(METADATA_VERSION, &metadata_request(topics), PATIENCE).await
+    ///
+    /// Fails if no response arrives.
+    pub async fn metadata(&mut self, topics: Option<&str>) -> Result<MetadataResponse, NoResponse> {
+        self.any(METADATA_VERSION, &metadata_request(topics), REQUEST_TIMEOUT).await
     }
 
-    async fn refresh(&mut self, topic: &str) -> Result<(), Lost> {
+    async fn refresh(&mut self, topic: &str) -> Result<(), NoResponse> {
         let response = self.metadata(Some(topic)).await?;
         for broker in &response.brokers {
             if let Some(address) = address(&broker.host, broker.port) {
@@ -189,9 +188,10 @@ impl Router {
             for partition in &found.partitions {
                 let key = Partition::new(topic, partition.partition_index);
                 let newest = self.epochs.entry(key.clone()).or_insert(-1);
-                let is_old = partition.leader_epoch < *newest;
+                let is_stale = partition.leader_epoch < *newest;
                 *newest = partition.leader_epoch.max(*newest);
-                if partition.leader_id >= 0 && partition.error_code == ErrorCode::NONE && !is_old {
+                if partition.leader_id >= 0 && partition.error_code == ErrorCode::NONE && !is_stale
+                {
                     self.leaders.insert(key, partition.leader_id);
                 } else {
                     self.leaders.remove(&key);
@@ -201,31 +201,31 @@ impl Router {
         Ok(())
     }
 
-    async fn connection(&mut self, address: SocketAddr) -> Result<Connection, Lost> {
+    async fn connection(&mut self, address: SocketAddr) -> Result<Connection, NoResponse> {
         if let Some(open) = self.connections.get(&address).filter(|known| known.is_open()) {
             return Ok(open.clone());
         }
         let connection = match &self.login {
-            Some(login) => self.log_in(address, login).await?.ok_or(Lost)?,
+            Some(login) => self.authenticate(address, login).await?.ok_or(NoResponse)?,
             None => Connection::open(&self.network, address).await?,
         };
         self.connections.insert(address, connection.clone());
         Ok(connection)
     }
 
-    /// A new connection that belongs to somebody; none if the broker does not let them in.
-    pub(super) async fn log_in(
+    /// Opens an authenticated connection. Returns `None` if the credentials are rejected.
+    pub(super) async fn authenticate(
         &self,
         address: SocketAddr,
         login: &Login,
-    ) -> Result<Option<Connection>, Lost> {
+    ) -> Result<Option<Connection>, NoResponse> {
         let connection = Connection::open(&self.network, address).await?;
         let nonce = format!("{:x}", self.random.number());
-        let is_let_in = connection.log_in(login, nonce).await;
-        if is_let_in != Ok(true) {
+        let is_authenticated = connection.authenticate(login, nonce).await;
+        if is_authenticated != Ok(true) {
             connection.close();
         }
-        Ok(is_let_in?.then_some(connection))
+        Ok(is_authenticated?.then_some(connection))
     }
 }
 
@@ -237,7 +237,7 @@ impl Drop for Router {
     }
 }
 
-/// Asks about one topic or all.
+/// Builds a request for one topic or all topics.
 pub(super) fn metadata_request(topic: Option<&str>) -> MetadataRequest {
     let named = |name: &str| MetadataRequestTopic {
         name: Some(name.to_owned()),

@@ -1,9 +1,8 @@
-//! A member of a group whose partitions the coordinator assigns: of a consumer group (KIP-848) or a
-//! streams group (KIP-1071).
+//! A member of a consumer group (KIP-848) or streams group (KIP-1071).
 
 mod membership;
-mod past;
 mod protocol;
+mod stale_requests;
 
 pub use membership::Membership;
 pub use protocol::Protocol;
@@ -16,58 +15,57 @@ use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::offsets::{CONSUMER_VERSION, Committing, commit, committed};
-use super::{Lost, Router};
+use super::offsets::{CONSUMER_VERSION, CommitIdentity, commit, committed};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition};
-use protocol::{Answer, Heartbeat};
+use protocol::{Heartbeat, HeartbeatResult};
 
 const CONSUMER_HEARTBEAT: i16 = 1;
 const STREAMS_HEARTBEAT: i16 = 0;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The epoch of a member that leaves.
-const LEAVES: i32 = -1;
-/// How long after a heartbeat that was answered nobody else may get the member's partitions. That
-/// is much shorter than a session: a coordinator that was replaced and does not know it yet may
-/// have answered, and its successor has not heard of the member.
-const CERTAIN: Duration = Duration::from_secs(2);
-/// How long members may take to share the partitions when everything works.
-const PATIENCE: Duration = Duration::from_secs(120);
+const LEAVE_EPOCH: i32 = -1;
+/// How long a successful heartbeat guarantees exclusive ownership. Much shorter than the session
+/// timeout, because the response may come from a deposed coordinator whose successor has not seen
+/// the member.
+const OWNERSHIP_LEASE: Duration = Duration::from_secs(2);
+/// Time allowed for the assignment to converge after the faults end.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A group, as all its members know it.
+/// State shared by the members of a group.
 #[derive(Clone, Debug)]
 pub struct Subscription {
     /// The group id that the members join with.
     pub group: String,
-    /// How its members talk to the coordinator.
+    /// The group protocol.
     pub protocol: Protocol,
-    /// What the members share: all partitions of one topic.
+    /// All partitions of the subscribed topic.
     pub partitions: Vec<Partition>,
     /// How many members there are.
     pub members: usize,
-    /// Those that have not got their share since all faults ended.
+    /// Members that have not reached a balanced assignment since the faults ended.
     pub unsettled: Arc<AtomicUsize>,
 }
 
-/// Joins, commits ever higher offsets for what it is given, gives it up when it is revoked, leaves
-/// or dies, and joins again.
+/// Joins, commits increasing offsets, releases revoked partitions, leaves or crashes, and rejoins.
 #[derive(Debug)]
 pub struct Subscriber {
-    /// The way to the brokers.
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down the answers.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// The group that it joins, and the partitions that the members share.
     pub subscription: Subscription,
     /// Mean pause between two heartbeats, ms.
     pub pause_ms: u64,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
-    /// What it knows of itself.
+    /// The member's own state.
     pub membership: Membership,
 }
 
 impl Subscriber {
-    /// Runs until it is stopped and all members have their share.
+    /// Runs until stopped and the assignment has converged.
     pub async fn run(mut self) {
         let random = self.router.random();
         let dies_after = random.chance(0.3).then(|| random.within(3..15));
@@ -76,7 +74,8 @@ impl Subscriber {
             self.round().await;
             rounds += 1;
             if Some(rounds) == dies_after {
-                // Another one comes. The coordinator keeps the partitions until the session ends.
+                // Restart as a new member. The old one owns its partitions until its session
+                // expires.
                 self.membership = Membership::default();
             } else if self.router.random().chance(0.03) {
                 self.leave().await;
@@ -89,7 +88,7 @@ impl Subscriber {
     async fn round(&mut self) {
         let pause = self.router.random().millis(0..self.pause_ms * 2 + 1);
         tokio::time::sleep(pause).await;
-        if !self.beat().await {
+        if !self.send_heartbeat().await {
             return;
         }
         for number in self.membership.numbers() {
@@ -97,18 +96,18 @@ impl Subscriber {
                 return;
             }
         }
-        self.repeat_past().await;
+        self.replay_stale().await;
     }
 
-    /// Waits until every partition has a member and every member its share. A member that leaves
-    /// earlier would hide that it was the only one with partitions.
+    /// Waits until all partitions are assigned and balanced. Leaving earlier could hide that one
+    /// member owned all of them.
     async fn settle(&mut self) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + CONVERGENCE_TIMEOUT;
         let unsettled = Arc::clone(&self.subscription.unsettled);
         let mut is_settled = false;
         while Instant::now() < deadline {
             self.round().await;
-            if !is_settled && self.has_share() {
+            if !is_settled && self.is_balanced() {
                 is_settled = true;
                 unsettled.fetch_sub(1, Ordering::Relaxed);
             }
@@ -117,29 +116,29 @@ impl Subscriber {
             }
         }
         if !is_settled {
-            self.history.unavailable(&format!("a share for a member of {}", self.group()));
+            self.history.unavailable(&format!("a balanced assignment in {}", self.group()));
         }
     }
 
-    fn has_share(&self) -> bool {
+    fn is_balanced(&self) -> bool {
         let Subscription { partitions, members, .. } = &self.subscription;
         self.membership.is_stable()
             && self.membership.numbers().len() >= partitions.len() / members
             && self.history.are_held(self.group(), partitions)
     }
 
-    /// Returns whether the coordinator knows the member as it is.
-    async fn beat(&mut self) -> bool {
+    /// Returns whether the coordinator accepted the heartbeat.
+    async fn send_heartbeat(&mut self) -> bool {
         if self.membership.id.is_empty() {
             self.membership.id = format!("{:x}", self.router.random().number());
         }
         if self.router.random().chance(0.5) {
-            self.give_up_revoked();
+            self.release_revoked();
         }
         let heartbeat = self.membership.heartbeat();
         let since = Instant::now();
-        let answer = self.ask(&heartbeat).await;
-        match answer.as_ref().map(|answer| answer.error_code) {
+        let response = self.send(&heartbeat).await;
+        match response.as_ref().map(|response| response.error_code) {
             Ok(ErrorCode::NONE) => {}
             Ok(
                 ErrorCode::FENCED_MEMBER_EPOCH
@@ -150,32 +149,32 @@ impl Subscriber {
                 return false;
             }
             _ => {
-                self.router.forget_coordinator(&self.subscription.group);
-                self.membership.says_all = true;
+                self.router.invalidate_coordinator(&self.subscription.group);
+                self.membership.is_full = true;
                 return false;
             }
         }
-        if let Ok(answer) = answer {
-            self.membership.take(answer);
+        if let Ok(response) = response {
+            self.membership.apply(response);
         }
         for number in self.membership.numbers() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.holds(self.group(), &partition, member, since + CERTAIN);
+            self.history.holds(self.group(), &partition, member, since + OWNERSHIP_LEASE);
         }
         true
     }
 
-    /// Commits the next offset of a partition. Returns whether the member may go on.
+    /// Commits the next offset of a partition. Returns whether the member can continue.
     async fn consume(&mut self, number: i32) -> bool {
         let (group, partition) = (self.group().to_owned(), self.partition(number));
         let Some(next) = self.membership.next(number) else {
             let found = committed(&mut self.router, &group, &partition).await;
             let Ok(Ok(offset)) = found else {
-                self.router.forget_coordinator(&group);
+                self.router.invalidate_coordinator(&group);
                 return false;
             };
             self.history.fetched_commit(&group, &partition, offset);
-            self.membership.go_on(number, offset.max(0) + 1);
+            self.membership.set_position(number, offset.max(0) + 1);
             return true;
         };
         let by = self.committing(self.membership.epoch);
@@ -183,41 +182,41 @@ impl Subscriber {
         match commit(&mut self.router, &group, &by, &partition, next).await {
             Ok(ErrorCode::NONE) => {
                 self.history.committed(&group, &partition, next);
-                self.membership.go_on(number, next + 1);
+                self.membership.set_position(number, next + 1);
                 true
             }
             Ok(_) => {
-                self.router.forget_coordinator(&group);
+                self.router.invalidate_coordinator(&group);
                 false
             }
-            Err(Lost) => {
+            Err(NoResponse) => {
                 // The request may still arrive. After a later one of the same epoch, it would set
                 // the offset back, as with Apache Kafka.
-                self.router.forget_coordinator(&group);
+                self.router.invalidate_coordinator(&group);
                 self.leave().await;
                 false
             }
         }
     }
 
-    fn committing(&self, epoch: i32) -> Committing {
+    fn committing(&self, epoch: i32) -> CommitIdentity {
         let member = self.membership.id.clone();
-        Committing { member, generation: epoch, version: CONSUMER_VERSION }
+        CommitIdentity { member, generation: epoch, version: CONSUMER_VERSION }
     }
 
-    /// Gives up what the coordinator wants back. The next heartbeat says so.
-    fn give_up_revoked(&mut self) {
-        for number in self.membership.give_up_revoked() {
+    /// Releases the revoked partitions. The next heartbeat reports that.
+    fn release_revoked(&mut self) {
+        for number in self.membership.release_revoked() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.gives_up(self.group(), &partition, member);
+            self.history.releases(self.group(), &partition, member);
         }
     }
 
-    /// The coordinator does not know the member any more, which gives up everything.
+    /// Releases all partitions and resets the membership.
     fn abandon(&mut self) {
         for number in self.membership.numbers() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.gives_up(self.group(), &partition, member);
+            self.history.releases(self.group(), &partition, member);
         }
         self.membership = Membership::default();
     }
@@ -226,7 +225,8 @@ impl Subscriber {
         let member = self.membership.id.clone();
         self.abandon();
         if !member.is_empty() {
-            let _ = self.ask(&Heartbeat { member, epoch: LEAVES, ..Heartbeat::default() }).await;
+            let _ =
+                self.send(&Heartbeat { member, epoch: LEAVE_EPOCH, ..Heartbeat::default() }).await;
         }
     }
 
@@ -238,18 +238,18 @@ impl Subscriber {
         Partition::new(&self.subscription.partitions[0].topic, number)
     }
 
-    async fn ask(&mut self, heartbeat: &Heartbeat) -> Result<Answer, Lost> {
+    async fn send(&mut self, heartbeat: &Heartbeat) -> Result<HeartbeatResult, NoResponse> {
         let Subscription { group, protocol, partitions, .. } = &self.subscription;
         let topic = &partitions[0].topic;
         let coordinator = self.router.coordinator(group).await?;
         Ok(match protocol {
             Protocol::Consumer => {
                 let request = heartbeat.of_consumer(group, topic);
-                coordinator.call(CONSUMER_HEARTBEAT, &request, REQUEST).await?.into()
+                coordinator.call(CONSUMER_HEARTBEAT, &request, REQUEST_TIMEOUT).await?.into()
             }
             Protocol::Streams => {
                 let request = heartbeat.of_streams(group, topic);
-                coordinator.call(STREAMS_HEARTBEAT, &request, REQUEST).await?.into()
+                coordinator.call(STREAMS_HEARTBEAT, &request, REQUEST_TIMEOUT).await?.into()
             }
         })
     }

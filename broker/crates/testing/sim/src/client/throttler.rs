@@ -1,4 +1,4 @@
-//! An administrator who sets, changes and removes replication throttles.
+//! Admin client that sets, changes and removes replication throttles.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const BYTES_PER_SECOND: [&str; 4] = ["10", "10", "2000", "1000000"];
 /// Pause between two removals after the faults have ended.
 const REMOVAL: Duration = Duration::from_secs(5);
 
-/// Throttles replicas that are not in sync: those that a reassignment adds, or that were away.
+/// Throttles out-of-sync replicas, which are either being added or catching up.
 #[derive(Debug)]
 pub struct Throttler {
     /// The client's connections.

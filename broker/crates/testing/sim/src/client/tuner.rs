@@ -1,4 +1,4 @@
-//! An administrator who changes the number of replica fetchers while they work.
+//! Admin client that changes the number of replica fetchers at runtime.
 
 use barnabas_metadata::image::ConfigResource;
 use tokio::sync::watch;

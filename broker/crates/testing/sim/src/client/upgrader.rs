@@ -1,4 +1,4 @@
-//! Administration: static voters move into the log.
+//! Admin client that upgrades a static quorum to a dynamic one.
 
 use std::time::Duration;
 
@@ -7,20 +7,21 @@ use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesReques
 
 use super::Router;
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const VERSION: i16 = 2;
 
-/// Raises `kraft.version` to 1 while faults happen; done when the cluster says so.
+/// Raises `kraft.version` to 1 during faults.
 #[derive(Debug)]
 pub struct Upgrader {
-    /// Asks any broker.
+    /// The client's connections.
     pub router: Router,
-    /// About how long it waits before it asks, ms.
+    /// Mean delay before the first attempt.
     pub pause_ms: u64,
 }
 
 impl Upgrader {
-    /// Asks until it is done: refused while a voter is down, or nobody leads.
+    /// Retries until the upgrade succeeds. It is rejected while a voter is down or there is no
+    /// leader.
     pub async fn run(mut self) {
         let update = FeatureUpdateKey {
             feature: "kraft.version".to_owned(),
@@ -34,8 +35,8 @@ impl Upgrader {
         };
         tokio::time::sleep(self.router.random().millis(0..self.pause_ms * 2 + 1)).await;
         loop {
-            let answer = self.router.any(VERSION, &request, PATIENCE).await;
-            if answer.is_ok_and(|answer| answer.error_code == ErrorCode::NONE) {
+            let response = self.router.any(VERSION, &request, REQUEST_TIMEOUT).await;
+            if response.is_ok_and(|response| response.error_code == ErrorCode::NONE) {
                 return;
             }
             tokio::time::sleep(self.router.random().millis(100..1_000)).await;

@@ -1,4 +1,4 @@
-//! A user whose password and rights change.
+//! Model of a user whose password and ACLs change.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
@@ -16,27 +16,25 @@ use barnabas_wire::api::delete_acls::DeleteAclsFilter;
 use crate::history::Access;
 use crate::random::Random;
 
-/// Of all passwords.
 pub(super) const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
-/// Each login takes them: as few as Apache Kafka allows.
+/// The minimum that Apache Kafka allows, since every authentication pays this cost.
 const ITERATIONS: NonZeroU32 = NonZeroU32::MIN.saturating_add(ITERATIONS_MIN - 1);
 /// `PatternType.LITERAL`.
 const LITERAL: i8 = 3;
 
-/// A user as the cluster has to know it.
+/// The expected state of a user.
 #[derive(Clone, Debug)]
 pub(super) struct User {
     pub(super) name: String,
-    /// How many passwords it has had. Only the last one may be valid.
+    /// Number of passwords set so far. Only the last can be valid.
     pub(super) passwords: u32,
     has_password: bool,
-    /// What its ACLs for the topic say.
+    /// The user's ACLs on the topic.
     permissions: BTreeSet<Permission>,
 }
 
-/// What an administrator does to a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Change {
+pub(super) enum UserChange {
     SetPassword,
     DeletePassword,
     CreateAcl(Permission),
@@ -44,43 +42,43 @@ pub(super) enum Change {
 }
 
 impl User {
-    /// A user without password and rights.
+    /// Creates a user with no password and no ACLs.
     pub(super) fn new(name: String) -> Self {
         Self { name, passwords: 0, has_password: false, permissions: BTreeSet::new() }
     }
 
-    /// Something that can be done to it.
-    pub(super) fn any_change(&self, random: &Random) -> Change {
+    /// Picks a random valid change.
+    pub(super) fn any_change(&self, random: &Random) -> UserChange {
         if self.passwords == 0 || random.chance(0.4) {
             let deletes = self.has_password && random.chance(0.4);
-            return if deletes { Change::DeletePassword } else { Change::SetPassword };
+            return if deletes { UserChange::DeletePassword } else { UserChange::SetPassword };
         }
-        // To deny what is not allowed changes nothing that anybody sees.
+        // A deny ACL has no visible effect without an allow ACL.
         let is_allowed = self.permissions.contains(&Permission::Allow);
         let permission =
             if is_allowed && random.chance(0.7) { Permission::Deny } else { Permission::Allow };
         if self.permissions.contains(&permission) {
-            Change::DeleteAcl(permission)
+            UserChange::DeleteAcl(permission)
         } else {
-            Change::CreateAcl(permission)
+            UserChange::CreateAcl(permission)
         }
     }
 
-    /// The cluster says that this was done.
-    pub(super) fn apply(&mut self, change: Change) {
+    /// Applies an acknowledged change.
+    pub(super) fn apply(&mut self, change: UserChange) {
         match change {
-            Change::SetPassword => {
+            UserChange::SetPassword => {
                 self.passwords += 1;
                 self.has_password = true;
             }
-            Change::DeletePassword => self.has_password = false,
-            Change::CreateAcl(permission) => _ = self.permissions.insert(permission),
-            Change::DeleteAcl(permission) => _ = self.permissions.remove(&permission),
+            UserChange::DeletePassword => self.has_password = false,
+            UserChange::CreateAcl(permission) => _ = self.permissions.insert(permission),
+            UserChange::DeleteAcl(permission) => _ = self.permissions.remove(&permission),
         }
     }
 
-    /// What it may do with one of its passwords.
-    pub(super) fn right(&self, password: u32) -> Access {
+    /// The expected access with password number `password`.
+    pub(super) fn expected_access(&self, password: u32) -> Access {
         if !self.has_password || password != self.passwords {
             Access::Unauthenticated
         } else if self.permissions.iter().eq([&Permission::Allow]) {
@@ -90,7 +88,7 @@ impl User {
         }
     }
 
-    /// How it says who it is with one of its passwords.
+    /// The credentials with password number `password`.
     pub(super) fn login(&self, password: u32) -> Login {
         let mechanism = Mechanism::Scram(MECHANISM);
         Login { mechanism, user: self.name.clone(), password: Secret::new(self.text(password)) }
@@ -124,7 +122,7 @@ impl User {
         }
     }
 
-    /// Finds the same ACL.
+    /// A filter that matches [`Self::acl`].
     pub(super) fn acl_filter(&self, topic: &str, permission: Permission) -> DeleteAclsFilter {
         let acl = self.acl(topic, permission);
         DeleteAclsFilter {
@@ -147,7 +145,7 @@ impl User {
     }
 }
 
-/// The number in requests.
+/// The wire code.
 fn code(permission: Permission) -> i8 {
     match permission {
         Permission::Deny => 2,
@@ -160,19 +158,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_last_password_counts_and_a_denial_wins() {
+    fn only_last_password_is_valid_and_deny_wins() {
         let steps = [
-            (Change::SetPassword, [Access::Unauthorized, Access::Unauthenticated]),
-            (Change::CreateAcl(Permission::Allow), [Access::Allowed, Access::Unauthenticated]),
-            (Change::SetPassword, [Access::Unauthenticated, Access::Allowed]),
-            (Change::CreateAcl(Permission::Deny), [Access::Unauthenticated, Access::Unauthorized]),
-            (Change::DeleteAcl(Permission::Deny), [Access::Unauthenticated, Access::Allowed]),
-            (Change::DeletePassword, [Access::Unauthenticated; 2]),
+            (UserChange::SetPassword, [Access::Unauthorized, Access::Unauthenticated]),
+            (UserChange::CreateAcl(Permission::Allow), [Access::Allowed, Access::Unauthenticated]),
+            (UserChange::SetPassword, [Access::Unauthenticated, Access::Allowed]),
+            (
+                UserChange::CreateAcl(Permission::Deny),
+                [Access::Unauthenticated, Access::Unauthorized],
+            ),
+            (UserChange::DeleteAcl(Permission::Deny), [Access::Unauthenticated, Access::Allowed]),
+            (UserChange::DeletePassword, [Access::Unauthenticated; 2]),
         ];
         let mut user = User::new("ann".to_owned());
         for (change, expected) in steps {
             user.apply(change);
-            assert_eq!([1, 2].map(|password| user.right(password)), expected, "{change:?}");
+            assert_eq!(
+                [1, 2].map(|password| user.expected_access(password)),
+                expected,
+                "{change:?}"
+            );
         }
     }
 }

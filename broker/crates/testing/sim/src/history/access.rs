@@ -1,11 +1,11 @@
-//! What a broker lets a user do.
+//! Authentication and authorization outcomes.
 
-/// How far a user gets, from nowhere to everywhere.
+/// A user's access level, in ascending order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Access {
-    /// The password is refused.
+    /// Authentication fails.
     Unauthenticated,
-    /// The password is accepted, the request is refused.
+    /// Authentication succeeds, but the request is denied.
     Unauthorized,
     /// The request is served.
     Allowed,

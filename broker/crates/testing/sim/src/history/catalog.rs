@@ -1,5 +1,5 @@
-//! What administrators were told: acknowledged metadata stays, and a topic is only rejected for its
-//! replication factor when brokers are missing.
+//! Checks admin results: acknowledged metadata persists, and a topic is rejected for its
+//! replication factor only if brokers are missing.
 
 use std::collections::BTreeSet;
 
@@ -7,11 +7,11 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use tokio::time::Instant;
 
-use super::{History, Kind};
+use super::{History, ViolationKind};
 
 /// A piece of metadata that no client of the simulation removes or changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fact {
+pub enum MetadataFact {
     /// The broker with this id is registered.
     Broker(i32),
     /// A partition exists.
@@ -36,14 +36,14 @@ pub enum Fact {
 
 #[derive(Debug, Default)]
 pub(super) struct Catalog {
-    acknowledged: Vec<Fact>,
+    acknowledged: Vec<MetadataFact>,
     /// Since when every broker has been able to take replicas, as far as the observer can tell.
     placeable_since: Option<Instant>,
     /// The voters whose removal was requested.
     removed_voters: BTreeSet<i32>,
 }
 
-impl Fact {
+impl MetadataFact {
     /// Whether the image contains this piece of metadata.
     #[must_use]
     pub fn holds(&self, image: &Image) -> bool {
@@ -62,17 +62,17 @@ impl Fact {
 
 impl History {
     /// The request that established this fact was acknowledged.
-    pub fn metadata_acknowledged(&self, fact: Fact) {
+    pub fn metadata_acknowledged(&self, fact: MetadataFact) {
         self.trace.event(|| format!("acknowledged {fact:?}"));
         self.state().catalog.acknowledged.push(fact);
     }
 
     /// Checks the newest image, after all faults have ended, against what was acknowledged.
-    pub fn judge_metadata(&self, image: &Image) {
+    pub fn check_metadata(&self, image: &Image) {
         let mut state = self.state();
         let lost = state.catalog.acknowledged.iter().find(|fact| !fact.holds(image));
         if let Some(text) = lost.map(|fact| format!("{fact:?} was acknowledged and is gone")) {
-            state.accuse(Kind::MetadataLost, text);
+            state.report(ViolationKind::MetadataLost, text);
         }
     }
 
@@ -87,7 +87,7 @@ impl History {
         self.state().catalog.removed_voters.len()
     }
 
-    /// The observer reports whether every broker could take replicas since its last look.
+    /// Records whether every broker could take replicas since the observer's last sample.
     pub fn brokers_placeable(&self, are_placeable: bool) {
         let since = &mut self.state().catalog.placeable_since;
         *since = are_placeable.then(|| since.unwrap_or_else(Instant::now));
@@ -100,7 +100,7 @@ impl History {
         self.trace.event(|| format!("a topic is rejected: {message}"));
         if state.catalog.placeable_since.is_some_and(|since| since < requested) {
             let text = format!("a topic was rejected while no broker was shutting down: {message}");
-            state.accuse(Kind::Misplaced, text);
+            state.report(ViolationKind::Misplaced, text);
         }
     }
 }
@@ -113,11 +113,11 @@ mod tests {
     use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 
     use super::*;
-    use crate::history::Promise;
+    use crate::history::ClusterGuarantees;
     use crate::trace::Trace;
 
     fn history() -> History {
-        History::new(Trace::new(false), Promise { durable: true })
+        History::new(Trace::new(false), ClusterGuarantees { durable: true })
     }
 
     #[test]
@@ -133,11 +133,11 @@ mod tests {
         delta.replay(&MetadataRecord::Config(record)).unwrap();
         let history = history();
         let (name, value) = ("n".to_owned(), "v".to_owned());
-        history.metadata_acknowledged(Fact::Config { resource, name, value });
-        history.judge_metadata(&delta.finish(Provenance::default()).0);
+        history.metadata_acknowledged(MetadataFact::Config { resource, name, value });
+        history.check_metadata(&delta.finish(Provenance::default()).0);
         assert_eq!(history.violations(), []);
-        history.judge_metadata(&Image::default());
-        assert_eq!(history.violations()[0].kind, Kind::MetadataLost);
+        history.check_metadata(&Image::default());
+        assert_eq!(history.violations()[0].kind, ViolationKind::MetadataLost);
     }
 
     #[test]
@@ -152,6 +152,6 @@ mod tests {
         assert_eq!(history.violations(), []);
         history.brokers_placeable(true);
         history.placement_rejected(later, "");
-        assert_eq!(history.violations()[0].kind, Kind::Misplaced);
+        assert_eq!(history.violations()[0].kind, ViolationKind::Misplaced);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Kind, Partition, Promise};
+use super::{ClusterGuarantees, Partition, ViolationKind};
 
 #[derive(Debug, Default)]
 pub(super) struct Commits {
@@ -11,21 +11,21 @@ pub(super) struct Commits {
 
 #[derive(Debug)]
 struct Committed {
-    /// The highest that was acknowledged or seen.
+    /// Highest offset acknowledged or fetched.
     known: i64,
-    /// The highest that was tried: a member that is none any more may try a lower one.
+    /// Highest offset attempted. A fenced member may later attempt a lower one.
     tried: i64,
 }
 
 impl Commits {
     pub(super) fn committing(&mut self, group: &str, partition: &Partition, offset: i64) {
-        let of = self.of(group, partition);
-        of.tried = of.tried.max(offset);
+        let entry = self.entry(group, partition);
+        entry.tried = entry.tried.max(offset);
     }
 
     pub(super) fn committed(&mut self, group: &str, partition: &Partition, offset: i64) {
-        let of = self.of(group, partition);
-        of.known = of.known.max(offset);
+        let entry = self.entry(group, partition);
+        entry.known = entry.known.max(offset);
     }
 
     pub(super) fn fetched(
@@ -33,22 +33,25 @@ impl Commits {
         group: &str,
         partition: &Partition,
         offset: i64,
-        promise: Promise,
-    ) -> Option<(Kind, String)> {
-        let of = self.of(group, partition);
-        if offset > of.tried {
-            let tried = of.tried;
-            return Some((Kind::CommitForeign, format!("{group}: {offset} is above {tried}")));
+        promise: ClusterGuarantees,
+    ) -> Option<(ViolationKind, String)> {
+        let entry = self.entry(group, partition);
+        if offset > entry.tried {
+            let tried = entry.tried;
+            return Some((
+                ViolationKind::CommitForeign,
+                format!("{group}: {offset} is above {tried}"),
+            ));
         }
-        if offset < of.known && promise.durable {
-            let known = of.known;
-            return Some((Kind::CommitLost, format!("{group}: {offset} after {known}")));
+        if offset < entry.known && promise.durable {
+            let known = entry.known;
+            return Some((ViolationKind::CommitLost, format!("{group}: {offset} after {known}")));
         }
-        of.known = offset;
+        entry.known = offset;
         None
     }
 
-    fn of(&mut self, group: &str, partition: &Partition) -> &mut Committed {
+    fn entry(&mut self, group: &str, partition: &Partition) -> &mut Committed {
         let key = (group.to_owned(), partition.clone());
         self.groups.entry(key).or_insert(Committed { known: -1, tried: -1 })
     }

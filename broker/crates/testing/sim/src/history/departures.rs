@@ -1,6 +1,6 @@
 //! Members that leave their group and disconnect are gone before their session ends.
 
-use super::{History, Kind};
+use super::{History, ViolationKind};
 
 impl History {
     /// Reports for several such members whether each stayed in its group. One may: its coordinator
@@ -9,7 +9,7 @@ impl History {
         let count = stayed.iter().filter(|stayed| **stayed).count();
         if count > 1 {
             let text = format!("{count} of {} members stayed after they left", stayed.len());
-            self.violation(Kind::LeaveDropped, text);
+            self.violation(ViolationKind::LeaveDropped, text);
         }
     }
 }
@@ -17,15 +17,15 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Promise;
+    use crate::history::ClusterGuarantees;
     use crate::trace::Trace;
 
     #[test]
     fn at_most_one_member_stays_after_it_left() {
-        let history = History::new(Trace::new(false), Promise { durable: true });
+        let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         history.members_left(&[false, true, false]);
         assert_eq!(history.violations(), []);
         history.members_left(&[true, true, false]);
-        assert_eq!(history.violations()[0].kind, Kind::LeaveDropped);
+        assert_eq!(history.violations()[0].kind, ViolationKind::LeaveDropped);
     }
 }

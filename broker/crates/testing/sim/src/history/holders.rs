@@ -1,25 +1,25 @@
-//! Who has which partition, in groups whose coordinator assigns them (KIP-848).
+//! Partition ownership in groups with server-side assignment (KIP-848).
 //!
-//! A coordinator gives a partition to another member when the one before has given it up, has left
-//! or was silent for a session. A member cannot know when its session ends. So it counts only for a
-//! short while after each heartbeat that was answered.
+//! A coordinator reassigns a partition once its owner has released it, left or timed out. A member
+//! cannot tell when its session expires, so ownership is assumed only for a short time after each
+//! successful heartbeat.
 
 use std::collections::BTreeMap;
 
 use tokio::time::Instant;
 
-use super::{History, Kind, Partition};
+use super::{History, Partition, ViolationKind};
 
-/// By group and partition: the members that have it, and until when that is certain.
+/// Owners by group and partition, with the time until which ownership is guaranteed.
 #[derive(Debug, Default)]
 pub(super) struct Holders(BTreeMap<(String, Partition), BTreeMap<String, Instant>>);
 
 impl History {
-    /// A member has a partition, and nobody else may get it before `until`.
+    /// Records that a member owns a partition exclusively until `until`.
     pub fn holds(&self, group: &str, partition: &Partition, member: &str, until: Instant) {
         let now = Instant::now();
         if until <= now {
-            // The answer took too long to say anything.
+            // The response arrived too late to guarantee anything.
             return;
         }
         let mut state = self.state();
@@ -27,22 +27,22 @@ impl History {
         holders.retain(|_, until| *until > now);
         let is_new = holders.insert(member.to_owned(), until).is_none();
         let other = holders.keys().find(|holder| holder.as_str() != member).cloned();
-        // A coordinator that forgot the group gives everything out anew.
+        // A coordinator that lost the group reassigns everything.
         if let Some(other) = other.filter(|_| is_new && self.promise.durable) {
-            let text = format!("{group}: {member} was given {partition}, which {other} has");
-            state.accuse(Kind::TwoOwners, text);
+            let text = format!("{group}: {member} was assigned {partition}, which {other} owns");
+            state.report(ViolationKind::TwoOwners, text);
         }
     }
 
-    /// A member gives up a partition, and is about to say so.
-    pub fn gives_up(&self, group: &str, partition: &Partition, member: &str) {
+    /// Records that a member releases a partition, before it notifies the coordinator.
+    pub fn releases(&self, group: &str, partition: &Partition, member: &str) {
         let key = (group.to_owned(), partition.clone());
         if let Some(holders) = self.state().holders.0.get_mut(&key) {
             holders.remove(member);
         }
     }
 
-    /// Whether somebody has each of the partitions.
+    /// Whether every partition has an owner.
     #[must_use]
     pub fn are_held(&self, group: &str, partitions: &[Partition]) -> bool {
         let (state, now) = (self.state(), Instant::now());
@@ -52,11 +52,11 @@ impl History {
         })
     }
 
-    /// A member's request of an epoch that is over was answered.
-    pub fn answered_old_epoch(&self, group: &str, what: &str, epoch: i32, newest: i32) {
+    /// Records that a request with a stale member epoch was accepted.
+    pub fn accepted_stale_epoch(&self, group: &str, what: &str, epoch: i32, newest: i32) {
         if self.promise.durable {
             let text = format!("{group}: {what} of epoch {epoch} was accepted in epoch {newest}");
-            self.violation(Kind::NotFenced, text);
+            self.violation(ViolationKind::NotFenced, text);
         }
     }
 }
@@ -66,14 +66,14 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::history::Promise;
+    use crate::history::ClusterGuarantees;
     use crate::trace::Trace;
 
     const LONG: Duration = Duration::from_secs(2);
 
     #[tokio::test(start_paused = true)]
-    async fn a_partition_has_one_member_until_that_gives_it_up_or_is_silent() {
-        let history = History::new(Trace::new(false), Promise { durable: true });
+    async fn ownership_is_exclusive_until_release_or_timeout() {
+        let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
         let holds =
             |member: &str| history.holds("group", &partition, member, Instant::now() + LONG);
@@ -81,7 +81,7 @@ mod tests {
         assert!(!is_held());
         holds("a");
         holds("a");
-        history.gives_up("group", &partition, "a");
+        history.releases("group", &partition, "a");
         assert!(!is_held());
         holds("b");
         assert!(is_held());
@@ -91,7 +91,8 @@ mod tests {
         assert_eq!(history.violations(), []);
         holds("d");
         holds("d");
-        let kinds: Vec<Kind> = history.violations().iter().map(|found| found.kind).collect();
-        assert_eq!(kinds, [Kind::TwoOwners]);
+        let kinds: Vec<ViolationKind> =
+            history.violations().iter().map(|found| found.kind).collect();
+        assert_eq!(kinds, [ViolationKind::TwoOwners]);
     }
 }

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{Fate, History, Kind, Partition, Value};
+use super::{History, Partition, TxnOutcome, Value, ViolationKind};
 
-/// What a producer knows about a write to a compacted topic.
+/// The outcome of a write to a compacted topic, as seen by the producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyedWrite {
     /// The write was acknowledged with `acks=all`.
@@ -13,7 +13,7 @@ pub enum KeyedWrite {
     /// The response was an error. The write may be in the log, before all later ones.
     Failed,
     /// No response came. The write may be in the log, also after later ones.
-    Unanswered,
+    NoResponse,
     /// The write belongs to the transaction with this number.
     Transactional(usize),
 }
@@ -33,53 +33,53 @@ impl History {
 
     /// Checks the last value of each key on one replica, after all transactions have ended. Deleted
     /// keys are absent from `view`.
-    pub fn judge_keys(&self, partition: &Partition, broker: i32, view: &BTreeMap<String, Value>) {
+    pub fn check_keys(&self, partition: &Partition, broker: i32, view: &BTreeMap<String, Value>) {
         let mut state = self.state();
-        let fate = |write| match write {
-            KeyedWrite::Acknowledged => Fate::Committed,
-            KeyedWrite::Failed | KeyedWrite::Unanswered => Fate::Uncertain,
-            KeyedWrite::Transactional(number) => state.transactions.fate(number),
+        let outcome = |write| match write {
+            KeyedWrite::Acknowledged => TxnOutcome::Committed,
+            KeyedWrite::Failed | KeyedWrite::NoResponse => TxnOutcome::Uncertain,
+            KeyedWrite::Transactional(number) => state.transactions.outcome(number),
         };
         let mut keys = state.keys.iter().filter(|((of, _), _)| of == partition);
         let wrong = keys.find_map(|((_, key), writes)| {
             let found = view.get(key).copied();
-            let kind = judge(writes, fate, found)?;
-            let writes: Vec<_> = writes.iter().map(|(it, write)| (it, fate(*write))).collect();
+            let kind = check(writes, outcome, found)?;
+            let writes: Vec<_> = writes.iter().map(|(it, write)| (it, outcome(*write))).collect();
             Some((kind, format!("{partition} of {broker}: {key} is {found:?} after {writes:?}")))
         });
         if let Some((kind, text)) = wrong {
-            state.accuse(kind, text);
+            state.report(kind, text);
         }
     }
 }
 
-/// What is wrong if a key with these writes ends with the value `found`.
-fn judge(
+/// Returns the violation, if any, when a key with these writes ends with the value `found`.
+fn check(
     writes: &[(Value, KeyedWrite)],
-    fate: impl Fn(KeyedWrite) -> Fate,
+    outcome: impl Fn(KeyedWrite) -> TxnOutcome,
     found: Option<Value>,
-) -> Option<Kind> {
-    let last = writes.iter().rposition(|(_, write)| fate(*write) == Fate::Committed);
+) -> Option<ViolationKind> {
+    let last = writes.iter().rposition(|(_, write)| outcome(*write) == TxnOutcome::Committed);
     let explains = |(index, (value, write)): (usize, &(Value, KeyedWrite))| {
-        let may_be_last = Some(index) >= last || *write == KeyedWrite::Unanswered;
+        let may_be_last = Some(index) >= last || *write == KeyedWrite::NoResponse;
         let result = (!value.is_tombstone()).then_some(*value);
-        may_be_last && fate(*write) != Fate::Aborted && result == found
+        may_be_last && outcome(*write) != TxnOutcome::Aborted && result == found
     };
     if writes.iter().enumerate().any(explains) || (last.is_none() && found.is_none()) {
         return None;
     }
     let source = writes.iter().find(|(value, _)| Some(*value) == found);
     Some(match source {
-        None if found.is_some() => Kind::Foreign,
-        Some((_, write)) if fate(*write) == Fate::Aborted => Kind::AbortedRead,
-        _ if last.is_some_and(|last| writes[last].0.is_tombstone()) => Kind::NotDeleted,
-        _ => Kind::AckedLost,
+        None if found.is_some() => ViolationKind::Foreign,
+        Some((_, write)) if outcome(*write) == TxnOutcome::Aborted => ViolationKind::AbortedRead,
+        _ if last.is_some_and(|last| writes[last].0.is_tombstone()) => ViolationKind::NotDeleted,
+        _ => ViolationKind::AckedLost,
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::KeyedWrite::{Acknowledged, Failed, Transactional, Unanswered};
+    use super::KeyedWrite::{Acknowledged, Failed, NoResponse, Transactional};
     use super::*;
 
     fn values(are_tombstones: bool) -> [Value; 2] {
@@ -88,38 +88,38 @@ mod tests {
         [(); 2].map(|()| matching.next().unwrap())
     }
 
-    fn judged(writes: &[(Value, KeyedWrite)], found: Option<Value>) -> Option<Kind> {
-        let fate = |write| match write {
-            Acknowledged => Fate::Committed,
-            Transactional(_) => Fate::Aborted,
-            _ => Fate::Uncertain,
+    fn checked(writes: &[(Value, KeyedWrite)], found: Option<Value>) -> Option<ViolationKind> {
+        let outcome = |write| match write {
+            Acknowledged => TxnOutcome::Committed,
+            Transactional(_) => TxnOutcome::Aborted,
+            _ => TxnOutcome::Uncertain,
         };
-        judge(writes, fate, found)
+        check(writes, outcome, found)
     }
 
     #[test]
     fn a_key_ends_with_its_last_committed_value() {
         let ([old, new], [tombstone, _]) = (values(false), values(true));
         let replaced = [(old, Acknowledged), (new, Acknowledged)];
-        assert_eq!(judged(&replaced, Some(new)), None);
-        assert_eq!(judged(&replaced, Some(old)), Some(Kind::AckedLost));
-        assert_eq!(judged(&replaced, None), Some(Kind::AckedLost));
+        assert_eq!(checked(&replaced, Some(new)), None);
+        assert_eq!(checked(&replaced, Some(old)), Some(ViolationKind::AckedLost));
+        assert_eq!(checked(&replaced, None), Some(ViolationKind::AckedLost));
         let deleted = [(old, Acknowledged), (tombstone, Acknowledged)];
-        assert_eq!(judged(&deleted, None), None);
-        assert_eq!(judged(&deleted, Some(old)), Some(Kind::NotDeleted));
-        assert_eq!(judged(&deleted, Some(new)), Some(Kind::Foreign));
+        assert_eq!(checked(&deleted, None), None);
+        assert_eq!(checked(&deleted, Some(old)), Some(ViolationKind::NotDeleted));
+        assert_eq!(checked(&deleted, Some(new)), Some(ViolationKind::Foreign));
         let aborted = [(old, Acknowledged), (new, Transactional(0))];
-        assert_eq!(judged(&aborted, Some(old)), None);
-        assert_eq!(judged(&aborted, Some(new)), Some(Kind::AbortedRead));
-        assert_eq!(judged(&aborted[1..], None), None);
+        assert_eq!(checked(&aborted, Some(old)), None);
+        assert_eq!(checked(&aborted, Some(new)), Some(ViolationKind::AbortedRead));
+        assert_eq!(checked(&aborted[1..], None), None);
     }
 
     #[test]
     fn only_a_write_without_a_response_may_overtake_a_later_one() {
         let [old, new] = values(false);
-        assert_eq!(judged(&[(old, Acknowledged), (new, Failed)], Some(new)), None);
-        assert_eq!(judged(&[(old, Unanswered), (new, Acknowledged)], Some(old)), None);
+        assert_eq!(checked(&[(old, Acknowledged), (new, Failed)], Some(new)), None);
+        assert_eq!(checked(&[(old, NoResponse), (new, Acknowledged)], Some(old)), None);
         let failed = [(old, Failed), (new, Acknowledged)];
-        assert_eq!(judged(&failed, Some(old)), Some(Kind::AckedLost));
+        assert_eq!(checked(&failed, Some(old)), Some(ViolationKind::AckedLost));
     }
 }

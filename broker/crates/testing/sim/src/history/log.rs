@@ -1,54 +1,54 @@
-//! What is known of one partition's records.
+//! The history of one partition's records.
 
 use std::collections::BTreeMap;
 
-use super::{Guarantee, Kind, Promise, Read, Value};
+use super::{ClusterGuarantees, Guarantee, Read, Value, ViolationKind};
 
 #[derive(Debug, Default)]
 pub(super) struct PartitionHistory {
     values: BTreeMap<Value, Sent>,
     /// Every record that was ever read, by offset: they are below the high watermark.
     seen: BTreeMap<i64, Option<Value>>,
-    /// Base offsets and ends of batches that could not be read for their checksums.
-    damages: BTreeMap<i64, i64>,
-    /// Somebody asked to delete what is below; whether it is gone is not known.
+    /// Base and end offsets of batches with invalid checksums.
+    corrupt_batches: BTreeMap<i64, i64>,
+    /// Deletion was requested below this offset, so those records may be gone.
     start: i64,
 }
 
 #[derive(Debug)]
 struct Sent {
     guarantee: Guarantee,
-    /// Where it is, if that was said.
+    /// The acknowledged offset, if reported.
     offset: Option<i64>,
-    outcome: Outcome,
+    outcome: SendOutcome,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
-    Open,
+enum SendOutcome {
+    Pending,
     Acked,
     Uncertain,
     Failed,
 }
 
-type Findings = Vec<(Kind, String)>;
+type Findings = Vec<(ViolationKind, String)>;
 
 impl PartitionHistory {
     pub(super) fn sent(&mut self, value: Value, guarantee: Guarantee) {
-        self.values.insert(value, Sent { guarantee, offset: None, outcome: Outcome::Open });
+        self.values.insert(value, Sent { guarantee, offset: None, outcome: SendOutcome::Pending });
     }
 
     pub(super) fn acked(
         &mut self,
         values: &[Value],
         base: Option<i64>,
-        promise: Promise,
+        promise: ClusterGuarantees,
     ) -> Findings {
         let mut findings = Findings::new();
         for (index, value) in values.iter().enumerate() {
             let Some(sent) = self.values.get_mut(value) else { continue };
-            sent.outcome = Outcome::Acked;
-            // The answer to a duplicate may leave the offset open.
+            sent.outcome = SendOutcome::Acked;
+            // The response to a duplicate may omit the offset.
             sent.offset = base.filter(|base| *base >= 0).map(|base| base + index as i64);
             let seen = sent.offset.and_then(|offset| self.seen.get(&offset));
             if let Some(seen) = seen.filter(|seen| **seen != Some(*value))
@@ -56,42 +56,47 @@ impl PartitionHistory {
             {
                 let offset = sent.offset;
                 let text = format!("{value} was acknowledged at {offset:?}, which has {seen:?}");
-                findings.push((Kind::WrongOffset, text));
+                findings.push((ViolationKind::WrongOffset, text));
             }
         }
         findings
     }
 
     pub(super) fn has_acked(&self) -> bool {
-        self.values.values().any(|sent| sent.outcome == Outcome::Acked)
+        self.values.values().any(|sent| sent.outcome == SendOutcome::Acked)
     }
 
-    pub(super) fn gave_up(&mut self, values: &[Value], uncertain: bool) {
+    pub(super) fn abandoned(&mut self, values: &[Value], uncertain: bool) {
         for value in values {
             if let Some(sent) = self.values.get_mut(value) {
-                sent.outcome = if uncertain { Outcome::Uncertain } else { Outcome::Failed };
+                sent.outcome = if uncertain { SendOutcome::Uncertain } else { SendOutcome::Failed };
             }
         }
     }
 
-    pub(super) fn read(&mut self, from: i64, reads: &[Read], promise: Promise) -> Findings {
+    pub(super) fn read(
+        &mut self,
+        from: i64,
+        reads: &[Read],
+        promise: ClusterGuarantees,
+    ) -> Findings {
         let mut findings = Findings::new();
         let mut expected = from;
         for read in reads {
             if read.offset < expected {
                 let text = format!("{} came after {}", read.offset, expected - 1);
-                findings.push((Kind::NonMonotonicRead, text));
+                findings.push((ViolationKind::NonMonotonicRead, text));
             } else if read.offset > expected && promise.durable {
                 let text = format!("{} came where {expected} was expected", read.offset);
-                findings.push((Kind::SkippedRead, text));
+                findings.push((ViolationKind::SkippedRead, text));
             }
             expected = read.offset + 1;
-            findings.extend(self.look(read, promise));
+            findings.extend(self.check_record(read, promise));
         }
         findings
     }
 
-    fn look(&mut self, read: &Read, promise: Promise) -> Findings {
+    fn check_record(&mut self, read: &Read, promise: ClusterGuarantees) -> Findings {
         let mut findings = Findings::new();
         let Read { offset, value, epoch } = *read;
         let before = self.seen.insert(offset, value);
@@ -99,22 +104,22 @@ impl PartitionHistory {
             && promise.durable
         {
             let text = format!("offset {offset} had {before:?}, now {value:?} of epoch {epoch}");
-            findings.push((Kind::InconsistentOffset, text));
+            findings.push((ViolationKind::InconsistentOffset, text));
         }
         let Some(sent) = value.and_then(|value| self.values.get(&value)) else {
-            findings.push((Kind::Foreign, format!("offset {offset} has {value:?}")));
+            findings.push((ViolationKind::Foreign, format!("offset {offset} has {value:?}")));
             return findings;
         };
-        if sent.outcome == Outcome::Failed {
-            findings.push((Kind::FailedRead, format!("offset {offset} has {value:?}")));
+        if sent.outcome == SendOutcome::Failed {
+            findings.push((ViolationKind::FailedRead, format!("offset {offset} has {value:?}")));
         }
-        if sent.outcome == Outcome::Acked
+        if sent.outcome == SendOutcome::Acked
             && sent.offset.is_some_and(|acked| acked != offset)
             && promise.keeps(sent.guarantee)
             && sent.guarantee.idempotent
         {
             let text = format!("{value:?} is at {offset}, was acknowledged at {:?}", sent.offset);
-            findings.push((Kind::WrongOffset, text));
+            findings.push((ViolationKind::WrongOffset, text));
         }
         findings
     }
@@ -127,17 +132,17 @@ impl PartitionHistory {
         self.start
     }
 
-    pub(super) fn damaged(&mut self, base: i64, end: i64) {
-        self.damages.insert(base, end);
+    pub(super) fn corrupt_batch(&mut self, base: i64, end: i64) {
+        self.corrupt_batches.insert(base, end);
     }
 
-    pub(super) fn damages(&self) -> impl Iterator<Item = i64> + '_ {
-        self.damages.keys().copied()
+    pub(super) fn corrupt_batches(&self) -> impl Iterator<Item = i64> + '_ {
+        self.corrupt_batches.keys().copied()
     }
 
-    /// Whether a client knows that it cannot read this.
-    fn is_damaged(&self, offset: i64) -> bool {
-        let before = self.damages.range(..=offset).next_back();
+    /// Whether a client found the batch at `offset` corrupt.
+    fn is_corrupt(&self, offset: i64) -> bool {
+        let before = self.corrupt_batches.range(..=offset).next_back();
         before.is_some_and(|(_, end)| offset < *end)
     }
 
@@ -149,55 +154,58 @@ impl PartitionHistory {
             let idempotent = self.values.get(&value).is_some_and(|s| s.guarantee.idempotent);
             let before = last.insert(value.producer, value);
             if let Some(before) = before.filter(|before| idempotent && *before > value) {
-                findings.push((Kind::Reordered, format!("{value} came after {before}")));
+                findings.push((ViolationKind::Reordered, format!("{value} came after {before}")));
             }
         }
         findings
     }
 
-    /// Where the log ends at least, by the answers that clients got.
+    /// Lower bound of the log end offset, from client responses.
     pub(super) fn end(&self) -> i64 {
         let seen = self.seen.last_key_value().map(|(offset, _)| *offset);
-        let kept = self.values.values().filter(|sent| sent.outcome == Outcome::Acked);
+        let kept = self.values.values().filter(|sent| sent.outcome == SendOutcome::Acked);
         let acked = kept.filter(|sent| sent.guarantee.acks == -1).filter_map(|sent| sent.offset);
         acked.chain(seen).max().map_or(0, |last| last + 1)
     }
 
-    pub(super) fn finish(&mut self, reads: &[Read], promise: Promise) -> Findings {
+    pub(super) fn finish(&mut self, reads: &[Read], promise: ClusterGuarantees) -> Findings {
         let mut findings = Findings::new();
-        let mut places: BTreeMap<Value, Vec<i64>> = BTreeMap::new();
+        let mut offsets: BTreeMap<Value, Vec<i64>> = BTreeMap::new();
         for read in reads {
             if let Some(value) = read.value {
-                places.entry(value).or_default().push(read.offset);
+                offsets.entry(value).or_default().push(read.offset);
             }
         }
         for (value, sent) in &self.values {
-            let found = places.get(value).map_or(0, Vec::len);
-            // Where a duplicate is was not always said.
-            let excused = match sent.offset {
-                Some(offset) => offset < self.start || self.is_damaged(offset),
-                None => self.start > 0 || !self.damages.is_empty(),
+            let found = offsets.get(value).map_or(0, Vec::len);
+            // The offset of a duplicate is not always reported.
+            let exempt = match sent.offset {
+                Some(offset) => offset < self.start || self.is_corrupt(offset),
+                None => self.start > 0 || !self.corrupt_batches.is_empty(),
             };
-            let kept = sent.outcome == Outcome::Acked && promise.keeps(sent.guarantee);
-            if found == 0 && kept && !excused {
+            let kept = sent.outcome == SendOutcome::Acked && promise.keeps(sent.guarantee);
+            if found == 0 && kept && !exempt {
                 let text = format!("{value}, acknowledged at {:?}", sent.offset);
-                findings.push((Kind::AckedLost, text));
+                findings.push((ViolationKind::AckedLost, text));
             }
             if found > 1 && sent.guarantee.idempotent {
-                findings.push((Kind::Duplicate, format!("{value} is at {:?}", places[value])));
+                findings.push((
+                    ViolationKind::Duplicate,
+                    format!("{value} is at {:?}", offsets[value]),
+                ));
             }
         }
         findings.extend(self.order(reads));
         if !self.has_acked() {
-            findings.push((Kind::Unavailable, "nothing was ever acknowledged".to_owned()));
+            findings.push((ViolationKind::Unavailable, "nothing was ever acknowledged".to_owned()));
         }
         let end = reads.last().map_or(self.start, |read| read.offset + 1);
-        let mut beyond = self.seen.range(end..).filter(|(offset, _)| !self.is_damaged(**offset));
+        let mut beyond = self.seen.range(end..).filter(|(offset, _)| !self.is_corrupt(**offset));
         if let Some((offset, value)) = beyond.next()
             && promise.durable
         {
             let text = format!("{value:?} at {offset} was read, the log ends at {end}");
-            findings.push((Kind::Vanished, text));
+            findings.push((ViolationKind::Vanished, text));
         }
         findings
     }

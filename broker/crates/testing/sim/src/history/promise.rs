@@ -1,6 +1,6 @@
-//! What may be expected.
+//! Durability guarantees.
 
-/// What a producer asks for.
+/// A producer's delivery settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Guarantee {
     /// `acks`.
@@ -9,15 +9,15 @@ pub struct Guarantee {
     pub idempotent: bool,
 }
 
-/// What a cluster promises under the faults of a scenario.
+/// A cluster's guarantees under the faults of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Promise {
-    /// What is below the high watermark stays: no fault takes all copies of it.
+pub struct ClusterGuarantees {
+    /// Committed records survive, because no fault destroys all replicas.
     pub durable: bool,
 }
 
-impl Promise {
-    /// Whether what is acknowledged under this guarantee stays.
+impl ClusterGuarantees {
+    /// Whether records acknowledged with these settings must survive.
     #[must_use]
     pub fn keeps(self, guarantee: Guarantee) -> bool {
         self.durable && guarantee.acks == -1

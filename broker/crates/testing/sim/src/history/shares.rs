@@ -1,10 +1,9 @@
-//! Records of a share group: each has one member at a time, and is delivered until somebody is done
-//! with it (KIP-932).
+//! Share group checks: a record is held by one member at a time, and is redelivered until it is
+//! accepted or rejected (KIP-932).
 //!
-//! A leader that was replaced and does not know it yet gives out records, too, and nothing lasts
-//! that is said to it. So a delivery counts only if its member has had an answer from the same
-//! leader while the lock lasted. Nor is a delivery counted for good before it ends: a new leader
-//! may give the same count again.
+//! A deposed leader may still deliver records, but cannot persist acknowledgements. So a delivery
+//! is checked only if the same leader responded to the member while the lock was held. The delivery
+//! count is not persisted until the delivery ends, so a new leader may repeat it.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,26 +11,26 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{History, Kind, Partition};
+use super::{History, Partition, ViolationKind};
 
-/// How long a member has a record (`share.record.lock.duration.ms`).
+/// `share.record.lock.duration.ms`.
 pub const LOCK_MS: u64 = 3_000;
-/// How often a record is delivered (`share.delivery.count.limit`).
+/// `share.delivery.count.limit`.
 pub const DELIVERIES_MAX: i16 = 5;
-/// For so long a member has a record for certain. Brokers count whole milliseconds.
+/// Guaranteed lock duration, allowing for the brokers' millisecond rounding.
 const HELD: Duration = Duration::from_millis(LOCK_MS - 10);
 
-/// From a request to its answer: what was asked for was done in between.
+/// The interval between a request and its response, during which the request took effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     /// When the request was sent.
     pub from: Instant,
-    /// When the answer was there.
+    /// When the response arrived.
     pub to: Instant,
 }
 
 impl Span {
-    /// A request of that time has its answer now.
+    /// The interval from `from` until now.
     #[must_use]
     pub fn since(from: Instant) -> Self {
         Self { from, to: Instant::now() }
@@ -42,55 +41,55 @@ impl Span {
     }
 }
 
-/// Records go to a member.
+/// A delivery of records to a member.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery {
-    /// Who gets them.
+    /// The receiving member.
     pub member: u64,
-    /// The broker that gives them.
+    /// The delivering broker.
     pub broker: i32,
-    /// When it did.
+    /// Interval of the ShareFetch request.
     pub given: Span,
-    /// When their lock began or was renewed, at the earliest.
+    /// Earliest time at which the lock was acquired or renewed.
     pub locked: Instant,
-    /// How often they were delivered, as the broker says.
+    /// Delivery count reported by the broker.
     pub count: i16,
 }
 
-/// What a member wants to become of a record.
+/// The requested effect of an acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Intent {
-    /// Nobody is to get it any more.
+pub enum AckIntent {
+    /// Accept or reject: do not redeliver.
     Done,
-    /// Somebody is to get it again.
-    Again,
-    /// The member is to have it for longer (KIP-1222).
+    /// Release for redelivery.
+    Release,
+    /// Extend the acquisition lock (KIP-1222).
     Renew,
 }
 
-/// What a broker answers to that.
+/// The broker's response to an acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    /// It lasts.
-    Kept,
-    /// The member does not have the record.
+pub enum AckOutcome {
+    /// The acknowledgement was applied.
+    Applied,
+    /// The member does not hold the record.
     NotHeld,
-    /// Something else, or nothing: it may be kept or not.
+    /// Another error or no response, so the acknowledgement may have been applied.
     Unknown,
 }
 
 /// An acknowledgement of a record.
 #[derive(Clone, Copy, Debug)]
 pub struct Acknowledged {
-    /// What the member wants.
-    pub intent: Intent,
-    /// When it said so.
-    pub said: Span,
-    /// What came of it.
-    pub verdict: Verdict,
+    /// The requested effect.
+    pub intent: AckIntent,
+    /// Interval of the ShareAcknowledge request.
+    pub interval: Span,
+    /// The broker's response.
+    pub outcome: AckOutcome,
 }
 
-type Finding = (Kind, String);
+type Finding = (ViolationKind, String);
 
 /// All partitions that a share group consumes.
 #[derive(Debug, Default)]
@@ -98,9 +97,9 @@ pub(super) struct Shares(BTreeMap<Partition, SharePartition>);
 
 #[derive(Debug, Default)]
 struct SharePartition {
-    /// The deliveries of each record, with what their members said.
+    /// The deliveries of each record, with their acknowledgements.
     records: BTreeMap<i64, Vec<(Delivery, Option<Acknowledged>)>>,
-    /// Fetches without an answer. Each may have delivered any record once more.
+    /// Fetches without a response. Each may have raised any record's delivery count.
     lost: usize,
     /// By broker and leader epoch: when the broker was first and last seen to lead.
     leaders: BTreeMap<(i32, i32), Span>,
@@ -115,7 +114,7 @@ impl History {
         leaders.entry((broker, epoch)).or_insert(Span { from: now, to: now }).to = now;
     }
 
-    /// A member was given records.
+    /// Records a delivery.
     pub fn delivered(
         &self,
         partition: &Partition,
@@ -133,12 +132,12 @@ impl History {
         }
     }
 
-    /// A fetch of a member had no answer.
+    /// Records a ShareFetch request that got no response.
     pub fn delivery_lost(&self, partition: &Partition) {
         self.state().shares.of(partition).lost += 1;
     }
 
-    /// A member has acknowledged a record that it was given.
+    /// Records an acknowledgement.
     pub fn acknowledged(
         &self,
         partition: &Partition,
@@ -146,8 +145,8 @@ impl History {
         member: u64,
         acknowledged: Acknowledged,
     ) {
-        let Acknowledged { intent, verdict, .. } = acknowledged;
-        self.trace.event(|| format!("{partition} {offset}: {member:x} {intent:?}, {verdict:?}"));
+        let Acknowledged { intent, outcome, .. } = acknowledged;
+        self.trace.event(|| format!("{partition} {offset}: {member:x} {intent:?}, {outcome:?}"));
         self.state().shares.of(partition).acknowledge(offset, member, acknowledged);
     }
 
@@ -157,25 +156,26 @@ impl History {
     pub fn is_held_by_another(&self, partition: &Partition, offset: i64, member: u64) -> bool {
         let mut state = self.state();
         let last = state.shares.of(partition).records.get(&offset).and_then(|all| all.last());
-        last.is_some_and(|(delivery, said)| delivery.member != member && said.is_none())
+        last.is_some_and(|(delivery, ack)| delivery.member != member && ack.is_none())
     }
 
-    /// The first record that has to be delivered again, or for the first time. `forgives` counts
-    /// deliveries that nobody heard of.
+    /// The first record still awaiting delivery. With `lenient`, lost fetches count towards the
+    /// delivery limit.
     #[must_use]
-    pub fn first_undelivered(&self, partition: &Partition, forgives: bool) -> Option<i64> {
+    pub fn first_undelivered(&self, partition: &Partition, lenient: bool) -> Option<i64> {
         let end = self.end(partition);
-        self.state().shares.of(partition).first_undelivered(end, forgives)
+        self.state().shares.of(partition).first_undelivered(end, lenient)
     }
 
-    /// Members have had the time to get everything.
-    pub fn judge_shares(&self, partition: &Partition) {
+    /// Runs the final checks, after the members have had time to consume everything.
+    pub fn check_shares(&self, partition: &Partition) {
         let left = self.first_undelivered(partition, true);
-        let left = left.map(|offset| (Kind::Undelivered, format!("{offset} is delivered no more")));
+        let left = left
+            .map(|offset| (ViolationKind::Undelivered, format!("{offset} still awaits delivery")));
         let mut state = self.state();
-        let findings = state.shares.of(partition).judge();
+        let findings = state.shares.of(partition).check();
         for (kind, text) in findings.into_iter().chain(left) {
-            state.accuse(kind, format!("{partition}: {text}"));
+            state.report(kind, format!("{partition}: {text}"));
         }
     }
 }
@@ -191,43 +191,47 @@ impl SharePartition {
         let deliveries = self.records.entry(offset).or_default();
         let last = deliveries.iter_mut().rev().find(|(delivery, _)| delivery.member == member);
         let Some((delivery, known)) = last else { return };
-        let Acknowledged { intent, said, verdict } = acknowledged;
-        let is_renewed = intent == Intent::Renew && verdict == Verdict::Kept;
-        // Later, the broker accepts it of records that are done, too: there may be no lock.
-        if is_renewed && said.to < delivery.locked + HELD {
-            delivery.locked = said.from;
+        let Acknowledged { intent, interval, outcome } = acknowledged;
+        let is_renewed = intent == AckIntent::Renew && outcome == AckOutcome::Applied;
+        // After lock expiry, success proves nothing: the broker also accepts completed records.
+        if is_renewed && interval.to < delivery.locked + HELD {
+            delivery.locked = interval.from;
         }
         *known = Some(acknowledged);
     }
 
-    fn first_undelivered(&self, end: i64, forgives: bool) -> Option<i64> {
-        let lost = if forgives { self.lost } else { 0 };
+    fn first_undelivered(&self, end: i64, lenient: bool) -> Option<i64> {
+        let lost = if lenient { self.lost } else { 0 };
         let most = usize::from(DELIVERIES_MAX.unsigned_abs());
-        let is_over = |offset: i64| {
+        let is_complete = |offset: i64| {
             let deliveries = self.records.get(&offset).map_or(&[][..], Vec::as_slice);
             let may_be_done = |(_, acknowledged): &(Delivery, Option<Acknowledged>)| {
-                acknowledged
-                    .is_some_and(|it| it.intent == Intent::Done && it.verdict != Verdict::NotHeld)
+                acknowledged.is_some_and(|it| {
+                    it.intent == AckIntent::Done && it.outcome != AckOutcome::NotHeld
+                })
             };
             let count = deliveries.iter().map(|(delivery, _)| delivery.count).max().unwrap_or(0);
             let count = usize::try_from(count).unwrap_or(0) + lost;
             deliveries.iter().any(may_be_done) || count >= most
         };
-        (0..end).find(|offset| !is_over(*offset))
+        (0..end).find(|offset| !is_complete(*offset))
     }
 
-    fn judge(&self) -> Vec<Finding> {
-        let judged = self.records.iter().filter_map(|(offset, deliveries)| {
-            let (kind, text) = self.judge_record(deliveries)?;
+    fn check(&self) -> Vec<Finding> {
+        let checked = self.records.iter().filter_map(|(offset, deliveries)| {
+            let (kind, text) = self.check_record(deliveries)?;
             Some((kind, format!("{offset} {text}")))
         });
-        judged.collect()
+        checked.collect()
     }
 
-    fn judge_record(&self, deliveries: &[(Delivery, Option<Acknowledged>)]) -> Option<Finding> {
+    fn check_record(&self, deliveries: &[(Delivery, Option<Acknowledged>)]) -> Option<Finding> {
         let is_impossible = |(it, _): &&(Delivery, _)| !(1..=DELIVERIES_MAX).contains(&it.count);
         if let Some((Delivery { count, .. }, _)) = deliveries.iter().find(is_impossible) {
-            return Some((Kind::DeliveriesForgotten, format!("was delivered with count {count}")));
+            return Some((
+                ViolationKind::DeliveriesForgotten,
+                format!("was delivered with count {count}"),
+            ));
         }
         let certain: Vec<(Delivery, Acknowledged)> = deliveries
             .iter()
@@ -236,204 +240,249 @@ impl SharePartition {
             .collect();
         for (delivery, acknowledged) in &certain {
             let Delivery { member, broker, given, .. } = *delivery;
-            if acknowledged.verdict == Verdict::NotHeld {
-                let text = format!("was taken from {member:x} while its lock lasted");
-                return Some((Kind::TakenAway, text));
+            if acknowledged.outcome == AckOutcome::NotHeld {
+                let text = format!("was taken from {member:x} before its lock expired");
+                return Some((ViolationKind::TakenAway, text));
             }
             let is_between = |(other, _): &&(Delivery, _)| {
                 other.broker == broker
                     && given.is_before(other.given)
-                    && other.given.is_before(acknowledged.said)
+                    && other.given.is_before(acknowledged.interval)
             };
             if let Some((other, _)) = deliveries.iter().find(is_between) {
-                let text = format!("went to {:x} while {member:x} had it", other.member);
-                return Some((Kind::TwoHolders, text));
+                let text = format!("was delivered to {:x} while {member:x} held it", other.member);
+                return Some((ViolationKind::TwoHolders, text));
             }
             let intrudes = |(other, its): &&(Delivery, Option<Acknowledged>)| {
-                let kept = its.filter(|it| it.verdict == Verdict::Kept).map(|it| it.said);
+                let kept = its.filter(|it| it.outcome == AckOutcome::Applied).map(|it| it.interval);
                 other.member != member
                     && other.broker == broker
-                    && kept.is_some_and(|it| given.is_before(it) && it.is_before(acknowledged.said))
+                    && kept.is_some_and(|it| {
+                        given.is_before(it) && it.is_before(acknowledged.interval)
+                    })
             };
             if let Some((other, _)) = deliveries.iter().find(intrudes) {
                 let other = other.member;
-                let text = format!("was acknowledged by {other:x} while {member:x} had it");
-                return Some((Kind::TwoHolders, text));
+                let text = format!("was acknowledged by {other:x} while {member:x} held it");
+                return Some((ViolationKind::TwoHolders, text));
             }
         }
         let pairs = certain.iter().flat_map(|first| certain.iter().map(move |next| (first, next)));
-        let mut later = pairs.filter(|((_, said), (next, _))| said.said.is_before(next.given));
+        let mut later = pairs.filter(|((_, ack), (next, _))| ack.interval.is_before(next.given));
         later.find_map(|((before, acknowledged), (next, _))| match acknowledged.intent {
-            Intent::Done => {
+            AckIntent::Done => {
                 let (done, again) = (before.member, next.member);
-                let text = format!("went to {again:x} after {done:x} was done with it");
-                Some((Kind::Redelivered, text))
+                let text = format!("was redelivered to {again:x} after {done:x} completed it");
+                Some((ViolationKind::Redelivered, text))
             }
-            Intent::Again if next.count <= before.count => {
+            AckIntent::Release if next.count <= before.count => {
                 let text = format!("had count {}, then {}", before.count, next.count);
-                Some((Kind::DeliveriesForgotten, text))
+                Some((ViolationKind::DeliveriesForgotten, text))
             }
-            Intent::Again | Intent::Renew => None,
+            AckIntent::Release | AckIntent::Renew => None,
         })
     }
 
-    /// Whether the member had the record until the answer came, if everything is right. Later, its
-    /// lock may have ended, and the broker accepts whatever is said of records that are done.
+    /// Whether the member must have held the record until the response arrived. After lock expiry,
+    /// the broker accepts any acknowledgement of a completed record.
     fn is_certain(&self, delivery: &Delivery, acknowledged: &Acknowledged) -> bool {
-        let (from, to) = (delivery.given.from, acknowledged.said.to);
+        let (from, to) = (delivery.given.from, acknowledged.interval.to);
         let mut leaders = self.leaders.iter();
         let has_led = leaders.any(|((broker, _), seen)| {
             *broker == delivery.broker && seen.from <= from && to <= seen.to
         });
-        acknowledged.verdict != Verdict::Unknown && to < delivery.locked + HELD && has_led
+        acknowledged.outcome != AckOutcome::Unknown && to < delivery.locked + HELD && has_led
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Promise;
+    use crate::history::ClusterGuarantees;
     use crate::trace::Trace;
 
     const A: u64 = 10;
     const B: u64 = 11;
 
-    type Answer = (u64, Intent, Verdict);
+    type Ack = (u64, AckIntent, AckOutcome);
 
-    /// A broker leads from the first second to the last one. Members get a record and acknowledge
-    /// it: who, when, with which count, then after how many ms, and how.
-    fn judged(deliveries: &[(u64, u64, i16, Option<Answer>)]) -> Vec<Kind> {
-        judged_renewed(&[], deliveries)
+    /// Checks deliveries of one record under a stable leader. Each tuple is the member, the time,
+    /// the delivery count, and the acknowledgement with its delay in milliseconds.
+    fn checked(deliveries: &[(u64, u64, i16, Option<Ack>)]) -> Vec<ViolationKind> {
+        checked_with_renewals(&[], deliveries)
     }
 
-    /// The same, but before A acknowledges the record, it renews its lock: after how many ms of the
-    /// delivery, and what came of it.
-    fn judged_renewed(
-        renewals: &[(u64, Verdict)],
-        deliveries: &[(u64, u64, i16, Option<Answer>)],
-    ) -> Vec<Kind> {
+    /// Like `checked`, but A first renews its lock. Each renewal is a delay and an outcome.
+    fn checked_with_renewals(
+        renewals: &[(u64, AckOutcome)],
+        deliveries: &[(u64, u64, i16, Option<Ack>)],
+    ) -> Vec<ViolationKind> {
         let start = Instant::now();
         let span = |at_ms: u64| {
             let from = start + Duration::from_millis(at_ms);
             Span { from, to: from + Duration::from_millis(1) }
         };
         let mut partition = SharePartition::default();
-        let reign = Span { from: start, to: start + Duration::from_secs(60) };
-        partition.leaders.insert((1, 7), reign);
-        for (member, at_ms, count, answer) in deliveries {
+        let term = Span { from: start, to: start + Duration::from_secs(60) };
+        partition.leaders.insert((1, 7), term);
+        for (member, at_ms, count, ack) in deliveries {
             let (member, given, count) = (*member, span(*at_ms), *count);
             let delivery = Delivery { member, broker: 1, given, locked: given.from, count };
             partition.records.entry(0).or_default().push((delivery, None));
             let renewals = renewals.iter().filter(|_| member == A);
-            let renewals = renewals.map(|(after_ms, verdict)| (*after_ms, Intent::Renew, *verdict));
-            for (after_ms, intent, verdict) in renewals.chain(*answer) {
-                let said = span(at_ms + after_ms);
-                partition.acknowledge(0, member, Acknowledged { intent, said, verdict });
+            let renewals =
+                renewals.map(|(after_ms, outcome)| (*after_ms, AckIntent::Renew, *outcome));
+            for (after_ms, intent, outcome) in renewals.chain(*ack) {
+                let interval = span(at_ms + after_ms);
+                partition.acknowledge(0, member, Acknowledged { intent, interval, outcome });
             }
         }
-        partition.judge().into_iter().map(|(kind, _)| kind).collect()
+        partition.check().into_iter().map(|(kind, _)| kind).collect()
     }
 
     #[test]
-    fn a_record_has_one_member_while_its_lock_lasts() {
-        use Verdict::{Kept, NotHeld, Unknown};
-        let done = |after_ms, verdict| Some((after_ms, Intent::Done, verdict));
-        assert_eq!(judged(&[(A, 0, 1, done(100, Kept))]), []);
-        assert_eq!(judged(&[(A, 0, 1, done(100, NotHeld))]), [Kind::TakenAway]);
-        assert_eq!(judged(&[(A, 0, 1, done(LOCK_MS, NotHeld))]), [], "its lock has ended");
+    fn lock_is_exclusive_until_expiry() {
+        use AckOutcome::{Applied, NotHeld, Unknown};
+        let done = |after_ms, outcome| Some((after_ms, AckIntent::Done, outcome));
+        assert_eq!(checked(&[(A, 0, 1, done(100, Applied))]), []);
+        assert_eq!(checked(&[(A, 0, 1, done(100, NotHeld))]), [ViolationKind::TakenAway]);
+        assert_eq!(checked(&[(A, 0, 1, done(LOCK_MS, NotHeld))]), [], "the lock expired");
         let second = (B, 50, 2, None);
-        assert_eq!(judged(&[(A, 0, 1, done(100, Kept)), second]), [Kind::TwoHolders]);
-        assert_eq!(judged(&[(A, 0, 1, done(100, Unknown)), second]), [], "the leader is replaced");
-        assert_eq!(judged(&[(A, 0, 1, None), second]), [], "it may have gone");
-        assert_eq!(judged(&[(A, 90_000, 1, done(100, NotHeld))]), [], "nobody saw who led");
+        assert_eq!(checked(&[(A, 0, 1, done(100, Applied)), second]), [ViolationKind::TwoHolders]);
+        assert_eq!(checked(&[(A, 0, 1, done(100, Unknown)), second]), [], "the leader is replaced");
+        assert_eq!(checked(&[(A, 0, 1, None), second]), [], "A may have left");
+        assert_eq!(
+            checked(&[(A, 90_000, 1, done(100, NotHeld))]),
+            [],
+            "the leader was not observed"
+        );
     }
 
     #[test]
     fn only_the_member_that_has_a_record_can_acknowledge_it() {
-        use Verdict::{Kept, NotHeld};
-        let late = |after_ms, verdict| (A, 0, 1, Some((LOCK_MS + after_ms, Intent::Done, verdict)));
-        let second = (B, LOCK_MS + 10, 2, Some((100, Intent::Done, Kept)));
-        assert_eq!(judged(&[late(50, NotHeld), second]), []);
-        assert_eq!(judged(&[late(50, Kept), second]), [Kind::TwoHolders]);
-        assert_eq!(judged(&[late(200, Kept), second]), [], "the record is done by then");
+        use AckOutcome::{Applied, NotHeld};
+        let late =
+            |after_ms, outcome| (A, 0, 1, Some((LOCK_MS + after_ms, AckIntent::Done, outcome)));
+        let second = (B, LOCK_MS + 10, 2, Some((100, AckIntent::Done, Applied)));
+        assert_eq!(checked(&[late(50, NotHeld), second]), []);
+        assert_eq!(checked(&[late(50, Applied), second]), [ViolationKind::TwoHolders]);
+        assert_eq!(checked(&[late(200, Applied), second]), [], "the record is done by then");
     }
 
     #[test]
-    fn a_renewed_lock_begins_anew() {
-        use Verdict::{Kept, NotHeld, Unknown};
-        let done = |after_ms, verdict| [(A, 0, 1, Some((after_ms, Intent::Done, verdict)))];
-        let renewed = [(2_000, Kept)];
-        assert_eq!(judged_renewed(&renewed, &done(4_000, Kept)), []);
-        assert_eq!(judged_renewed(&renewed, &done(4_000, NotHeld)), [Kind::TakenAway]);
-        assert_eq!(judged_renewed(&renewed, &done(2_000 + LOCK_MS, NotHeld)), [], "it has ended");
-        let twice = [(2_000, Kept), (4_000, Kept)];
-        assert_eq!(judged_renewed(&twice, &done(6_000, NotHeld)), [Kind::TakenAway]);
-        let late = [(LOCK_MS, Kept)];
-        assert_eq!(judged_renewed(&late, &done(4_000, NotHeld)), [], "the first lock had ended");
+    fn renewal_restarts_lock() {
+        use AckOutcome::{Applied, NotHeld, Unknown};
+        let done = |after_ms, outcome| [(A, 0, 1, Some((after_ms, AckIntent::Done, outcome)))];
+        let renewed = [(2_000, Applied)];
+        assert_eq!(checked_with_renewals(&renewed, &done(4_000, Applied)), []);
+        assert_eq!(
+            checked_with_renewals(&renewed, &done(4_000, NotHeld)),
+            [ViolationKind::TakenAway]
+        );
+        assert_eq!(
+            checked_with_renewals(&renewed, &done(2_000 + LOCK_MS, NotHeld)),
+            [],
+            "the lock expired"
+        );
+        let twice = [(2_000, Applied), (4_000, Applied)];
+        assert_eq!(
+            checked_with_renewals(&twice, &done(6_000, NotHeld)),
+            [ViolationKind::TakenAway]
+        );
+        let late = [(LOCK_MS, Applied)];
+        assert_eq!(
+            checked_with_renewals(&late, &done(4_000, NotHeld)),
+            [],
+            "the first lock had ended"
+        );
         let lost = [(2_000, Unknown)];
-        assert_eq!(judged_renewed(&lost, &done(4_000, NotHeld)), [], "it may not have arrived");
-        let refused = [(2_000, NotHeld)];
-        assert_eq!(judged_renewed(&refused, &[(A, 0, 1, None)]), [Kind::TakenAway]);
+        assert_eq!(
+            checked_with_renewals(&lost, &done(4_000, NotHeld)),
+            [],
+            "it may not have arrived"
+        );
+        let rejected = [(2_000, NotHeld)];
+        assert_eq!(
+            checked_with_renewals(&rejected, &[(A, 0, 1, None)]),
+            [ViolationKind::TakenAway]
+        );
     }
 
     #[test]
-    fn nobody_else_gets_a_record_while_a_renewed_lock_holds() {
-        use Verdict::Kept;
-        let renewed = [(2_000, Kept)];
-        let first = (A, 0, 1, Some((4_000, Intent::Done, Kept)));
+    fn renewed_lock_is_exclusive() {
+        use AckOutcome::Applied;
+        let renewed = [(2_000, Applied)];
+        let first = (A, 0, 1, Some((4_000, AckIntent::Done, Applied)));
         let second = |at_ms| (B, at_ms, 2, None);
-        assert_eq!(judged_renewed(&renewed, &[first, second(3_500)]), [Kind::TwoHolders]);
-        assert_eq!(judged(&[first, second(3_500)]), [], "the lock had ended");
+        assert_eq!(
+            checked_with_renewals(&renewed, &[first, second(3_500)]),
+            [ViolationKind::TwoHolders]
+        );
+        assert_eq!(checked(&[first, second(3_500)]), [], "the lock had ended");
         let silent = (A, 0, 1, None);
-        assert_eq!(judged_renewed(&renewed, &[silent, second(1_000)]), [Kind::TwoHolders]);
-        assert_eq!(judged_renewed(&renewed, &[silent, second(3_500)]), [], "A may have gone");
+        assert_eq!(
+            checked_with_renewals(&renewed, &[silent, second(1_000)]),
+            [ViolationKind::TwoHolders]
+        );
+        assert_eq!(
+            checked_with_renewals(&renewed, &[silent, second(3_500)]),
+            [],
+            "A may have gone"
+        );
     }
 
     #[test]
-    fn what_is_kept_outlives_leaders() {
-        use Verdict::{Kept, Unknown};
-        let done = Some((10, Intent::Done, Kept));
-        let again = Some((10, Intent::Again, Kept));
-        assert_eq!(judged(&[(A, 0, 1, done), (B, 50, 1, done)]), [Kind::Redelivered]);
-        assert_eq!(judged(&[(A, 0, 1, done), (B, 50, 1, None)]), [], "an old leader gave it");
-        assert_eq!(judged(&[(A, 0, 1, again), (B, 50, 2, done)]), []);
-        assert_eq!(judged(&[(A, 0, 1, again), (B, 50, 1, done)]), [Kind::DeliveriesForgotten]);
-        let lost = Some((10, Intent::Again, Unknown));
-        assert_eq!(judged(&[(A, 0, 1, lost), (B, 50, 1, done)]), []);
+    fn acknowledgements_survive_leader_changes() {
+        use AckOutcome::{Applied, Unknown};
+        let done = Some((10, AckIntent::Done, Applied));
+        let again = Some((10, AckIntent::Release, Applied));
+        assert_eq!(checked(&[(A, 0, 1, done), (B, 50, 1, done)]), [ViolationKind::Redelivered]);
+        assert_eq!(
+            checked(&[(A, 0, 1, done), (B, 50, 1, None)]),
+            [],
+            "delivered by a stale leader"
+        );
+        assert_eq!(checked(&[(A, 0, 1, again), (B, 50, 2, done)]), []);
+        assert_eq!(
+            checked(&[(A, 0, 1, again), (B, 50, 1, done)]),
+            [ViolationKind::DeliveriesForgotten]
+        );
+        let lost = Some((10, AckIntent::Release, Unknown));
+        assert_eq!(checked(&[(A, 0, 1, lost), (B, 50, 1, done)]), []);
         let count = DELIVERIES_MAX + 1;
-        assert_eq!(judged(&[(A, 0, count, None)]), [Kind::DeliveriesForgotten]);
+        assert_eq!(checked(&[(A, 0, count, None)]), [ViolationKind::DeliveriesForgotten]);
     }
 
     #[test]
-    fn records_are_delivered_until_somebody_is_done_with_them() {
-        let history = History::new(Trace::new(false), Promise { durable: true });
+    fn records_are_redelivered_until_completed() {
+        let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
         let given = Span::since(Instant::now());
         let deliver = |count| {
             let delivery = Delivery { member: A, broker: 1, given, locked: given.from, count };
             history.delivered(&partition, 0..=0, delivery);
         };
-        let is_over = |forgives: bool| {
+        let is_complete = |lenient: bool| {
             let mut state = history.state();
-            state.shares.of(&partition).first_undelivered(1, forgives).is_none()
+            state.shares.of(&partition).first_undelivered(1, lenient).is_none()
         };
-        let say = |intent, verdict| {
-            let acknowledged = Acknowledged { intent, said: given, verdict };
+        let acknowledge = |intent, outcome| {
+            let acknowledged = Acknowledged { intent, interval: given, outcome };
             history.acknowledged(&partition, 0, A, acknowledged);
-            is_over(false)
+            is_complete(false)
         };
-        assert!(!is_over(false));
+        assert!(!is_complete(false));
         deliver(1);
-        assert!(!is_over(false));
-        assert!(!say(Intent::Again, Verdict::Kept));
-        assert!(!say(Intent::Renew, Verdict::Kept));
-        assert!(!say(Intent::Done, Verdict::NotHeld));
-        assert!(say(Intent::Done, Verdict::Unknown), "it may have arrived");
-        assert!(!say(Intent::Again, Verdict::Unknown));
+        assert!(!is_complete(false));
+        assert!(!acknowledge(AckIntent::Release, AckOutcome::Applied));
+        assert!(!acknowledge(AckIntent::Renew, AckOutcome::Applied));
+        assert!(!acknowledge(AckIntent::Done, AckOutcome::NotHeld));
+        assert!(acknowledge(AckIntent::Done, AckOutcome::Unknown), "it may have arrived");
+        assert!(!acknowledge(AckIntent::Release, AckOutcome::Unknown));
         deliver(DELIVERIES_MAX - 1);
         history.delivery_lost(&partition);
-        assert!(is_over(true) && !is_over(false));
+        assert!(is_complete(true) && !is_complete(false));
         deliver(DELIVERIES_MAX);
-        assert!(is_over(false));
+        assert!(is_complete(false));
     }
 }

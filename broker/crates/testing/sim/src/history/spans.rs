@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{History, Kind, Partition};
+use super::{History, Partition, ViolationKind};
 
 /// An acknowledged write of a transaction.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ impl History {
     }
 
     /// Checks the producer states of a partition's leader whose whole log is committed.
-    pub fn judge_spans(
+    pub fn check_spans(
         &self,
         partition: &Partition,
         high_watermark: i64,
@@ -78,7 +78,7 @@ impl History {
         if let Some(text) = wrong {
             self.trace.event(|| format!("violation: {text}"));
             state.spans.remove(partition);
-            state.accuse(Kind::TornTransaction, text);
+            state.report(ViolationKind::TornTransaction, text);
         }
     }
 }
@@ -99,12 +99,12 @@ impl Span {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Promise;
+    use crate::history::ClusterGuarantees;
     use crate::trace::Trace;
 
     /// Whether a leader's state is accepted after two transactions of epoch 0 wrote at 3 and 8.
     fn is_accepted(is_ending: bool, epoch: i16, open_from: Option<i64>) -> bool {
-        let history = History::new(Trace::new(false), Promise { durable: true });
+        let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
         history.span_extends(&partition, 7, Written { transaction: 0, epoch: 0, offset: 3 });
         history.spans_end(7);
@@ -112,9 +112,9 @@ mod tests {
         if is_ending {
             history.spans_end(7);
         }
-        history.judge_spans(&partition, 8, |_| Some(ProducerState { epoch, open_from }));
+        history.check_spans(&partition, 8, |_| Some(ProducerState { epoch, open_from }));
         assert_eq!(history.violations(), [], "the write is not below the high watermark");
-        history.judge_spans(&partition, 9, |_| Some(ProducerState { epoch, open_from }));
+        history.check_spans(&partition, 9, |_| Some(ProducerState { epoch, open_from }));
         history.violations().is_empty()
     }
 

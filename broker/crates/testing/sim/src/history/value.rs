@@ -26,12 +26,12 @@ impl Display for Partition {
     }
 }
 
-/// The value of a record, of which there is only one.
+/// A unique record value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Value {
-    /// Who sent it.
+    /// Producer number.
     pub producer: u32,
-    /// Which of the sender's it is.
+    /// Sequence number within the producer.
     pub number: u32,
 }
 
@@ -44,8 +44,8 @@ impl Value {
         Some(Self { producer: producer.parse().ok()?, number: number.parse().ok()? })
     }
 
-    /// Its key in a compacted topic. Keys come from a window that moves on, so that the final state
-    /// of old keys is never overwritten.
+    /// The key in a compacted topic. Keys come from a sliding window, so the final state of old
+    /// keys is never overwritten.
     #[must_use]
     pub fn key(self) -> String {
         format!("k{}:{}", self.producer, self.number / 8 + self.scrambled() % 8)
@@ -62,7 +62,7 @@ impl Value {
         self.number.wrapping_mul(0x9e37_79b9) >> 16
     }
 
-    /// A timestamp for it.
+    /// A deterministic record timestamp.
     #[must_use]
     pub fn timestamp_ms(self) -> i64 {
         crate::clock::EPOCH_MS + i64::from(self.number)

@@ -1,12 +1,12 @@
-//! What can be wrong.
+//! Violations of safety and liveness properties.
 
 use serde::Serialize;
 
-/// A kind of contradiction.
+/// The violated property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
-    /// An acknowledged value is nowhere.
+pub enum ViolationKind {
+    /// An acknowledged value is missing.
     AckedLost,
     /// A leader that has to sync every append committed records before it had synced them.
     CommittedUnsynced,
@@ -14,17 +14,17 @@ pub enum Kind {
     Duplicate,
     /// A record of a transaction that was not committed was read as committed.
     AbortedRead,
-    /// Of a transaction, only a part can be read.
+    /// Only part of a transaction is readable.
     TornTransaction,
     /// The marker of a transaction was confirmed before the replicas had it.
     MarkedEarly,
     /// An offset had two values.
     InconsistentOffset,
-    /// Records are there that were deleted.
+    /// Deleted records are still present.
     NotDeleted,
     /// Records came out of order, or twice.
     NonMonotonicRead,
-    /// Records were left out.
+    /// A consumer skipped records.
     SkippedRead,
     /// A record was read and is gone.
     Vanished,
@@ -32,41 +32,41 @@ pub enum Kind {
     Reordered,
     /// A value was acknowledged at another offset than it has.
     WrongOffset,
-    /// A value of a batch that surely failed was read.
+    /// A value from a batch that definitely failed was read.
     FailedRead,
-    /// A batch is damaged that did not rot where it is, or nobody has an intact copy of it.
+    /// A batch is corrupt without an injected bit flip, or no intact replica remains.
     Damaged,
-    /// Something that nobody sent was read.
+    /// A value that was never sent was read.
     Foreign,
-    /// A broker forgot a producer's sequence.
+    /// A broker lost a producer's sequence number.
     SequenceLost,
-    /// A producer id was given out twice.
+    /// A producer id was allocated twice.
     ProducerId,
     /// A committed offset is gone or older than it was.
     CommitLost,
-    /// A committed offset was never committed.
+    /// OffsetFetch returned an offset that was never committed.
     CommitForeign,
     /// Two members of a group were given a partition in one generation, or at the same time.
     TwoOwners,
-    /// A member was served in an epoch that is over.
+    /// A request with a stale member epoch was accepted.
     NotFenced,
     /// A member of a share group lost a record before its lock ended.
     TakenAway,
     /// Two members of a share group had a record at the same time.
     TwoHolders,
-    /// A record was delivered again although a share group was done with it.
+    /// A share group redelivered a completed record.
     Redelivered,
-    /// A record was delivered more often than a share group knows, or than it may be.
+    /// A delivery count failed to increase or exceeded the limit.
     DeliveriesForgotten,
-    /// A record never came to a share group, or never again after it was given back.
+    /// A share group never delivered a record, or never redelivered a released one.
     Undelivered,
-    /// A user may do what it may do no more, or gets in with a password that is none any more.
+    /// A revoked permission or password still works.
     AccessKept,
-    /// A user is refused what it may do, or a password that is valid.
+    /// A valid permission or password is rejected.
     AccessLost,
     /// Two brokers led in one epoch.
     TwoLeaders,
-    /// The high watermark or the log's start went back within an epoch.
+    /// The high watermark or log start offset decreased within an epoch.
     WentBack,
     /// Two nodes have different metadata at the same offset.
     MetadataDiverged,
@@ -82,7 +82,7 @@ pub enum Kind {
     Stalled,
     /// A topic has the id of one that was deleted.
     TopicIdReused,
-    /// A broker set aside the log of a partition that it still has to replicate.
+    /// A broker marked the log of an assigned replica as stray.
     SetAside,
     /// A voter of the metadata quorum gave its vote to two candidates of one epoch.
     VotedTwice,
@@ -92,13 +92,13 @@ pub enum Kind {
     VoterLost,
     /// A change of the voters was acknowledged before it was committed.
     VotersChangedEarly,
-    /// A change of an ISR was made though it was based on an older one.
+    /// An ISR change with a stale partition epoch was applied.
     StaleChange,
     /// A reassignment ended before its replicas were in sync.
     MovedEarly,
-    /// A broker is in an ISR, or leads, that must not.
+    /// An ineligible broker is the leader or in the ISR.
     Ineligible,
-    /// A member of an ISR lacks what is committed.
+    /// An ISR member lacks committed records.
     InSyncBehind,
     /// Replicas differ below the high watermark.
     ReplicasDiffer,
@@ -110,15 +110,15 @@ pub enum Kind {
     Panic,
     /// Tasks of a dead node still run.
     Survivor,
-    /// What ought to work again does not.
+    /// An operation still fails after recovery.
     Unavailable,
 }
 
-/// Something that must not happen and did.
+/// A detected violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Violation {
-    /// What kind.
-    pub kind: Kind,
-    /// What exactly.
+    /// The violated property.
+    pub kind: ViolationKind,
+    /// Details.
     pub text: String,
 }

@@ -1,4 +1,4 @@
-//! How a process ended by itself, and which injected faults can explain that.
+//! Process exits, and the injected faults that can explain them.
 
 use barnabas_broker::StartError;
 use barnabas_metadata_log::MetadataError;
@@ -8,7 +8,7 @@ use barnabas_server::lifecycle::LifecycleError;
 #[derive(Clone, Debug)]
 pub struct Exit {
     /// The class of the error.
-    pub cause: Cause,
+    pub cause: ExitCause,
     /// The error message.
     pub message: String,
     /// Whether an injected disk fault failed an operation of this process.
@@ -17,20 +17,20 @@ pub struct Exit {
 
 /// Classes of exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
-    /// The process was asked to stop, and did.
+pub enum ExitCause {
+    /// Graceful shutdown.
     Stopped,
     /// The broker could not register in time.
     Registration,
-    /// A file of the metadata log cannot be read or written, or is damaged.
+    /// A metadata log file is corrupt or has an I/O error.
     MetadataStorage,
-    /// The process found a contradiction, or panicked. No fault excuses that.
+    /// An invariant violation or a panic, which no fault can explain.
     Defect,
     /// Any other error, such as that of a log directory.
     Other,
 }
 
-impl Cause {
+impl ExitCause {
     pub(super) fn of(error: &StartError) -> Self {
         match error {
             StartError::Metadata(error) => Self::of_metadata(error),

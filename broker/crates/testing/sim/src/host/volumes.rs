@@ -1,4 +1,4 @@
-//! The volumes of a host: their lasting failures, and what an administrator does to them.
+//! Persistent volume failures, and volume repair and replacement.
 
 use std::path::Path;
 
@@ -28,7 +28,7 @@ impl Host {
         self.lasting_faults.push(fault);
     }
 
-    /// Takes back all faults of the disk but the lasting ones.
+    /// Clears all disk faults except the persistent ones.
     pub fn heal_disk(&self) {
         self.disk.heal();
         for fault in &self.lasting_faults {
@@ -36,7 +36,7 @@ impl Host {
         }
     }
 
-    /// Takes back the lasting faults that were injected for this path.
+    /// Clears the persistent faults of `path`.
     pub fn repair_volume(&mut self, path: &str) {
         self.lasting_faults.retain(|fault| fault.path != path);
         self.heal_disk();

@@ -12,21 +12,21 @@ use crate::network::{Apis, Effect, Rule};
 use crate::random::Random;
 use crate::scenario::Faults;
 
-/// The time in which a narrow link can carry all logs of a broker, s.
+/// A narrow link must be able to copy all logs of a broker within this time.
 const COPY_SECONDS: u64 = 40;
 const FOREVER: Duration = Duration::from_secs(86_400);
 /// The size of a small volume, most of which other data occupies.
 const VOLUME_BYTES: u64 = 1 << 30;
 /// The space that a broker keeps free of records on a volume of this size.
 const RESERVE_BYTES: u64 = 16 << 20;
-/// The start of the names of the metadata log's segments and snapshots.
+/// Path prefix of the metadata log's segments and snapshots.
 const METADATA_FILES: &str = "__cluster_metadata-0/0";
 
-/// What is wrong with the victim.
+/// The fault that affects the victim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Condition {
-    /// Responses of other brokers arrive at so many bytes per second. This is never lifted: the
-    /// victim has to catch up over the link.
+    /// Limits responses from other brokers to this many bytes per second. Never lifted: the victim
+    /// must catch up over the link.
     NarrowLink(u64),
     /// Records fill a volume up to the reserve. Transactions must still end.
     SmallVolume,
@@ -34,16 +34,16 @@ enum Condition {
     MetadataFailure,
 }
 
-/// A condition of one host.
+/// A lasting fault on one host.
 #[derive(Debug)]
-pub(super) struct Lasting {
+pub(super) struct LastingFault {
     condition: Condition,
     host: usize,
     /// When the condition begins; `None` once it has.
     begins_at: Option<Instant>,
 }
 
-impl Lasting {
+impl LastingFault {
     /// The condition of a scenario, if it has one. It begins within `seconds`.
     pub(super) fn new(faults: Faults, host: usize, seconds: u64, random: &Random) -> Option<Self> {
         let (condition, within_ms) = if faults.lasting_narrow_link {
@@ -51,7 +51,7 @@ impl Lasting {
         } else if faults.lasting_metadata_failure {
             (Condition::MetadataFailure, seconds * 1_000)
         } else if faults.small_volume {
-            // A broker does not expect other programs to fill a volume that it has measured.
+            // Start immediately: a broker does not expect other processes to fill its volume later.
             (Condition::SmallVolume, 0)
         } else {
             return None;
@@ -98,7 +98,7 @@ impl Lasting {
     /// Ends the condition.
     pub(super) fn lift(self, cluster: &mut Cluster) {
         let host = &mut cluster.hosts[self.host];
-        host.event("is rid of its lasting fault");
+        host.event("recovers from its lasting fault");
         host.disk.unlimit_volumes();
         host.repair_volume(METADATA_FILES);
     }

@@ -1,4 +1,4 @@
-//! Faults of the network.
+//! Network faults.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ use crate::random::Random;
 use crate::scenario::Traffic;
 
 /// Cuts most links of a host, in one direction or both.
-pub(super) fn partition(cluster: &Cluster, one: usize, random: &Random) {
+pub(super) fn partition(cluster: &Cluster, target: usize, random: &Random) {
     let network = &cluster.world().network;
     let both = random.chance(0.6);
     for (index, other) in cluster.hosts.iter().enumerate() {
-        let (a, b) = (cluster.hosts[one].address, other.address);
-        if index != one && random.chance(0.8) {
+        let (a, b) = (cluster.hosts[target].address, other.address);
+        if index != target && random.chance(0.8) {
             network.cut(a, b);
             if both {
                 network.cut(b, a);
             }
         }
     }
-    cluster.hosts[one].event(&format!("is cut off, both: {both}"));
+    cluster.hosts[target].event(&format!("is cut off, both: {both}"));
 }
 
 /// Raises the latency of half of the links.
@@ -40,25 +40,25 @@ pub(super) fn delay(cluster: &Cluster, random: &Random) {
 }
 
 /// Breaks half of the connections of a host.
-pub(super) fn reset(cluster: &Cluster, one: usize, random: &Random) {
+pub(super) fn reset(cluster: &Cluster, target: usize, random: &Random) {
     let hosts = cluster.hosts.iter().map(|host| host.address);
     for other in client::addresses().into_iter().chain(hosts) {
         if random.chance(0.5) {
-            cluster.world().network.reset_between(cluster.hosts[one].address, other);
+            cluster.world().network.reset_between(cluster.hosts[target].address, other);
         }
     }
 }
 
-/// Makes single messages late and breaks single connections, of one host or of all.
-pub(super) fn flaky(cluster: &Cluster, one: usize, duration: Duration, random: &Random) {
+/// Randomly delays messages and resets connections, for one host or all hosts.
+pub(super) fn flaky(cluster: &Cluster, target: usize, duration: Duration, random: &Random) {
     let late = random.pick(&[0.02, 0.1, 0.3]);
     let delay_ms = 50..random.pick(&[1_000, 2_000, 8_000]);
     let effect = Effect::Flaky { late, delay_ms, reset: random.pick(&[0.0, late]) };
-    let one = random.chance(0.5).then_some(one);
-    shape(cluster, one, Apis::half(random), effect, duration);
+    let target = random.chance(0.5).then_some(target);
+    shape(cluster, target, Apis::half(random), effect, duration);
 }
 
-/// Makes single WriteTxnMarkers requests and responses late, between all brokers.
+/// Randomly delays WriteTxnMarkers requests and responses between all brokers.
 pub(super) fn delay_markers(cluster: &Cluster, duration: Duration, random: &Random) {
     let effect = Effect::Flaky { late: random.pick(&[0.1, 0.3]), delay_ms: 500..6_000, reset: 0.0 };
     shape(cluster, None, Apis::MARKERS, effect, duration);
@@ -80,30 +80,30 @@ pub(super) fn flaky_traffic(
 }
 
 /// Limits the bandwidth of all responses to a host.
-pub(super) fn narrow(cluster: &Cluster, one: usize, duration: Duration, random: &Random) {
+pub(super) fn narrow(cluster: &Cluster, target: usize, duration: Duration, random: &Random) {
     let effect = Effect::Narrow(random.pick(&[1_000, 5_000, 50_000]));
-    shape(cluster, Some(one), Apis::ALL, effect, duration);
+    shape(cluster, Some(target), Apis::ALL, effect, duration);
 }
 
 /// Limits the bandwidth of the responses that a host gets from brokers.
-pub(super) fn slow_replication(cluster: &Cluster, one: usize, duration: Duration) {
-    shape(cluster, Some(one), Apis::BROKERS, Effect::Narrow(2_000), duration);
+pub(super) fn slow_replication(cluster: &Cluster, target: usize, duration: Duration) {
+    shape(cluster, Some(target), Apis::BROKERS, Effect::Narrow(2_000), duration);
 }
 
 /// Withholds the metadata log from a host, while its heartbeats and all other requests pass.
-pub(super) fn withhold_metadata(cluster: &Cluster, one: usize, duration: Duration) {
-    shape(cluster, Some(one), Apis::METADATA_FETCHES, Effect::Stalled, duration);
+pub(super) fn withhold_metadata(cluster: &Cluster, target: usize, duration: Duration) {
+    shape(cluster, Some(target), Apis::METADATA_FETCHES, Effect::Stalled, duration);
 }
 
 /// Applies an effect to the requests of one host, or of all.
 pub(super) fn shape(
     cluster: &Cluster,
-    one: Option<usize>,
+    target: Option<usize>,
     apis: Apis,
     effect: Effect,
     duration: Duration,
 ) {
-    let sender = one.map(|one| cluster.hosts[one].address);
+    let sender = target.map(|target| cluster.hosts[target].address);
     let world = cluster.world();
     world.trace.event(|| format!("requests of {sender:?}: {effect:?} for {duration:?}, {apis:x?}"));
     world.network.shape(Rule { sender, apis, effect, until: Instant::now() + duration });

@@ -1,7 +1,7 @@
-//! Elections in which two controllers are candidates of one epoch and ask the same voter.
+//! Forces elections in which two candidates of the same epoch request the same vote.
 //!
-//! Pre-votes and head starts make that rare. So the leader gets no fetches until it has resigned,
-//! while all Vote responses are held back. Then two controllers win their pre-votes at once.
+//! Pre-votes and staggered timeouts make that rare. So fetches are withheld until the leader
+//! resigns, while all Vote responses are delayed. Two controllers then win their pre-votes at once.
 
 use std::time::Duration;
 

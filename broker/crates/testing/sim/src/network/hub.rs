@@ -11,18 +11,18 @@ use barnabas_storage::SimDisk;
 use bytes::Bytes;
 use tokio::time::Instant;
 
-use super::endings::{Endings, key, markers};
-use super::marking::Marking;
-use super::pipe::{Found, Pipe};
-use super::shaping::{Exchange, Fate, Shaping};
-use super::tap::{Heard, Tap};
+use super::pending_markers::PendingMarkers;
+use super::pipe::{Pipe, PipeRead};
+use super::shaping::{Exchange, MessageFault, Shaping};
+use super::tap::{Tap, WireEvent};
+use super::txn_tap::{TxnTap, key, markers};
 use super::{CONTROLLER_PORT, NodeView};
 use crate::random::Random;
 use crate::trace::Trace;
 
-/// How many milliseconds bytes take where nothing else is said.
+/// Default one-way latency.
 const DELAY_MS: Range<u64> = 0..2;
-/// First of the ports that clients are given.
+/// First ephemeral port.
 const EPHEMERAL: u16 = 32_768;
 
 #[derive(Debug)]
@@ -37,8 +37,8 @@ pub(super) struct Hub {
     ports: BTreeMap<SocketAddr, Port>,
     connections: BTreeMap<u64, Connection>,
     next_id: u64,
-    heard: Vec<Heard>,
-    pub(super) endings: Endings,
+    events: Vec<WireEvent>,
+    pub(super) txn_tap: TxnTap,
     pub(super) shaping: Shaping,
     /// The newest epoch of the metadata quorum that was announced, and its leader.
     pub(super) quorum_leader: Option<(i32, i32)>,
@@ -47,43 +47,42 @@ pub(super) struct Hub {
 #[derive(Debug)]
 struct Port {
     id: u64,
-    /// Whether connections are taken.
+    /// Whether the port accepts connections.
     listens: bool,
     waiting: VecDeque<(u64, SocketAddr)>,
     acceptor: Option<Waker>,
 }
 
-/// Side 0 connected, side 1 accepted.
+/// Side 0 is the client, side 1 the server.
 #[derive(Debug)]
 struct Connection {
     hosts: [IpAddr; 2],
-    /// To each side.
+    /// Inbound pipe of each side.
     pipes: [Pipe; 2],
-    /// When each side hears that the connection is broken.
+    /// When each side sees the connection reset.
     reset: [Option<Instant>; 2],
-    /// Sides that do not exist any more.
+    /// Whether each side has been dropped.
     gone: [bool; 2],
-    /// Reads along, if it leads to a controller.
+    /// Inspects the traffic of connections to controllers.
     tap: Option<Tap>,
-    /// Where side 0 asks, if that is a broker.
+    /// The server address, if the server is a broker.
     broker: Option<SocketAddr>,
-    /// The last request with markers, until it is answered.
-    marking: Option<Marking>,
+    /// The WriteTxnMarkers request awaiting its response.
+    pending_markers: Option<PendingMarkers>,
     /// The latest request, if side 0 is a node.
     exchange: Option<Exchange>,
     /// Whether the response to that request has begun.
     is_responding: bool,
 }
 
-/// What became of a knock.
-pub(super) enum Attempt {
+pub(super) enum ConnectOutcome {
     Connected(u64),
     Refused,
-    Unanswered,
+    Unreachable,
 }
 
-/// What a side may do now.
-pub(super) enum Turn<T> {
+/// Result of a non-blocking read or write.
+pub(super) enum IoStatus<T> {
     Done(T),
     At(Instant),
     Wait,
@@ -102,20 +101,20 @@ impl Hub {
             ports: BTreeMap::new(),
             connections: BTreeMap::new(),
             next_id: 0,
-            heard: Vec::new(),
-            endings: Endings::default(),
+            events: Vec::new(),
+            txn_tap: TxnTap::default(),
             shaping: Shaping::default(),
             quorum_leader: None,
         }
     }
 
-    pub(super) fn heard(&mut self) -> Vec<Heard> {
-        let leaders = self.heard.iter().filter_map(|heard| match heard {
-            Heard::Leads { epoch, leader } => Some((*epoch, *leader)),
+    pub(super) fn take_events(&mut self) -> Vec<WireEvent> {
+        let leaders = self.events.iter().filter_map(|event| match event {
+            WireEvent::Leads { epoch, leader } => Some((*epoch, *leader)),
             _ => None,
         });
         self.quorum_leader = self.quorum_leader.max(leaders.max());
-        std::mem::take(&mut self.heard)
+        std::mem::take(&mut self.events)
     }
 
     pub(super) fn attach_disk(&mut self, host: IpAddr, disk: SimDisk) {
@@ -132,7 +131,7 @@ impl Hub {
                 }
             }
         }
-        self.forget_gone();
+        self.remove_dropped();
     }
 
     pub(super) fn power_on(&mut self, host: IpAddr) {
@@ -158,7 +157,7 @@ impl Hub {
                 }
             }
         }
-        self.forget_gone();
+        self.remove_dropped();
     }
 
     pub(super) fn reset_between(&mut self, a: IpAddr, b: IpAddr) {
@@ -238,15 +237,15 @@ impl Hub {
         }
     }
 
-    pub(super) fn connect(&mut self, from: IpAddr, to: SocketAddr) -> Attempt {
+    pub(super) fn connect(&mut self, from: IpAddr, to: SocketAddr) -> ConnectOutcome {
         let unreachable = self.is_cut(from, to.ip()) || self.is_cut(to.ip(), from);
         if unreachable || self.off.contains(&to.ip()) || self.silent(from) {
-            return Attempt::Unanswered;
+            return ConnectOutcome::Unreachable;
         }
         self.next_id += 1;
         let id = self.next_id;
         let port = self.ports.get_mut(&to).filter(|port| port.listens);
-        let Some(port) = port else { return Attempt::Refused };
+        let Some(port) = port else { return ConnectOutcome::Refused };
         let local = EPHEMERAL + u16::try_from(id % u64::from(EPHEMERAL)).unwrap_or(0);
         port.waiting.push_back((id, SocketAddr::new(from, local)));
         if let Some(waker) = port.acceptor.take() {
@@ -262,13 +261,13 @@ impl Hub {
                 gone: [false, false],
                 tap: (to.port() == CONTROLLER_PORT).then(Tap::default),
                 broker: (to.port() != CONTROLLER_PORT).then_some(to),
-                marking: None,
+                pending_markers: None,
                 exchange: None,
                 is_responding: false,
             },
         );
         self.trace.event(|| format!("net {from} connects to {to}: {id}"));
-        Attempt::Connected(id)
+        ConnectOutcome::Connected(id)
     }
 
     pub(super) fn poll_accept(
@@ -295,7 +294,7 @@ impl Hub {
         side: usize,
         into: &mut [u8],
         waker: &Waker,
-    ) -> io::Result<Turn<usize>> {
+    ) -> io::Result<IoStatus<usize>> {
         let now = Instant::now();
         let Some(connection) = self.connections.get_mut(&id) else {
             return Err(io::ErrorKind::ConnectionReset.into());
@@ -307,20 +306,20 @@ impl Hub {
         let from = connection.hosts[1 - side];
         let pipe = &mut connection.pipes[side];
         let found = if self.cuts.contains(&(from, connection.hosts[side])) {
-            Found::Nothing
+            PipeRead::Nothing
         } else {
             let exchange = connection.exchange.filter(|_| side == 0);
             pipe.receive(now, into, exchange.and_then(|it| self.shaping.bandwidth(it)))
         };
         let later = match found {
-            Found::Bytes(count) => return Ok(Turn::Done(count)),
-            Found::End => return Ok(Turn::Done(0)),
-            Found::Later(at) => Some(at),
-            Found::Nothing => None,
+            PipeRead::Bytes(count) => return Ok(IoStatus::Done(count)),
+            PipeRead::End => return Ok(IoStatus::Done(0)),
+            PipeRead::Later(at) => Some(at),
+            PipeRead::Nothing => None,
         };
         pipe.reader = Some(waker.clone());
         let next = [later, broken].into_iter().flatten().min();
-        Ok(next.map_or(Turn::Wait, Turn::At))
+        Ok(next.map_or(IoStatus::Wait, IoStatus::At))
     }
 
     pub(super) fn write(
@@ -329,7 +328,7 @@ impl Hub {
         side: usize,
         bytes: &[u8],
         waker: &Waker,
-    ) -> io::Result<Turn<usize>> {
+    ) -> io::Result<IoStatus<usize>> {
         let now = Instant::now();
         let Some(connection) = self.connections.get(&id) else {
             return Err(io::ErrorKind::BrokenPipe.into());
@@ -339,45 +338,45 @@ impl Hub {
             return Err(io::ErrorKind::BrokenPipe.into());
         }
         if self.silent(me) {
-            return Ok(Turn::Done(bytes.len()));
+            return Ok(IoStatus::Done(bytes.len()));
         }
         let latency = self.latency(me, peer);
         let gone = connection.gone[1 - side];
         let gets_reset =
             gone && !self.off.contains(&peer) && !self.is_cut(me, peer) && !self.is_cut(peer, me);
         let back = now + latency + self.latency(peer, me);
-        let fate = self.fate(id, side, bytes);
+        let fault = self.fault(id, side, bytes);
         let Some(connection) = self.connections.get_mut(&id) else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
         if gets_reset {
             connection.break_for(side, back);
         }
-        if fate.resets {
-            // The request arrives, or just fails to.
+        if fault.resets {
+            // The reset races with the request.
             connection.break_for(side, back);
             connection.break_for(1 - side, now + latency + self.random.millis(0..2));
         }
         let pipe = &mut connection.pipes[1 - side];
-        let count = bytes.len().min(pipe.room());
+        let count = bytes.len().min(pipe.free_capacity());
         if count == 0 {
             pipe.writer = Some(waker.clone());
-            return Ok(connection.reset[side].map_or(Turn::Wait, Turn::At));
+            return Ok(connection.reset[side].map_or(IoStatus::Wait, IoStatus::At));
         }
-        pipe.send(now + latency + fate.delay, Bytes::copy_from_slice(&bytes[..count]));
+        pipe.send(now + latency + fault.delay, Bytes::copy_from_slice(&bytes[..count]));
         if let Some(tap) = &mut connection.tap {
-            tap.sent(side, &bytes[..count], &mut self.heard);
+            tap.sent(side, &bytes[..count], &mut self.events);
         }
-        self.overhear(id, side, bytes);
+        self.capture(id, side, bytes);
         self.trace.event(|| format!("net {me} to {peer} on {id}: {count} bytes"));
-        Ok(Turn::Done(count))
+        Ok(IoStatus::Done(count))
     }
 
     /// Applies the rules to the message that begins with these bytes, if a node sent the request.
-    fn fate(&mut self, id: u64, side: usize, bytes: &[u8]) -> Fate {
+    fn fault(&mut self, id: u64, side: usize, bytes: &[u8]) -> MessageFault {
         let connection = self.connections.get_mut(&id);
         let Some(connection) = connection.filter(|it| self.disks.contains_key(&it.hosts[0])) else {
-            return Fate::default();
+            return MessageFault::default();
         };
         let (sender, is_request) = (connection.hosts[0], side == 0);
         if is_request {
@@ -388,34 +387,34 @@ impl Hub {
         let continues =
             std::mem::replace(&mut connection.is_responding, !is_request) && !is_request;
         let Some(exchange) = connection.exchange.filter(|_| !continues) else {
-            return Fate::default();
+            return MessageFault::default();
         };
-        let fate = self.shaping.fate(exchange, is_request, &self.random);
-        if fate != Fate::default() {
-            self.trace.event(|| format!("net side {side} of {id}: {fate:?} in {exchange:?}"));
+        let fault = self.shaping.fault(exchange, is_request, &self.random);
+        if fault != MessageFault::default() {
+            self.trace.event(|| format!("net side {side} of {id}: {fault:?} in {exchange:?}"));
         }
-        fate
+        fault
     }
 
-    /// Listens for the ends of transactions, on a connection to a broker.
-    fn overhear(&mut self, id: u64, side: usize, bytes: &[u8]) -> Option<()> {
+    /// Captures transaction traffic on a connection to a broker.
+    fn capture(&mut self, id: u64, side: usize, bytes: &[u8]) -> Option<()> {
         let connection = self.connections.get_mut(&id)?;
-        let (asker, broker) = (connection.hosts[0], connection.broker?);
+        let (sender, broker) = (connection.hosts[0], connection.broker?);
         let node = || self.nodes.get(&broker.ip())?.upgrade()?.get().cloned();
         if side == 1 {
-            self.heard.extend(connection.marking.as_ref()?.answered(&*node()?, bytes)?);
-            connection.marking = None;
-        } else if self.disks.contains_key(&asker) {
-            self.endings.node_asks(asker, broker, bytes);
+            self.events.extend(connection.pending_markers.as_ref()?.on_response(&*node()?, bytes)?);
+            connection.pending_markers = None;
+        } else if self.disks.contains_key(&sender) {
+            self.txn_tap.on_node_request(sender, broker, bytes);
             let (header, request) = markers(bytes)?;
-            connection.marking = Some(Marking::new(&*node()?, header, &request));
+            connection.pending_markers = Some(PendingMarkers::new(&*node()?, header, &request));
         } else {
-            self.endings.client_asks(broker, bytes);
+            self.txn_tap.on_client_request(broker, bytes);
         }
         Some(())
     }
 
-    /// A side ends what it sends, or is dropped.
+    /// Shuts down one side for writing. `gone` is true if that side was dropped.
     pub(super) fn close(&mut self, id: u64, side: usize, gone: bool) {
         let now = Instant::now();
         let Some(connection) = self.connections.get(&id) else { return };
@@ -432,7 +431,7 @@ impl Hub {
         }
     }
 
-    /// Whether nothing leaves the host: it has no power, or has just lost it.
+    /// Whether the host cannot send because it has lost power.
     fn silent(&self, host: IpAddr) -> bool {
         self.off.contains(&host) || self.disks.get(&host).is_some_and(SimDisk::crashed)
     }
@@ -450,13 +449,13 @@ impl Hub {
         }
     }
 
-    fn forget_gone(&mut self) {
+    fn remove_dropped(&mut self) {
         self.connections.retain(|_, connection| connection.gone != [true, true]);
     }
 }
 
 impl Connection {
-    /// Wakes those who wait only once: who is woken asks again, at the same time.
+    /// Wakes waiters only once: a woken task polls again at the same instant, which would livelock.
     fn break_for(&mut self, side: usize, at: Instant) {
         if self.reset[side].is_none() {
             self.reset[side] = Some(at);

@@ -7,16 +7,16 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use tokio::time::Instant;
 
-/// Bytes that are on their way at most; a writer waits beyond.
+/// Maximum bytes in flight. Further writes wait.
 pub(super) const CAPACITY: usize = 256 << 10;
-/// A narrow link delivers its bytes in so many portions per second.
+/// Chunks per second on a bandwidth-limited link.
 const PORTIONS: u64 = 5;
 
 #[derive(Debug)]
 pub(super) struct Pipe {
     queue: VecDeque<(Instant, Bytes)>,
     buffered: usize,
-    /// Nothing overtakes what was sent before.
+    /// Arrival time of the last write, which keeps delivery in order.
     last_at: Instant,
     /// When a narrow link delivers its next portion.
     paced_until: Instant,
@@ -26,8 +26,7 @@ pub(super) struct Pipe {
     pub(super) writer: Option<Waker>,
 }
 
-/// What a reader finds.
-pub(super) enum Found {
+pub(super) enum PipeRead {
     Bytes(usize),
     End,
     Later(Instant),
@@ -47,7 +46,7 @@ impl Pipe {
         }
     }
 
-    pub(super) fn room(&self) -> usize {
+    pub(super) fn free_capacity(&self) -> usize {
         CAPACITY.saturating_sub(self.buffered)
     }
 
@@ -64,7 +63,7 @@ impl Pipe {
         wake(&mut self.reader);
     }
 
-    /// What waited for a link that was cut arrives later than it was sent.
+    /// Delays queued data until `until`, after a partition heals.
     pub(super) fn postpone(&mut self, until: Instant) {
         for (at, _) in &mut self.queue {
             *at = (*at).max(until);
@@ -90,17 +89,17 @@ impl Pipe {
         now: Instant,
         into: &mut [u8],
         bandwidth: Option<u64>,
-    ) -> Found {
+    ) -> PipeRead {
         let Some((at, bytes)) = self.queue.front_mut() else {
             return match self.fin {
-                Some(at) if at <= now => Found::End,
-                Some(at) => Found::Later(at),
-                None => Found::Nothing,
+                Some(at) if at <= now => PipeRead::End,
+                Some(at) => PipeRead::Later(at),
+                None => PipeRead::Nothing,
             };
         };
         let at = (*at).max(self.paced_until);
         if at > now {
-            return Found::Later(at);
+            return PipeRead::Later(at);
         }
         let mut count = bytes.len().min(into.len());
         if let Some(rate) = bandwidth {
@@ -114,7 +113,7 @@ impl Pipe {
         }
         self.buffered -= count;
         wake(&mut self.writer);
-        Found::Bytes(count)
+        PipeRead::Bytes(count)
     }
 
     pub(super) fn wake(&mut self) {

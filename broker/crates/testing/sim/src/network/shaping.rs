@@ -50,10 +50,10 @@ impl Apis {
     }
 }
 
-/// What happens to the traffic that a [`Rule`] matches.
+/// The effect on traffic that a [`Rule`] matches.
 #[derive(Clone, Debug)]
 pub enum Effect {
-    /// Single messages are late, and single requests break their connection.
+    /// Randomly delays messages and resets connections.
     Flaky {
         /// The probability that a response is late. Requests are late a quarter as often.
         late: f64,
@@ -66,7 +66,7 @@ pub enum Effect {
     Stalled,
     /// No request arrives before the rule ends.
     Held,
-    /// Each connection carries so many bytes of responses per second.
+    /// Limits responses to this many bytes per second per connection.
     Narrow(u64),
 }
 
@@ -77,7 +77,7 @@ pub struct Rule {
     pub sender: Option<IpAddr>,
     /// The APIs of the requests.
     pub apis: Apis,
-    /// What happens to them.
+    /// The effect on matching traffic.
     pub effect: Effect,
     /// When the rule ends.
     pub until: Instant,
@@ -99,9 +99,9 @@ impl Exchange {
     }
 }
 
-/// What the rules do to one message.
+/// The combined effect of the rules on one message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Fate {
+pub(super) struct MessageFault {
     pub(super) delay: Duration,
     pub(super) resets: bool,
 }
@@ -113,26 +113,31 @@ pub(super) struct Shaping {
 }
 
 impl Shaping {
-    /// Decides the fate of the request of an exchange, or of its response.
-    pub(super) fn fate(&self, exchange: Exchange, is_request: bool, random: &Random) -> Fate {
-        let mut fate = Fate::default();
+    /// Applies the rules to the request or response of an exchange.
+    pub(super) fn fault(
+        &self,
+        exchange: Exchange,
+        is_request: bool,
+        random: &Random,
+    ) -> MessageFault {
+        let mut fault = MessageFault::default();
         for rule in self.matching(exchange) {
             match &rule.effect {
                 Effect::Flaky { late, delay_ms, reset } => {
                     if random.chance(if is_request { late / 4.0 } else { *late }) {
-                        fate.delay = fate.delay.max(random.millis(delay_ms.clone()));
+                        fault.delay = fault.delay.max(random.millis(delay_ms.clone()));
                     }
-                    fate.resets |= is_request && random.chance(*reset);
+                    fault.resets |= is_request && random.chance(*reset);
                 }
                 effect @ (Effect::Stalled | Effect::Held) => {
                     if is_request == matches!(effect, Effect::Held) {
-                        fate.delay = fate.delay.max(rule.until - Instant::now());
+                        fault.delay = fault.delay.max(rule.until - Instant::now());
                     }
                 }
                 Effect::Narrow(_) => {}
             }
         }
-        fate
+        fault
     }
 
     /// The bandwidth for the response of an exchange, in bytes per second; `None` if unlimited.

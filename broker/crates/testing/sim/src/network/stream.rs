@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::SimNetwork;
-use super::hub::Turn;
+use super::hub::IoStatus;
 
 /// One end of a connection; dropping it closes the connection.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub struct SimStream {
     network: SimNetwork,
     id: u64,
     side: usize,
-    /// For a reader and for a writer, which may be different tasks.
+    /// Separate timers for the reader and the writer, which may be different tasks.
     timers: [Option<Pin<Box<Sleep>>>; 2],
 }
 
@@ -29,28 +29,28 @@ impl SimStream {
         Self { network, id, side, timers: [None, None] }
     }
 
-    /// Whether to look again at once.
-    fn poll_timer(&mut self, who: usize, at: Instant, cx: &mut Context<'_>) -> bool {
-        let timer = self.timers[who].get_or_insert_with(|| Box::pin(sleep_until(at)));
+    /// Returns whether the timer has already fired.
+    fn poll_timer(&mut self, direction: usize, at: Instant, cx: &mut Context<'_>) -> bool {
+        let timer = self.timers[direction].get_or_insert_with(|| Box::pin(sleep_until(at)));
         if timer.deadline() != at {
             timer.as_mut().reset(at);
         }
         timer.as_mut().poll(cx).is_ready()
     }
 
-    fn poll_turn<T>(
+    fn poll_io<T>(
         &mut self,
-        who: usize,
+        direction: usize,
         cx: &mut Context<'_>,
-        mut take: impl FnMut(&mut Self, &mut Context<'_>) -> io::Result<Turn<T>>,
+        mut attempt: impl FnMut(&mut Self, &mut Context<'_>) -> io::Result<IoStatus<T>>,
     ) -> Poll<io::Result<T>> {
         loop {
-            match take(self, cx) {
+            match attempt(self, cx) {
                 Err(error) => return Poll::Ready(Err(error)),
-                Ok(Turn::Done(value)) => return Poll::Ready(Ok(value)),
-                Ok(Turn::Wait) => return Poll::Pending,
-                Ok(Turn::At(at)) => {
-                    if !self.poll_timer(who, at, cx) {
+                Ok(IoStatus::Done(value)) => return Poll::Ready(Ok(value)),
+                Ok(IoStatus::Wait) => return Poll::Pending,
+                Ok(IoStatus::At(at)) => {
+                    if !self.poll_timer(direction, at, cx) {
                         return Poll::Pending;
                     }
                 }
@@ -68,16 +68,16 @@ impl AsyncRead for SimStream {
         if buffer.remaining() == 0 {
             return Poll::Ready(Ok(()));
         }
-        self.get_mut().poll_turn(READER, cx, |stream, cx| {
+        self.get_mut().poll_io(READER, cx, |stream, cx| {
             let into = buffer.initialize_unfilled();
-            let turn = stream.network.hub().read(stream.id, stream.side, into, cx.waker())?;
-            Ok(match turn {
-                Turn::Done(count) => {
+            let status = stream.network.hub().read(stream.id, stream.side, into, cx.waker())?;
+            Ok(match status {
+                IoStatus::Done(count) => {
                     buffer.advance(count);
-                    Turn::Done(())
+                    IoStatus::Done(())
                 }
-                Turn::At(at) => Turn::At(at),
-                Turn::Wait => Turn::Wait,
+                IoStatus::At(at) => IoStatus::At(at),
+                IoStatus::Wait => IoStatus::Wait,
             })
         })
     }
@@ -92,7 +92,7 @@ impl AsyncWrite for SimStream {
         if bytes.is_empty() {
             return Poll::Ready(Ok(0));
         }
-        self.get_mut().poll_turn(WRITER, cx, |stream, cx| {
+        self.get_mut().poll_io(WRITER, cx, |stream, cx| {
             stream.network.hub().write(stream.id, stream.side, bytes, cx.waker())
         })
     }

@@ -1,4 +1,4 @@
-//! Reads along on connections to controllers: what they promise each other and their brokers.
+//! Decodes traffic to controllers into protocol events for the observer.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, Response
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::time::Instant;
 
-/// Length of a frame's length.
+/// Size of a frame's length prefix.
 const PREFIX: usize = 4;
 
 /// A voter of the metadata quorum: its id and its log directory.
@@ -34,28 +34,28 @@ pub struct VoterChange {
     pub sent: Instant,
 }
 
-/// What was said.
+/// A protocol event captured on the network.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Heard {
-    /// A voter gave its vote, or asked for others' because it voted for itself.
+pub enum WireEvent {
+    /// A voter granted its vote, or voted for itself by becoming a candidate.
     Voted {
-        /// Who voted.
+        /// The voter.
         voter: VoterKey,
-        /// In which epoch.
+        /// The quorum epoch.
         epoch: i32,
-        /// For whom.
+        /// The candidate that received the vote.
         candidate: VoterKey,
     },
-    /// A controller says that it leads the quorum.
+    /// A controller sent BeginQuorumEpoch.
     Leads {
-        /// In which epoch.
+        /// The quorum epoch.
         epoch: i32,
-        /// Which one.
+        /// Node id of the leader.
         leader: i32,
     },
     /// A node fetches the metadata log.
     Fetches {
-        /// Its id.
+        /// The node id.
         node: i32,
         /// The quorum's epoch, as the node knows it.
         epoch: i32,
@@ -64,14 +64,14 @@ pub enum Heard {
     },
     /// A node fetches a snapshot that is to replace its metadata log.
     FetchesSnapshot {
-        /// Its id.
+        /// The node id.
         node: i32,
         /// The quorum's epoch, as the node knows it.
         epoch: i32,
         /// The end offset of the snapshot.
         end: i64,
     },
-    /// A controller is asked to change the voters.
+    /// A controller received a voter change request.
     VotersRequested(VoterChange),
     /// The controller responds with success.
     VotersChanged(VoterChange),
@@ -79,32 +79,32 @@ pub enum Heard {
     Altered {
         /// Id of the topic.
         topic: Uuid,
-        /// What the leader asked for.
-        wanted: RequestPartitionData,
-        /// The controller's answer for the partition.
-        made: ResponsePartitionData,
+        /// The leader's request for the partition.
+        requested: RequestPartitionData,
+        /// The controller's response for the partition.
+        applied: ResponsePartitionData,
     },
     /// A leader confirmed the marker of a transaction.
     Marked {
-        /// Where the marker is.
+        /// The partition that received the marker.
         partition: PartitionKey,
-        /// The end of the log before the marker came.
+        /// The log end offset before the marker.
         end: i64,
-        /// The leader's high watermark when it answered.
+        /// The leader's high watermark at response time.
         high_watermark: i64,
     },
 }
 
-/// Reads along on one connection. Side 0 asks, side 1 answers.
+/// Decoder for one connection. Side 0 sends requests and side 1 responses.
 #[derive(Debug, Default)]
 pub(super) struct Tap {
     partial: [BytesMut; 2],
-    /// Requests without an answer, by correlation id.
-    asked: BTreeMap<i32, (i16, Question)>,
+    /// In-flight requests by correlation id.
+    in_flight: BTreeMap<i32, (i16, PendingRequest)>,
 }
 
 #[derive(Debug)]
-enum Question {
+enum PendingRequest {
     Vote(VoteRequest),
     Alter(AlterPartitionRequest),
     Voters(VoterChange),
@@ -114,89 +114,90 @@ enum Question {
 
 impl Tap {
     /// A side sent these bytes.
-    pub(super) fn sent(&mut self, side: usize, bytes: &[u8], heard: &mut Vec<Heard>) {
+    pub(super) fn sent(&mut self, side: usize, bytes: &[u8], events: &mut Vec<WireEvent>) {
         self.partial[side].extend_from_slice(bytes);
         while let Some(frame) = next_frame(&mut self.partial[side]) {
-            // What cannot be read is not for this ear: the other side will judge it.
+            // Ignore undecodable frames; the receiver handles them.
             let _ = match side {
-                0 => self.asks(frame, heard),
-                _ => self.answers(frame, heard),
+                0 => self.on_request(frame, events),
+                _ => self.on_response(frame, events),
             };
         }
     }
 
-    fn asks(&mut self, frame: Bytes, heard: &mut Vec<Heard>) -> Option<()> {
+    fn on_request(&mut self, frame: Bytes, events: &mut Vec<WireEvent>) -> Option<()> {
         let mut decoder = Decoder::new(frame);
         let header = RequestHeader::decode(&mut decoder).ok()?;
         let version = header.api_version;
-        let question =
-            match header.api_key {
-                ApiKey::Vote => {
-                    let request = VoteRequest::decode(&mut decoder, version).ok()?;
-                    heard.extend(own_votes(&request));
-                    Question::Vote(request)
-                }
-                ApiKey::BeginQuorumEpoch => {
-                    let request = BeginQuorumEpochRequest::decode(&mut decoder, version).ok()?;
-                    let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
-                    heard.extend(partitions.map(|data| Heard::Leads {
-                        epoch: data.leader_epoch,
-                        leader: data.leader_id,
-                    }));
-                    return Some(());
-                }
-                ApiKey::Fetch => {
-                    heard.extend(fetch(&FetchRequest::decode(&mut decoder, version).ok()?));
-                    return Some(());
-                }
-                ApiKey::FetchSnapshot => {
-                    let request = FetchSnapshotRequest::decode(&mut decoder, version).ok()?;
-                    heard.extend(snapshot_fetch(&request));
-                    return Some(());
-                }
-                ApiKey::AlterPartition => {
-                    Question::Alter(AlterPartitionRequest::decode(&mut decoder, version).ok()?)
-                }
-                ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter => {
-                    let change = voter_change(&header, &mut decoder)?;
-                    heard.push(Heard::VotersRequested(change));
-                    Question::Voters(change)
-                }
-                ApiKey::Envelope => {
-                    let envelope = EnvelopeRequest::decode(&mut decoder, version).ok()?;
-                    let mut inside = Decoder::new(envelope.request_data.0);
-                    let forwarded = RequestHeader::decode(&mut inside).ok()?;
-                    let change = voter_change(&forwarded, &mut inside)?;
-                    heard.push(Heard::VotersRequested(change));
-                    Question::ForwardedVoters(change, forwarded.api_version)
-                }
-                _ => return None,
-            };
-        self.asked.insert(header.correlation_id, (version, question));
+        let pending = match header.api_key {
+            ApiKey::Vote => {
+                let request = VoteRequest::decode(&mut decoder, version).ok()?;
+                events.extend(own_votes(&request));
+                PendingRequest::Vote(request)
+            }
+            ApiKey::BeginQuorumEpoch => {
+                let request = BeginQuorumEpochRequest::decode(&mut decoder, version).ok()?;
+                let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
+                events.extend(partitions.map(|data| WireEvent::Leads {
+                    epoch: data.leader_epoch,
+                    leader: data.leader_id,
+                }));
+                return Some(());
+            }
+            ApiKey::Fetch => {
+                events.extend(fetch(&FetchRequest::decode(&mut decoder, version).ok()?));
+                return Some(());
+            }
+            ApiKey::FetchSnapshot => {
+                let request = FetchSnapshotRequest::decode(&mut decoder, version).ok()?;
+                events.extend(snapshot_fetch(&request));
+                return Some(());
+            }
+            ApiKey::AlterPartition => {
+                PendingRequest::Alter(AlterPartitionRequest::decode(&mut decoder, version).ok()?)
+            }
+            ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter => {
+                let change = voter_change(&header, &mut decoder)?;
+                events.push(WireEvent::VotersRequested(change));
+                PendingRequest::Voters(change)
+            }
+            ApiKey::Envelope => {
+                let envelope = EnvelopeRequest::decode(&mut decoder, version).ok()?;
+                let mut inside = Decoder::new(envelope.request_data.0);
+                let forwarded = RequestHeader::decode(&mut inside).ok()?;
+                let change = voter_change(&forwarded, &mut inside)?;
+                events.push(WireEvent::VotersRequested(change));
+                PendingRequest::ForwardedVoters(change, forwarded.api_version)
+            }
+            _ => return None,
+        };
+        self.in_flight.insert(header.correlation_id, (version, pending));
         Some(())
     }
 
-    fn answers(&mut self, frame: Bytes, heard: &mut Vec<Heard>) -> Option<()> {
+    fn on_response(&mut self, frame: Bytes, events: &mut Vec<WireEvent>) -> Option<()> {
         let correlation = i32::from_be_bytes(*frame.first_chunk()?);
-        let (version, question) = self.asked.remove(&correlation)?;
+        let (version, pending) = self.in_flight.remove(&correlation)?;
         let mut decoder = Decoder::new(frame);
-        match question {
-            Question::Vote(request) => {
+        match pending {
+            PendingRequest::Vote(request) => {
                 ResponseHeader::decode(&mut decoder, ApiKey::Vote, version).ok()?;
                 let response = VoteResponse::decode(&mut decoder, version).ok()?;
-                heard.extend(votes(&request, &response));
+                events.extend(votes(&request, &response));
             }
-            Question::Alter(request) => {
+            PendingRequest::Alter(request) => {
                 ResponseHeader::decode(&mut decoder, ApiKey::AlterPartition, version).ok()?;
                 let response = AlterPartitionResponse::decode(&mut decoder, version).ok()?;
-                heard.extend(changes(request, &response));
+                events.extend(changes(request, &response));
             }
-            Question::Voters(change) => heard.extend(voters_changed(change, version, &mut decoder)),
-            Question::ForwardedVoters(change, forwarded_version) => {
+            PendingRequest::Voters(change) => {
+                events.extend(voters_changed(change, version, &mut decoder))
+            }
+            PendingRequest::ForwardedVoters(change, forwarded_version) => {
                 ResponseHeader::decode(&mut decoder, ApiKey::Envelope, version).ok()?;
                 let envelope = EnvelopeResponse::decode(&mut decoder, version).ok()?;
                 let mut inside = Decoder::new(envelope.response_data?.0);
-                heard.extend(voters_changed(change, forwarded_version, &mut inside));
+                events.extend(voters_changed(change, forwarded_version, &mut inside));
             }
         }
         Some(())
@@ -212,39 +213,39 @@ fn next_frame(partial: &mut BytesMut) -> Option<Bytes> {
     Some(partial.split_to(length).freeze())
 }
 
-fn fetch(request: &FetchRequest) -> Option<Heard> {
+fn fetch(request: &FetchRequest) -> Option<WireEvent> {
     let partition = request.topics.first()?.partitions.first()?;
     // The field's default, `i64::MAX`, means that the sender does not report it.
     let committed = Some(partition.high_watermark).filter(|it| *it != i64::MAX).unwrap_or(-1);
     let (node, epoch) = (request.replica_state.replica_id, partition.current_leader_epoch);
-    Some(Heard::Fetches { node, epoch, committed })
+    Some(WireEvent::Fetches { node, epoch, committed })
 }
 
-fn snapshot_fetch(request: &FetchSnapshotRequest) -> Option<Heard> {
+fn snapshot_fetch(request: &FetchSnapshotRequest) -> Option<WireEvent> {
     let partition = request.topics.first()?.partitions.first()?;
     let (epoch, end) = (partition.current_leader_epoch, partition.snapshot_id.end_offset);
-    Some(Heard::FetchesSnapshot { node: request.replica_id, epoch, end })
+    Some(WireEvent::FetchesSnapshot { node: request.replica_id, epoch, end })
 }
 
-/// Who asks for votes has given itself its own.
-fn own_votes(request: &VoteRequest) -> impl Iterator<Item = Heard> {
+/// A candidate has implicitly voted for itself.
+fn own_votes(request: &VoteRequest) -> impl Iterator<Item = WireEvent> {
     let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
     partitions.filter(|data| !data.pre_vote).map(|data| {
         let candidate = (data.replica_id, data.replica_directory_id);
-        Heard::Voted { voter: candidate, epoch: data.replica_epoch, candidate }
+        WireEvent::Voted { voter: candidate, epoch: data.replica_epoch, candidate }
     })
 }
 
-fn votes(request: &VoteRequest, response: &VoteResponse) -> impl Iterator<Item = Heard> {
-    let asked = request.topics.iter().flat_map(|topic| &topic.partitions);
-    let answered = response.topics.iter().flat_map(|topic| &topic.partitions);
-    let granted = asked.zip(answered).filter(|(asked, answered)| {
-        !asked.pre_vote && answered.vote_granted && answered.error_code == ErrorCode::NONE
+fn votes(request: &VoteRequest, response: &VoteResponse) -> impl Iterator<Item = WireEvent> {
+    let requested = request.topics.iter().flat_map(|topic| &topic.partitions);
+    let result = response.topics.iter().flat_map(|topic| &topic.partitions);
+    let granted = requested.zip(result).filter(|(requested, result)| {
+        !requested.pre_vote && result.vote_granted && result.error_code == ErrorCode::NONE
     });
-    granted.map(|(asked, _)| Heard::Voted {
-        voter: (request.voter_id, asked.voter_directory_id),
-        epoch: asked.replica_epoch,
-        candidate: (asked.replica_id, asked.replica_directory_id),
+    granted.map(|(requested, _)| WireEvent::Voted {
+        voter: (request.voter_id, requested.voter_directory_id),
+        epoch: requested.replica_epoch,
+        candidate: (requested.replica_id, requested.replica_directory_id),
     })
 }
 
@@ -266,7 +267,7 @@ fn voter_change(header: &RequestHeader, body: &mut Decoder) -> Option<VoterChang
 }
 
 /// Reads the response to a change, header included.
-fn voters_changed(change: VoterChange, version: i16, response: &mut Decoder) -> Option<Heard> {
+fn voters_changed(change: VoterChange, version: i16, response: &mut Decoder) -> Option<WireEvent> {
     let code = if change.adds {
         ResponseHeader::decode(response, ApiKey::AddRaftVoter, version).ok()?;
         AddRaftVoterResponse::decode(response, version).ok()?.error_code
@@ -274,25 +275,30 @@ fn voters_changed(change: VoterChange, version: i16, response: &mut Decoder) -> 
         ResponseHeader::decode(response, ApiKey::RemoveRaftVoter, version).ok()?;
         RemoveRaftVoterResponse::decode(response, version).ok()?.error_code
     };
-    (code == ErrorCode::NONE).then_some(Heard::VotersChanged(change))
+    (code == ErrorCode::NONE).then_some(WireEvent::VotersChanged(change))
 }
 
-fn changes(request: AlterPartitionRequest, response: &AlterPartitionResponse) -> Vec<Heard> {
-    let mut heard = Vec::new();
+fn changes(request: AlterPartitionRequest, response: &AlterPartitionResponse) -> Vec<WireEvent> {
+    let mut events = Vec::new();
     if response.error_code != ErrorCode::NONE {
-        return heard;
+        return events;
     }
     for topic in request.topics {
-        let answered = response.topics.iter().find(|answered| answered.topic_id == topic.topic_id);
-        let answered = answered.map_or(&[][..], |answered| &answered.partitions);
-        for wanted in topic.partitions {
-            let made = answered.iter().find(|made| made.partition_index == wanted.partition_index);
-            if let Some(made) = made.filter(|made| made.error_code == ErrorCode::NONE) {
-                heard.push(Heard::Altered { topic: topic.topic_id, wanted, made: made.clone() });
+        let result = response.topics.iter().find(|result| result.topic_id == topic.topic_id);
+        let result = result.map_or(&[][..], |result| &result.partitions);
+        for requested in topic.partitions {
+            let applied =
+                result.iter().find(|applied| applied.partition_index == requested.partition_index);
+            if let Some(applied) = applied.filter(|applied| applied.error_code == ErrorCode::NONE) {
+                events.push(WireEvent::Altered {
+                    topic: topic.topic_id,
+                    requested,
+                    applied: applied.clone(),
+                });
             }
         }
     }
-    heard
+    events
 }
 
 #[cfg(test)]

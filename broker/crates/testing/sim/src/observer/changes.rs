@@ -1,4 +1,4 @@
-//! Changes of ISRs: based on what was, and of brokers that were meant.
+//! Checks that ISR changes use the current partition epoch and broker epochs.
 
 use std::collections::BTreeMap;
 
@@ -9,81 +9,85 @@ use barnabas_wire::api::alter_partition::{
 };
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 #[derive(Debug, Default)]
-pub(super) struct Changes {
-    /// Changes that were accepted, until metadata has them: the partition epoch that each made,
-    /// and the members that it asked for.
+pub(super) struct IsrChecker {
+    /// Accepted changes not yet in the metadata: the requested ISR by resulting partition epoch.
     accepted: BTreeMap<PartitionKey, BTreeMap<i32, Vec<BrokerState>>>,
     /// The newest metadata.
     partitions: BTreeMap<PartitionKey, PartitionImage>,
 }
 
-impl Changes {
+impl IsrChecker {
     /// The active controller accepted a leader's change.
     pub(super) fn altered(
         &mut self,
         partition: PartitionKey,
-        wanted: RequestPartitionData,
-        made: &ResponsePartitionData,
+        requested: RequestPartitionData,
+        applied: &ResponsePartitionData,
     ) -> Option<Finding> {
-        let next = wanted.partition_epoch + 1;
-        if made.partition_epoch > next {
-            let (from, to) = (wanted.partition_epoch, made.partition_epoch);
+        let next = requested.partition_epoch + 1;
+        if applied.partition_epoch > next {
+            let (from, to) = (requested.partition_epoch, applied.partition_epoch);
             let text = format!("{partition}: a change of epoch {from} was made in {to}");
-            return Some((Kind::StaleChange, text));
+            return Some((ViolationKind::StaleChange, text));
         }
-        if made.partition_epoch == next {
+        if applied.partition_epoch == next {
             let accepted = self.accepted.entry(partition).or_default();
-            accepted.insert(next, wanted.new_isr_with_epochs);
+            accepted.insert(next, requested.new_isr_with_epochs);
         }
         None
     }
 
-    /// The newest metadata of a partition, and of the cluster.
-    pub(super) fn look(
+    /// Checks the newest metadata of a partition.
+    pub(super) fn observe(
         &mut self,
         partition: PartitionKey,
         now: &PartitionImage,
         cluster: &ClusterImage,
     ) -> Option<Finding> {
         let before = self.partitions.insert(partition, now.clone());
-        if let Some(wrong) = before.and_then(|before| step(partition, &before, now)) {
+        if let Some(wrong) = before.and_then(|before| check_transition(partition, &before, now)) {
             return Some(wrong);
         }
         let fenced = |id: i32| cluster.broker(id).is_none_or(|broker| broker.fenced);
-        let accused = now.isr.iter().find(|id| now.has_leader() && fenced(**id));
-        if let Some(id) = accused {
+        let offender = now.isr.iter().find(|id| now.has_leader() && fenced(**id));
+        if let Some(id) = offender {
             let text = format!("{partition}: {id} is fenced and in the ISR {:?}", now.isr);
-            return Some((Kind::Ineligible, text));
+            return Some((ViolationKind::Ineligible, text));
         }
         if now.has_leader() && !now.isr.contains(&now.leader) {
-            let text = format!("{partition}: {} leads, not of the ISR {:?}", now.leader, now.isr);
-            return Some((Kind::Ineligible, text));
+            let text =
+                format!("{partition}: leader {} is not in the ISR {:?}", now.leader, now.isr);
+            return Some((ViolationKind::Ineligible, text));
         }
         let accepted = self.accepted.get_mut(&partition)?;
         *accepted = accepted.split_off(&now.partition_epoch);
         let members = accepted.get(&now.partition_epoch)?;
         let other = |member: &&BrokerState| {
             let registered = cluster.broker(member.broker_id).map(|broker| broker.epoch);
-            // A reassignment that the change completed dropped some of them at once.
+            // Completing a reassignment may have removed some requested members.
             let stayed = now.isr.contains(&member.broker_id);
             stayed && member.broker_epoch != -1 && registered != Some(member.broker_epoch)
         };
         let BrokerState { broker_id, broker_epoch } = members.iter().find(other)?;
         let text = format!("{partition}: {broker_id} of epoch {broker_epoch} is in the ISR");
-        Some((Kind::Ineligible, text))
+        Some((ViolationKind::Ineligible, text))
     }
 }
 
-/// What one change made of another state of a partition.
-fn step(partition: PartitionKey, before: &PartitionImage, now: &PartitionImage) -> Option<Finding> {
+/// Checks the transition between two states of a partition.
+fn check_transition(
+    partition: PartitionKey,
+    before: &PartitionImage,
+    now: &PartitionImage,
+) -> Option<Finding> {
     let epochs = |of: &PartitionImage| (of.leader_epoch, of.partition_epoch);
     if now.leader_epoch < before.leader_epoch || now.partition_epoch < before.partition_epoch {
         let (before, now) = (epochs(before), epochs(now));
         let text = format!("{partition}: the epochs were {before:?}, then {now:?}");
-        return Some((Kind::WentBack, text));
+        return Some((ViolationKind::WentBack, text));
     }
     // With several changes at once, it is unknown which one moved the partition.
     if now.is_reassigning() || now.partition_epoch != before.partition_epoch + 1 {
@@ -92,5 +96,5 @@ fn step(partition: PartitionKey, before: &PartitionImage, now: &PartitionImage) 
     let settled = |id: &i32| before.replicas.contains(id) && !before.adding_replicas.contains(id);
     let late = now.replicas.iter().find(|id| !settled(id) && !now.isr.contains(id))?;
     let text = format!("{partition} moved to {late}, which is not in the ISR {:?}", now.isr);
-    Some((Kind::MovedEarly, text))
+    Some((ViolationKind::MovedEarly, text))
 }

@@ -1,4 +1,4 @@
-//! What is below a high watermark is committed: every in-sync replica has it, and the same.
+//! Checks that all in-sync replicas have identical records below the high watermark.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,73 +7,85 @@ use barnabas_partitions::PartitionKey;
 use barnabas_storage::EpochEntry;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 #[derive(Debug, Default)]
-pub(super) struct Committed {
+pub(super) struct CommitChecker {
     partitions: BTreeMap<PartitionKey, Prefix>,
-    /// Who was found to be wrong: once is enough.
-    accused: BTreeSet<(PartitionKey, i32, Kind)>,
+    /// Violations already reported, to avoid duplicates.
+    reported: BTreeSet<(PartitionKey, i32, ViolationKind)>,
 }
 
 /// A partition's records up to the highest high watermark that was ever seen.
 #[derive(Debug, Default)]
 struct Prefix {
-    /// What is below was deleted before anybody looked.
+    /// Records below this offset were deleted before they were observed.
     start: i64,
     end: i64,
-    /// First offset and leader epoch of its parts.
+    /// Leader epochs by start offset.
     epochs: BTreeMap<i64, i32>,
 }
 
-/// What a broker has of a partition.
+/// The state of one replica.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Copy<'a> {
+pub(super) struct ReplicaView<'a> {
     pub(super) broker: i32,
-    /// What is below is deleted, or may be.
+    /// Records below this offset may be deleted.
     pub(super) start: i64,
     pub(super) end: i64,
     pub(super) high_watermark: i64,
-    /// Its leader epochs, with the offsets where they begin.
+    /// Leader epochs with their start offsets.
     pub(super) epochs: &'a [EpochEntry],
 }
 
-impl Committed {
-    /// A replica showed this.
-    pub(super) fn shown(&mut self, partition: PartitionKey, copy: Copy<'_>) -> Option<Finding> {
+impl CommitChecker {
+    /// Compares a replica with the known committed prefix, and extends the prefix.
+    pub(super) fn observe(
+        &mut self,
+        partition: PartitionKey,
+        replica: ReplicaView<'_>,
+    ) -> Option<Finding> {
         let prefix = self.partitions.entry(partition).or_default();
-        let upper = copy.high_watermark;
-        let own = lineage(copy.epochs, upper);
-        if copy.start > prefix.end {
-            prefix.start = copy.start;
+        let upper = replica.high_watermark;
+        let own = lineage(replica.epochs, upper);
+        if replica.start > prefix.end {
+            prefix.start = replica.start;
         }
-        let common = copy.start.max(prefix.start)..upper.min(prefix.end);
+        let common = replica.start.max(prefix.start)..upper.min(prefix.end);
         let differs = !common.is_empty() && part(&own, &common) != part(&prefix.epochs, &common);
         if upper > prefix.end {
             prefix.epochs.extend(own.range(prefix.end..));
         }
         prefix.end = prefix.end.max(upper);
-        if !differs || !self.accused.insert((partition, copy.broker, Kind::ReplicasDiffer)) {
+        if !differs
+            || !self.reported.insert((partition, replica.broker, ViolationKind::ReplicasDiffer))
+        {
             return None;
         }
-        let (broker, known) = (copy.broker, &self.partitions[&partition].epochs);
+        let (broker, known) = (replica.broker, &self.partitions[&partition].epochs);
         let text = format!("{partition} of {broker} in {common:?} is {own:?}, was {known:?}");
-        Some((Kind::ReplicasDiffer, text))
+        Some((ViolationKind::ReplicasDiffer, text))
     }
 
-    /// A replica is in sync, as the newest metadata says.
-    pub(super) fn in_sync(&mut self, partition: PartitionKey, copy: Copy<'_>) -> Option<Finding> {
+    /// Checks a replica that the newest metadata lists as in sync.
+    pub(super) fn in_sync(
+        &mut self,
+        partition: PartitionKey,
+        replica: ReplicaView<'_>,
+    ) -> Option<Finding> {
         let committed = self.partitions.get(&partition).map_or(0, |prefix| prefix.end);
-        let Copy { broker, end, .. } = copy;
-        if end >= committed || !self.accused.insert((partition, broker, Kind::InSyncBehind)) {
+        let ReplicaView { broker, end, .. } = replica;
+        if end >= committed
+            || !self.reported.insert((partition, broker, ViolationKind::InSyncBehind))
+        {
             return None;
         }
         let text = format!("{partition}: {broker} ends at {end}, {committed} was committed");
-        Some((Kind::InSyncBehind, text))
+        Some((ViolationKind::InSyncBehind, text))
     }
 }
 
-/// The epochs of a range of offsets, with where they begin in it.
+/// The leader epochs within `range`, with their start offsets.
 fn part(epochs: &BTreeMap<i64, i32>, range: &Range<i64>) -> Vec<(i64, i32)> {
     let first = epochs.range(..=range.start).next_back().map(|(_, epoch)| (range.start, *epoch));
     let later = epochs.range(range.start + 1..range.end).map(|(start, epoch)| (*start, *epoch));
@@ -82,7 +94,7 @@ fn part(epochs: &BTreeMap<i64, i32>, range: &Range<i64>) -> Vec<(i64, i32)> {
 
 /// First offsets of the epochs that have records below an offset.
 fn lineage(epochs: &[EpochEntry], upper: i64) -> BTreeMap<i64, i32> {
-    // Of several that begin at one offset, only the last one has records.
-    let begun = epochs.iter().filter(|entry| entry.start_offset < upper);
-    begun.map(|entry| (entry.start_offset, entry.epoch)).collect()
+    // If several epochs start at the same offset, only the last has records.
+    let started = epochs.iter().filter(|entry| entry.start_offset < upper);
+    started.map(|entry| (entry.start_offset, entry.epoch)).collect()
 }

@@ -1,4 +1,4 @@
-//! The batches of replicas, compared.
+//! Compares the batches of replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -12,12 +12,12 @@ use barnabas_storage::ReadRequest;
 use super::Finding;
 use super::compacted::{differing, newest};
 use crate::cluster::Cluster;
-use crate::history::{Kind, Partition, Rotten, Value};
+use crate::history::{FlippedBatch, Partition, Value, ViolationKind};
 
 /// Base offset, leader epoch and checksum of a batch.
 pub(super) type Batch = (i64, i32, u32);
 
-/// Compares what all replicas of a partition have, below the high watermark that all of them know.
+/// Compares all replicas of each partition below their lowest high watermark.
 pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
     let mut replicas: BTreeMap<PartitionKey, Vec<(i32, Arc<Replica>)>> = BTreeMap::new();
     for host in &cluster.hosts {
@@ -33,12 +33,12 @@ pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
             let copies: Vec<_> = copies.iter().map(|(id, copy)| (*id, newest(copy))).collect();
             let (id, key) = differing(&copies, upper)?;
             let text = format!("{partition} of {id} below {upper} has another record of {key:?}");
-            return Some((Kind::ReplicasDiffer, text));
+            return Some((ViolationKind::ReplicasDiffer, text));
         }
         let contents = copies.iter().map(|(id, replica)| (*id, content(replica, start..upper)));
         let (first, other) = different(contents)?;
         let text = format!("{partition} in {start}..{upper}: {first} and {other}");
-        Some((Kind::ReplicasDiffer, text))
+        Some((ViolationKind::ReplicasDiffer, text))
     });
     differences.collect()
 }
@@ -55,11 +55,11 @@ pub(super) fn view(replica: &Replica) -> BTreeMap<String, Value> {
 /// A batch, and whether its checksum is right.
 type Checked = (Batch, bool);
 
-/// Who has a batch, and whether intact.
+/// For each batch, the brokers that have it and whether their copy is intact.
 pub(super) type Holders = BTreeMap<(Partition, Batch), BTreeMap<i32, bool>>;
 
-/// What is damaged rotted where it is, and somebody else has it intact.
-pub(super) fn damages(cluster: &Cluster, image: &Image) -> Vec<Finding> {
+/// Checks that each corrupt batch had a bit flip injected on that broker and has an intact copy.
+pub(super) fn find_corruption(cluster: &Cluster, image: &Image) -> Vec<Finding> {
     let mut holders = Holders::new();
     let mut committed = BTreeSet::new();
     let mut starts: BTreeMap<Partition, i64> = BTreeMap::new();
@@ -71,41 +71,48 @@ pub(super) fn damages(cluster: &Cluster, image: &Image) -> Vec<Finding> {
             let start = starts.entry(partition.clone()).or_default();
             *start = replica.log.start_offset().max(*start);
             for (batch, intact) in batches(&replica, replica.log.end_offset()) {
-                let place = (partition.clone(), batch);
-                // A follower that has it may not know yet that it is committed.
+                let location = (partition.clone(), batch);
+                // A follower's high watermark may lag, so any replica's suffices.
                 if batch.0 < high_watermark {
-                    committed.insert(place.clone());
+                    committed.insert(location.clone());
                 }
-                holders.entry(place).or_default().insert(host.id, intact);
+                holders.entry(location).or_default().insert(host.id, intact);
             }
         }
     }
-    // What some have deleted others need not have intact.
-    holders.retain(|place, _| committed.contains(place) && place.1.0 >= starts[&place.0]);
-    let rotten = cluster.hosts.iter().map(|host| (host.id, host.rotten.clone())).collect();
-    damaged(holders, &rotten)
+    // Skip batches that some replica has deleted.
+    holders
+        .retain(|location, _| committed.contains(location) && location.1.0 >= starts[&location.0]);
+    let flipped = cluster.hosts.iter().map(|host| (host.id, host.flipped.clone())).collect();
+    check_corruption(holders, &flipped)
 }
 
-/// Of all batches, those that are damaged and must not be; `rotten` has those that may, by broker.
-pub(super) fn damaged(holders: Holders, rotten: &BTreeMap<i32, BTreeSet<Rotten>>) -> Vec<Finding> {
+/// Reports unexplained or unrecoverable corruption. `flipped` lists bit flips by broker.
+pub(super) fn check_corruption(
+    holders: Holders,
+    flipped: &BTreeMap<i32, BTreeSet<FlippedBatch>>,
+) -> Vec<Finding> {
     let mut findings = Vec::new();
     for ((partition, batch), holders) in holders {
-        let place: Rotten = (partition, batch.0);
+        let location: FlippedBatch = (partition, batch.0);
         for (id, _) in holders.iter().filter(|(_, intact)| !**intact) {
-            if !rotten.get(id).is_some_and(|rotten| rotten.contains(&place)) {
-                let text = format!("{} at {} of {id} never rotted there", place.0, place.1);
-                findings.push((Kind::Damaged, text));
+            if !flipped.get(id).is_some_and(|flipped| flipped.contains(&location)) {
+                let text = format!(
+                    "{} at {} of {id} is corrupt without a bit flip",
+                    location.0, location.1
+                );
+                findings.push((ViolationKind::Damaged, text));
             }
         }
         if !holders.values().any(|intact| *intact) {
-            let text = format!("nobody has {} at {} intact: {holders:?}", place.0, place.1);
-            findings.push((Kind::Damaged, text));
+            let text = format!("no intact copy of {} at {}: {holders:?}", location.0, location.1);
+            findings.push((ViolationKind::Damaged, text));
         }
     }
     findings
 }
 
-/// Two brokers that do not have the same.
+/// Finds two brokers with different contents.
 pub(super) fn different(
     contents: impl IntoIterator<Item = (i32, Vec<Batch>)>,
 ) -> Option<(i32, i32)> {
@@ -130,7 +137,7 @@ fn batches(replica: &Replica, upper: i64) -> Vec<Checked> {
     read(replica, upper).into_iter().map(check).collect()
 }
 
-/// Every batch below an offset; what cannot be read is left out.
+/// Reads the batches below `upper`, stopping at the first read failure.
 fn read(replica: &Replica, upper: i64) -> Vec<RecordBatch> {
     let mut found = Vec::new();
     let mut offset = replica.log.start_offset();

@@ -1,20 +1,20 @@
-//! Elections of the metadata quorum: a voter has one vote in an epoch, an epoch one leader.
+//! Checks quorum elections: one vote per voter and one leader per epoch.
 
 use std::collections::BTreeMap;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 use crate::network::VoterKey;
 
 #[derive(Debug, Default)]
-pub(super) struct Elections {
-    /// Whom a voter gave its vote in an epoch.
+pub(super) struct ElectionChecker {
+    /// The chosen candidate, by voter and epoch.
     votes: BTreeMap<(VoterKey, i32), VoterKey>,
     leaders: BTreeMap<i32, i32>,
 }
 
-impl Elections {
-    /// A voter gave its vote.
+impl ElectionChecker {
+    /// Records a granted vote.
     pub(super) fn voted(
         &mut self,
         voter: VoterKey,
@@ -25,14 +25,14 @@ impl Elections {
         (first != candidate).then(|| {
             let (voter, first, candidate) = (voter.0, first.0, candidate.0);
             let text = format!("{voter} voted for {first} and {candidate} in epoch {epoch}");
-            (Kind::VotedTwice, text)
+            (ViolationKind::VotedTwice, text)
         })
     }
 
-    /// A controller says that it leads.
+    /// Records a leader announcement.
     pub(super) fn leads(&mut self, epoch: i32, leader: i32) -> Option<Finding> {
         let first = *self.leaders.entry(epoch).or_insert(leader);
         let text = || format!("{first} and {leader} are controllers of epoch {epoch}");
-        (first != leader).then(|| (Kind::TwoControllers, text()))
+        (first != leader).then(|| (ViolationKind::TwoControllers, text()))
     }
 }

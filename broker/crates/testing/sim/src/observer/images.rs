@@ -1,4 +1,4 @@
-//! Metadata: at one offset of its log, all nodes have the same.
+//! Checks that all nodes have the same metadata at the same offset.
 
 use std::collections::BTreeMap;
 
@@ -6,21 +6,21 @@ use barnabas_metadata::Image;
 use barnabas_metadata::record::MetadataRecord;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 #[derive(Debug, Default)]
-pub(super) struct Images {
-    /// The records of the image that ends at an offset, and who had it first.
+pub(super) struct ImageChecker {
+    /// Image records by end offset, with the first node that published them.
     records: BTreeMap<i64, (Vec<MetadataRecord>, i32)>,
-    /// The last image that was looked at, per node.
-    looked: BTreeMap<i32, i64>,
+    /// End offset of each node's last checked image.
+    last_checked: BTreeMap<i32, i64>,
 }
 
-impl Images {
-    /// A node has this image.
-    pub(super) fn look(&mut self, node: i32, image: &Image) -> Option<Finding> {
+impl ImageChecker {
+    /// Checks the image that a node has published.
+    pub(super) fn observe(&mut self, node: i32, image: &Image) -> Option<Finding> {
         let end = image.provenance.end_offset();
-        if self.looked.insert(node, end) == Some(end) {
+        if self.last_checked.insert(node, end) == Some(end) {
             return None;
         }
         let records = image.records();
@@ -29,6 +29,6 @@ impl Images {
             return None;
         };
         let text = || format!("{first} and {node} differ at offset {end}");
-        (*known != records).then(|| (Kind::MetadataDiverged, text()))
+        (*known != records).then(|| (ViolationKind::MetadataDiverged, text()))
     }
 }

@@ -7,7 +7,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::{BrokerImage, ClusterImage};
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 /// Whether the controller had to accept new topics at all offsets between two images.
 pub(super) fn accepts_topics(before: &Image, now: &Image) -> bool {
@@ -32,7 +32,7 @@ fn is_placeable(before: &ClusterImage, now: &ClusterImage) -> bool {
 }
 
 /// Checks the partitions that were created between two images and have not changed since.
-pub(super) fn judge(before: &Image, now: &Image) -> Option<Finding> {
+pub(super) fn check(before: &Image, now: &Image) -> Option<Finding> {
     if !is_placeable(&before.cluster, &now.cluster) {
         return None;
     }
@@ -46,7 +46,7 @@ pub(super) fn judge(before: &Image, now: &Image) -> Option<Finding> {
             if partition.partition_epoch == 0 && !is_spread {
                 let (name, replicas) = (&topic.name, &partition.replicas);
                 let text = format!("{name}-{number} on {replicas:?} is in {used:?} of {racks:?}");
-                return Some((Kind::Misplaced, text));
+                return Some((ViolationKind::Misplaced, text));
             }
         }
     }

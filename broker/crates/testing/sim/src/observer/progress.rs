@@ -8,27 +8,27 @@ use barnabas_metadata::image::PartitionImage;
 use barnabas_partitions::PartitionKey;
 
 use super::Finding;
-use crate::history::{Kind, Partition};
+use crate::history::{Partition, ViolationKind};
 
-/// What need not recover, because a fault persists.
+/// Brokers and partitions that need not recover, because a fault persists.
 #[derive(Clone, Debug, Default)]
-pub struct Excused {
+pub struct Exemptions {
     /// Brokers that may be down, fenced or out of sync. They may not be unfenced with frozen
     /// metadata, and partitions that have enough other replicas must work without them.
     pub brokers: BTreeSet<i32>,
-    /// Partitions with a damaged batch, which followers cannot fetch.
+    /// Partitions with a corrupt batch, which followers cannot fetch.
     pub partitions: BTreeSet<Partition>,
 }
 
 /// The state that the cluster has to reach.
 #[derive(Clone, Copy, Debug)]
-pub struct Goal<'a> {
+pub struct RecoveryGoal<'a> {
     /// The metadata offset that every unfenced broker has to reach.
     pub metadata_end: i64,
     /// `min.insync.replicas`.
     pub min_isr: usize,
-    /// What need not recover.
-    pub excused: &'a Excused,
+    /// Exemptions from the goal.
+    pub exempt: &'a Exemptions,
 }
 
 /// The state of a running node.
@@ -39,20 +39,20 @@ pub(super) struct NodeState {
     pub(super) led: BTreeMap<PartitionKey, (i64, i64)>,
 }
 
-/// The first thing that keeps the cluster from the goal. `image` is the newest of any node.
-pub(super) fn obstacle(
-    goal: Goal<'_>,
+/// The first unmet recovery condition, if any. `image` is the newest of any node.
+pub(super) fn unmet_condition(
+    goal: RecoveryGoal<'_>,
     image: &Image,
     nodes: &BTreeMap<i32, NodeState>,
 ) -> Option<Finding> {
-    let stalled = |text| Some((Kind::Stalled, text));
+    let stalled = |text| Some((ViolationKind::Stalled, text));
     for broker in image.cluster.brokers() {
         let (id, end) = (broker.id, nodes.get(&broker.id).map(|node| node.metadata_end));
         if !broker.fenced && end.is_some_and(|end| end < goal.metadata_end) {
             let text = format!("{id} is unfenced at offset {end:?} of {}", goal.metadata_end);
-            return Some((Kind::MetadataFrozen, text));
+            return Some((ViolationKind::MetadataFrozen, text));
         }
-        if (!broker.is_active() || end.is_none()) && !goal.excused.brokers.contains(&id) {
+        if (!broker.is_active() || end.is_none()) && !goal.exempt.brokers.contains(&id) {
             return stalled(format!("broker {id} is down or fenced"));
         }
     }
@@ -60,10 +60,10 @@ pub(super) fn obstacle(
     for topic in image.topics.iter() {
         for (number, state) in &topic.partitions {
             let partition = Partition::new(&topic.name, *number);
-            if goal.excused.partitions.contains(&partition) {
+            if goal.exempt.partitions.contains(&partition) {
                 continue;
             }
-            if let Some(problem) = replication_problem(state, &goal.excused.brokers) {
+            if let Some(problem) = replication_problem(state, &goal.exempt.brokers) {
                 return stalled(format!("{partition} {problem}: {state:?}"));
             }
             let key = PartitionKey { topic: topic.id, partition: *number };
@@ -80,8 +80,8 @@ pub(super) fn obstacle(
     stalled(format!("{partition}: the leader's last stable offset and log end are {offsets:?}"))
 }
 
-fn replication_problem(state: &PartitionImage, excused: &BTreeSet<i32>) -> Option<&'static str> {
-    let is_healthy = |id: &i32| !excused.contains(id);
+fn replication_problem(state: &PartitionImage, exempt: &BTreeSet<i32>) -> Option<&'static str> {
+    let is_healthy = |id: &i32| !exempt.contains(id);
     if !state.has_leader() {
         let may_wait = !state.replicas.iter().all(is_healthy)
             && !state.isr.iter().chain(&state.elr).any(is_healthy);

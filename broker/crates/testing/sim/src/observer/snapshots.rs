@@ -1,29 +1,29 @@
-//! A node never replaces its metadata log with a snapshot that lacks records which the node knows
-//! to be committed. A voter that did so would forget what it has acknowledged.
+//! Checks that a node never replaces its metadata log with a snapshot below its high watermark. A
+//! voter that did so would lose records that it has acknowledged.
 
 use std::collections::BTreeMap;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 #[derive(Debug, Default)]
-pub(super) struct Snapshots {
+pub(super) struct SnapshotChecker {
     /// The epoch and the high watermark in each node's latest Fetch.
     reported: BTreeMap<i32, (i32, i64)>,
 }
 
-impl Snapshots {
+impl SnapshotChecker {
     pub(super) fn fetches(&mut self, node: i32, epoch: i32, committed: i64) {
         self.reported.insert(node, (epoch, committed));
     }
 
-    /// A request of another epoch is not judged: it may have waited for a connection.
+    /// Ignores requests from another epoch, which may have been waiting for a connection.
     pub(super) fn fetches_snapshot(&mut self, node: i32, epoch: i32, end: i64) -> Option<Finding> {
         let (_, committed) = self.reported.remove(&node).filter(|(known, _)| *known == epoch)?;
         (end < committed).then(|| {
             let text =
                 format!("{node} replaces a log committed up to {committed} with one to {end}");
-            (Kind::MetadataLost, text)
+            (ViolationKind::MetadataLost, text)
         })
     }
 }
@@ -34,12 +34,12 @@ mod tests {
 
     #[test]
     fn only_a_snapshot_below_the_high_watermark_is_a_violation() {
-        let judge = |epoch, end| {
-            let mut snapshots = Snapshots::default();
+        let check = |epoch, end| {
+            let mut snapshots = SnapshotChecker::default();
             snapshots.fetches(1, 3, 50);
             snapshots.fetches_snapshot(1, epoch, end).map(|(kind, _)| kind)
         };
-        assert_eq!([judge(3, 50), judge(2, 49)], [None, None]);
-        assert_eq!(judge(3, 49), Some(Kind::MetadataLost));
+        assert_eq!([check(3, 50), check(2, 49)], [None, None]);
+        assert_eq!(check(3, 49), Some(ViolationKind::MetadataLost));
     }
 }

@@ -1,6 +1,6 @@
-//! A broker that starts does not set aside the log of a topic that exists. It would if it acted on
-//! old metadata, in which the name belongs to a deleted topic. Clients notice that only if no other
-//! replica has the records.
+//! Checks that a starting broker does not mark the log of an existing topic as stray, as it would
+//! with stale metadata in which the name belongs to a deleted topic. Clients notice that only if no
+//! other replica has the records.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,20 +12,20 @@ use barnabas_wire::Uuid;
 use tokio::time::Instant;
 
 use super::Finding;
-use crate::client::REMADE_TOPIC;
-use crate::history::Kind;
+use crate::client::RECREATED_TOPIC;
+use crate::history::ViolationKind;
 use crate::host::Host;
 
 #[derive(Debug, Default)]
-pub(super) struct Strays {
+pub(super) struct StrayChecker {
     /// The start of the process that was last checked, by node id.
     checked: BTreeMap<i32, Instant>,
 }
 
-impl Strays {
+impl StrayChecker {
     /// Checks each process once, when it has started. The topic is never reassigned, so a broker
     /// has no reason to have both a replica and a stray log of it.
-    pub(super) fn look(&mut self, host: &Host) -> Option<Finding> {
+    pub(super) fn observe(&mut self, host: &Host) -> Option<Finding> {
         let (node, started_at) = (host.node()?, host.started_at()?);
         let is_checked = self.checked.insert(host.id, started_at) == Some(started_at);
         // Without its metadata log, a broker cannot tell that a quorum leader was replaced.
@@ -33,11 +33,11 @@ impl Strays {
             return None;
         }
         let replica =
-            node.replicas.partitions.named(&node.cluster.image.load(), REMADE_TOPIC, 0)?;
-        let is_set_aside = has_stray(&host.disk, &replica.dir().path, replica.key.topic);
-        is_set_aside.then(|| {
-            let text = format!("{} set aside its log of {}, which exists", host.id, replica.key);
-            (Kind::SetAside, text)
+            node.replicas.partitions.named(&node.cluster.image.load(), RECREATED_TOPIC, 0)?;
+        let is_stray = has_stray(&host.disk, &replica.dir().path, replica.key.topic);
+        is_stray.then(|| {
+            let text = format!("{} marked its log of existing {} as stray", host.id, replica.key);
+            (ViolationKind::SetAside, text)
         })
     }
 }

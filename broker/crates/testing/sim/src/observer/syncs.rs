@@ -6,17 +6,17 @@ use std::collections::BTreeMap;
 use barnabas_partitions::PartitionKey;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 
 #[derive(Debug, Default)]
-pub(super) struct Syncs {
+pub(super) struct SyncChecker {
     /// The last high watermark, by partition and leader epoch.
     high_watermarks: BTreeMap<(PartitionKey, i32), i64>,
 }
 
-impl Syncs {
-    /// The leader of an epoch has synced its log below `synced`. The high watermark that it has
-    /// taken over from its predecessor is not judged.
+impl SyncChecker {
+    /// Checks a leader that has synced its log below `synced`. The high watermark inherited from
+    /// the previous leader is not checked.
     pub(super) fn leads(
         &mut self,
         partition: PartitionKey,
@@ -27,7 +27,7 @@ impl Syncs {
         let before = self.high_watermarks.insert((partition, epoch), high_watermark)?;
         (high_watermark > before.max(synced)).then(|| {
             let text = format!("{partition}: {high_watermark} is committed, {synced} is synced");
-            (Kind::CommittedUnsynced, text)
+            (ViolationKind::CommittedUnsynced, text)
         })
     }
 }
@@ -41,11 +41,11 @@ mod tests {
     #[test]
     fn a_leader_commits_only_what_it_has_synced() {
         let partition = PartitionKey { topic: Uuid([7; 16]), partition: 0 };
-        let mut syncs = Syncs::default();
+        let mut syncs = SyncChecker::default();
         assert_eq!(syncs.leads(partition, 1, 5, 4), None);
         assert_eq!(syncs.leads(partition, 1, 5, 4), None);
         assert_eq!(syncs.leads(partition, 1, 8, 8), None);
         let kind = syncs.leads(partition, 1, 9, 8).map(|(kind, _)| kind);
-        assert_eq!(kind, Some(Kind::CommittedUnsynced));
+        assert_eq!(kind, Some(ViolationKind::CommittedUnsynced));
     }
 }

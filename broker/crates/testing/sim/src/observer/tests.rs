@@ -1,4 +1,4 @@
-//! Facts written by hand: of each check some that it must accept and some that it must reject.
+//! Fixed observations: valid and invalid ones for each checker.
 
 mod recovery;
 
@@ -17,7 +17,7 @@ use super::*;
 const TOPIC: Uuid = Uuid([7; 16]);
 const PARTITION: PartitionKey = PartitionKey { topic: TOPIC, partition: 0 };
 
-/// The image that these records make, up to an offset.
+/// Builds the image at `offset` from `records`.
 fn image_of(records: &[MetadataRecord], offset: i64) -> Image {
     let mut delta = Delta::new(&Image::default());
     for record in records {
@@ -26,11 +26,11 @@ fn image_of(records: &[MetadataRecord], offset: i64) -> Image {
     delta.finish(Provenance { offset, ..Provenance::default() }).0
 }
 
-fn kind(finding: Option<Finding>) -> Option<Kind> {
+fn kind(finding: Option<Finding>) -> Option<ViolationKind> {
     finding.map(|(kind, _)| kind)
 }
 
-mod of_elections {
+mod election_checks {
     use super::*;
     use crate::network::VoterKey;
 
@@ -40,133 +40,139 @@ mod of_elections {
 
     #[test]
     fn a_voter_has_one_vote_in_an_epoch() {
-        let mut elections = Elections::default();
+        let mut elections = ElectionChecker::default();
         assert_eq!(elections.voted(C, 1, A), None);
         assert_eq!(elections.voted(C, 1, A), None);
         assert_eq!(elections.voted(B, 1, B), None);
         assert_eq!(elections.voted(C, 2, B), None);
-        assert_eq!(kind(elections.voted(C, 1, B)), Some(Kind::VotedTwice));
+        assert_eq!(kind(elections.voted(C, 1, B)), Some(ViolationKind::VotedTwice));
     }
 
     #[test]
-    fn a_voter_with_a_new_directory_is_another_one() {
-        let mut elections = Elections::default();
+    fn new_directory_id_is_a_different_voter() {
+        let mut elections = ElectionChecker::default();
         assert_eq!(elections.voted(C, 1, A), None);
         assert_eq!(elections.voted((C.0, Uuid([4; 16])), 1, B), None);
     }
 
     #[test]
     fn an_epoch_has_one_controller() {
-        let mut elections = Elections::default();
+        let mut elections = ElectionChecker::default();
         assert_eq!(elections.leads(1, 1), None);
         assert_eq!(elections.leads(1, 1), None);
         assert_eq!(elections.leads(2, 2), None);
-        assert_eq!(kind(elections.leads(1, 2)), Some(Kind::TwoControllers));
+        assert_eq!(kind(elections.leads(1, 2)), Some(ViolationKind::TwoControllers));
     }
 }
 
-mod of_leaders {
+mod leader_checks {
     use super::*;
 
-    fn at(high_watermark: i64, log_start: i64) -> Marks {
-        Marks { high_watermark, log_start }
+    fn at(high_watermark: i64, log_start: i64) -> LeaderOffsets {
+        LeaderOffsets { high_watermark, log_start }
     }
 
     #[test]
     fn an_epoch_has_one_leader() {
-        let mut leaders = Leaders::default();
+        let mut leaders = LeaderChecker::default();
         assert_eq!(leaders.leads(PARTITION, 1, 1, at(0, 0)), None);
         assert_eq!(leaders.leads(PARTITION, 2, 2, at(0, 0)), None);
         let other = PartitionKey { partition: 1, ..PARTITION };
         assert_eq!(leaders.leads(other, 1, 2, at(0, 0)), None);
         let second = leaders.leads(PARTITION, 1, 2, at(0, 0));
-        assert_eq!(kind(second), Some(Kind::TwoLeaders));
+        assert_eq!(kind(second), Some(ViolationKind::TwoLeaders));
     }
 
     #[test]
     fn offsets_do_not_go_back_within_an_epoch() {
         for back in [at(9, 5), at(10, 4)] {
-            let mut leaders = Leaders::default();
+            let mut leaders = LeaderChecker::default();
             assert_eq!(leaders.leads(PARTITION, 1, 1, at(10, 5)), None);
             assert_eq!(leaders.leads(PARTITION, 1, 1, at(10, 5)), None);
             assert_eq!(leaders.leads(PARTITION, 2, 1, back), None);
-            assert_eq!(kind(leaders.leads(PARTITION, 1, 1, back)), Some(Kind::WentBack));
+            assert_eq!(kind(leaders.leads(PARTITION, 1, 1, back)), Some(ViolationKind::WentBack));
         }
     }
 }
 
-mod of_committed {
+mod commit_checks {
     use super::*;
 
     const ONE: [EpochEntry; 1] = [EpochEntry { epoch: 1, start_offset: 0 }];
 
-    fn copy(broker: i32, end: i64, high_watermark: i64, epochs: &[EpochEntry]) -> Copy<'_> {
-        Copy { broker, start: 0, end, high_watermark, epochs }
+    fn replica(
+        broker: i32,
+        end: i64,
+        high_watermark: i64,
+        epochs: &[EpochEntry],
+    ) -> ReplicaView<'_> {
+        ReplicaView { broker, start: 0, end, high_watermark, epochs }
     }
 
     #[test]
-    fn an_in_sync_replica_has_what_is_committed() {
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 10, &ONE)), None);
-        assert_eq!(committed.in_sync(PARTITION, copy(2, 10, 8, &ONE)), None);
-        let behind = committed.in_sync(PARTITION, copy(3, 9, 8, &ONE));
-        assert_eq!(kind(behind), Some(Kind::InSyncBehind));
-        // Said once.
-        assert_eq!(committed.in_sync(PARTITION, copy(3, 9, 8, &ONE)), None);
+    fn in_sync_replica_has_committed_records() {
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 10, &ONE)), None);
+        assert_eq!(committed.in_sync(PARTITION, replica(2, 10, 8, &ONE)), None);
+        let behind = committed.in_sync(PARTITION, replica(3, 9, 8, &ONE));
+        assert_eq!(kind(behind), Some(ViolationKind::InSyncBehind));
+        // Reported only once.
+        assert_eq!(committed.in_sync(PARTITION, replica(3, 9, 8, &ONE)), None);
     }
 
     #[test]
-    fn what_is_committed_stays_so_when_its_leader_is_gone() {
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 10, &ONE)), None);
-        assert_eq!(committed.shown(PARTITION, copy(2, 9, 9, &ONE)), None);
-        let behind = committed.in_sync(PARTITION, copy(2, 9, 9, &ONE));
-        assert_eq!(kind(behind), Some(Kind::InSyncBehind));
+    fn committed_prefix_survives_leader_change() {
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 10, &ONE)), None);
+        assert_eq!(committed.observe(PARTITION, replica(2, 9, 9, &ONE)), None);
+        let behind = committed.in_sync(PARTITION, replica(2, 9, 9, &ONE));
+        assert_eq!(kind(behind), Some(ViolationKind::InSyncBehind));
     }
 
     #[test]
     fn committed_records_have_one_leader_epoch() {
         let changed = [ONE[0], EpochEntry { epoch: 3, start_offset: 5 }];
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 10, &changed)), None);
-        assert_eq!(committed.shown(PARTITION, copy(2, 12, 5, &ONE)), None);
-        let other = committed.shown(PARTITION, copy(2, 12, 6, &ONE));
-        assert_eq!(kind(other), Some(Kind::ReplicasDiffer));
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 10, &changed)), None);
+        assert_eq!(committed.observe(PARTITION, replica(2, 12, 5, &ONE)), None);
+        let other = committed.observe(PARTITION, replica(2, 12, 6, &ONE));
+        assert_eq!(kind(other), Some(ViolationKind::ReplicasDiffer));
     }
 
     #[test]
-    fn what_is_above_the_high_watermark_may_differ() {
+    fn records_above_high_watermark_may_differ() {
         let own = [ONE[0], EpochEntry { epoch: 2, start_offset: 6 }];
         let other = [ONE[0], EpochEntry { epoch: 3, start_offset: 5 }];
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 5, &own)), None);
-        assert_eq!(committed.shown(PARTITION, copy(2, 12, 9, &other)), None);
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 5, &own)), None);
+        assert_eq!(committed.observe(PARTITION, replica(2, 12, 9, &other)), None);
     }
 
     #[test]
-    fn of_a_log_without_its_beginning_the_rest_is_compared() {
+    fn compares_only_above_log_start_offset() {
         let [first, second, other] = [(1, 0), (2, 5), (3, 5)]
             .map(|(epoch, start_offset)| EpochEntry { epoch, start_offset });
-        let cut = [second, other].map(|entry| [EpochEntry { start_offset: 7, ..entry }]);
-        let shortened = |number: usize| Copy { start: 7, ..copy(2, 12, 10, &cut[number]) };
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 10, &[first, second])), None);
-        assert_eq!(committed.shown(PARTITION, shortened(0)), None);
-        let differs = committed.shown(PARTITION, shortened(1));
-        assert_eq!(kind(differs), Some(Kind::ReplicasDiffer));
+        let truncated = [second, other].map(|entry| [EpochEntry { start_offset: 7, ..entry }]);
+        let shortened =
+            |number: usize| ReplicaView { start: 7, ..replica(2, 12, 10, &truncated[number]) };
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 10, &[first, second])), None);
+        assert_eq!(committed.observe(PARTITION, shortened(0)), None);
+        let differs = committed.observe(PARTITION, shortened(1));
+        assert_eq!(kind(differs), Some(ViolationKind::ReplicasDiffer));
     }
 
     #[test]
     fn an_epoch_without_records_leaves_no_trace() {
         let [second, third] = [2, 3].map(|epoch| EpochEntry { epoch, start_offset: 5 });
         let (leader, follower) = ([ONE[0], second, third], [ONE[0], third]);
-        let mut committed = Committed::default();
-        assert_eq!(committed.shown(PARTITION, copy(1, 12, 10, &leader)), None);
-        assert_eq!(committed.shown(PARTITION, copy(2, 12, 10, &follower)), None);
+        let mut committed = CommitChecker::default();
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 10, &leader)), None);
+        assert_eq!(committed.observe(PARTITION, replica(2, 12, 10, &follower)), None);
     }
 }
 
-mod of_changes {
+mod isr_checks {
     use super::*;
 
     /// Brokers 1 to 3, registered in epochs 11 to 13; some are fenced.
@@ -196,12 +202,16 @@ mod of_changes {
         PartitionImage::from_record(&record).unwrap()
     }
 
-    fn look(changes: &mut Changes, now: &PartitionImage, fenced: &[i32]) -> Option<Kind> {
-        kind(changes.look(PARTITION, now, &cluster(fenced).cluster))
+    fn observe(
+        changes: &mut IsrChecker,
+        now: &PartitionImage,
+        fenced: &[i32],
+    ) -> Option<ViolationKind> {
+        kind(changes.observe(PARTITION, now, &cluster(fenced).cluster))
     }
 
     /// A change that adds broker 3 of this epoch.
-    fn wanted(partition_epoch: i32, broker_epoch: i64) -> RequestPartitionData {
+    fn request(partition_epoch: i32, broker_epoch: i64) -> RequestPartitionData {
         let member = |(broker_id, broker_epoch)| BrokerState { broker_id, broker_epoch };
         let members = [(1, 11), (3, broker_epoch)].into_iter().map(member).collect();
         RequestPartitionData {
@@ -211,57 +221,60 @@ mod of_changes {
         }
     }
 
-    fn made(partition_epoch: i32) -> ResponsePartitionData {
+    fn response(partition_epoch: i32) -> ResponsePartitionData {
         ResponsePartitionData { partition_epoch, ..ResponsePartitionData::default() }
     }
 
     #[test]
-    fn a_change_makes_the_next_epoch_or_none() {
-        for (epoch, expected) in [(5, None), (6, None), (7, Some(Kind::StaleChange))] {
-            let mut changes = Changes::default();
-            let found = changes.altered(PARTITION, wanted(5, 13), &made(epoch));
+    fn change_bumps_partition_epoch_by_at_most_one() {
+        for (epoch, expected) in [(5, None), (6, None), (7, Some(ViolationKind::StaleChange))] {
+            let mut changes = IsrChecker::default();
+            let found = changes.altered(PARTITION, request(5, 13), &response(epoch));
             assert_eq!(kind(found), expected);
         }
     }
 
     #[test]
-    fn a_member_is_the_process_that_was_meant() {
-        for (epoch, expected) in [(13, None), (-1, None), (9, Some(Kind::Ineligible))] {
-            let mut changes = Changes::default();
-            assert_eq!(changes.altered(PARTITION, wanted(5, epoch), &made(6)), None);
-            assert_eq!(look(&mut changes, &partition(1, &[1], 5), &[]), None);
-            assert_eq!(look(&mut changes, &partition(1, &[1, 3], 6), &[]), expected);
+    fn isr_member_has_current_broker_epoch() {
+        for (epoch, expected) in [(13, None), (-1, None), (9, Some(ViolationKind::Ineligible))] {
+            let mut changes = IsrChecker::default();
+            assert_eq!(changes.altered(PARTITION, request(5, epoch), &response(6)), None);
+            assert_eq!(observe(&mut changes, &partition(1, &[1], 5), &[]), None);
+            assert_eq!(observe(&mut changes, &partition(1, &[1, 3], 6), &[]), expected);
         }
     }
 
     #[test]
-    fn a_member_that_a_finished_reassignment_dropped_may_be_any_process() {
-        let mut changes = Changes::default();
-        assert_eq!(changes.altered(PARTITION, wanted(5, 9), &made(6)), None);
-        assert_eq!(look(&mut changes, &partition(1, &[1], 6), &[]), None);
+    fn ignores_broker_epoch_of_removed_replica() {
+        let mut changes = IsrChecker::default();
+        assert_eq!(changes.altered(PARTITION, request(5, 9), &response(6)), None);
+        assert_eq!(observe(&mut changes, &partition(1, &[1], 6), &[]), None);
     }
 
     #[test]
-    fn a_change_that_was_overtaken_says_nothing() {
-        let mut changes = Changes::default();
-        assert_eq!(changes.altered(PARTITION, wanted(5, 9), &made(6)), None);
-        assert_eq!(look(&mut changes, &partition(1, &[1], 7), &[]), None);
+    fn ignores_superseded_change() {
+        let mut changes = IsrChecker::default();
+        assert_eq!(changes.altered(PARTITION, request(5, 9), &response(6)), None);
+        assert_eq!(observe(&mut changes, &partition(1, &[1], 7), &[]), None);
     }
 
     #[test]
-    fn a_member_is_not_fenced_unless_nobody_leads() {
-        let mut changes = Changes::default();
-        assert_eq!(look(&mut changes, &partition(1, &[1, 2], 5), &[3]), None);
-        assert_eq!(look(&mut changes, &partition(-1, &[2], 6), &[2]), None);
-        let fenced = look(&mut changes, &partition(1, &[1, 2], 7), &[2]);
-        assert_eq!(fenced, Some(Kind::Ineligible));
+    fn fenced_isr_member_is_allowed_only_without_leader() {
+        let mut changes = IsrChecker::default();
+        assert_eq!(observe(&mut changes, &partition(1, &[1, 2], 5), &[3]), None);
+        assert_eq!(observe(&mut changes, &partition(-1, &[2], 6), &[2]), None);
+        let fenced = observe(&mut changes, &partition(1, &[1, 2], 7), &[2]);
+        assert_eq!(fenced, Some(ViolationKind::Ineligible));
     }
 
     #[test]
     fn a_leader_is_in_sync() {
-        let mut changes = Changes::default();
-        assert_eq!(look(&mut changes, &partition(2, &[1, 2], 5), &[]), None);
-        assert_eq!(look(&mut changes, &partition(3, &[1, 2], 6), &[]), Some(Kind::Ineligible));
+        let mut changes = IsrChecker::default();
+        assert_eq!(observe(&mut changes, &partition(2, &[1, 2], 5), &[]), None);
+        assert_eq!(
+            observe(&mut changes, &partition(3, &[1, 2], 6), &[]),
+            Some(ViolationKind::Ineligible)
+        );
     }
 
     #[test]
@@ -280,26 +293,29 @@ mod of_changes {
         for (now, expected) in [
             (moved(&[1, 3], 6), None),
             (cancelled, None),
-            (moved(&[1], 6), Some(Kind::MovedEarly)),
-            // In sync for a moment, for all that is known.
+            (moved(&[1], 6), Some(ViolationKind::MovedEarly)),
+            // The replica may have been in sync in between.
             (moved(&[1], 7), None),
         ] {
-            let mut changes = Changes::default();
-            assert_eq!(look(&mut changes, &moving, &[]), None);
-            assert_eq!(look(&mut changes, &now, &[]), expected);
+            let mut changes = IsrChecker::default();
+            assert_eq!(observe(&mut changes, &moving, &[]), None);
+            assert_eq!(observe(&mut changes, &now, &[]), expected);
         }
     }
 
     #[test]
     fn the_epochs_of_a_partition_do_not_go_back() {
-        let mut changes = Changes::default();
-        assert_eq!(look(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
-        assert_eq!(look(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
-        assert_eq!(look(&mut changes, &partition(1, &[1, 2], 4), &[]), Some(Kind::WentBack));
+        let mut changes = IsrChecker::default();
+        assert_eq!(observe(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
+        assert_eq!(observe(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
+        assert_eq!(
+            observe(&mut changes, &partition(1, &[1, 2], 4), &[]),
+            Some(ViolationKind::WentBack)
+        );
     }
 }
 
-mod of_images {
+mod image_checks {
     use super::*;
 
     fn image(name: &str, offset: i64) -> Image {
@@ -309,16 +325,16 @@ mod of_images {
 
     #[test]
     fn nodes_have_the_same_metadata_at_the_same_offset() {
-        let mut images = Images::default();
-        assert_eq!(images.look(1, &image("a", 5)), None);
-        assert_eq!(images.look(2, &image("a", 5)), None);
-        assert_eq!(images.look(2, &image("b", 6)), None);
-        assert_eq!(kind(images.look(3, &image("b", 5))), Some(Kind::MetadataDiverged));
+        let mut images = ImageChecker::default();
+        assert_eq!(images.observe(1, &image("a", 5)), None);
+        assert_eq!(images.observe(2, &image("a", 5)), None);
+        assert_eq!(images.observe(2, &image("b", 6)), None);
+        assert_eq!(kind(images.observe(3, &image("b", 5))), Some(ViolationKind::MetadataDiverged));
     }
 }
 
-mod of_contents {
-    use super::contents::{Holders, damaged, different};
+mod content_checks {
+    use super::contents::{Holders, check_corruption, different};
     use super::*;
     use crate::history::Partition;
 
@@ -334,36 +350,38 @@ mod of_contents {
         }
     }
 
-    /// Who has the batch at offset 3, and whether intact; of whom a bit in it has flipped.
-    fn judged(holders: &[(i32, bool)], rotten: &[i32]) -> Vec<Finding> {
+    /// Checks one batch, given each broker's copy and the brokers with an injected bit flip.
+    fn checked(holders: &[(i32, bool)], flipped: &[i32]) -> Vec<Finding> {
         let partition = Partition::new("topic", 0);
         let place = (partition.clone(), 3);
-        let rotten = rotten.iter().map(|id| (*id, [place.clone()].into())).collect();
+        let flipped = flipped.iter().map(|id| (*id, [place.clone()].into())).collect();
         let batch = (partition, (3, 1, 77));
-        damaged(Holders::from([(batch, holders.iter().copied().collect())]), &rotten)
+        check_corruption(Holders::from([(batch, holders.iter().copied().collect())]), &flipped)
     }
 
     #[test]
-    fn what_is_damaged_rotted_there_and_another_has_it() {
-        assert_eq!(judged(&[(1, true), (2, true)], &[2]), []);
-        assert_eq!(judged(&[(1, true), (2, false)], &[2]), []);
-        let spread = judged(&[(1, false), (2, false), (3, true)], &[2]);
-        assert!(matches!(&spread[..], [(Kind::Damaged, text)] if text.contains("of 1")));
-        let gone = judged(&[(2, false)], &[2]);
-        assert!(matches!(&gone[..], [(Kind::Damaged, text)] if text.contains("nobody")));
+    fn corruption_requires_bit_flip_and_intact_copy() {
+        assert_eq!(checked(&[(1, true), (2, true)], &[2]), []);
+        assert_eq!(checked(&[(1, true), (2, false)], &[2]), []);
+        let spread = checked(&[(1, false), (2, false), (3, true)], &[2]);
+        assert!(matches!(&spread[..], [(ViolationKind::Damaged, text)] if text.contains("of 1")));
+        let gone = checked(&[(2, false)], &[2]);
+        assert!(
+            matches!(&gone[..], [(ViolationKind::Damaged, text)] if text.contains("no intact copy"))
+        );
     }
 }
 
-mod of_compacted {
+mod compaction_checks {
     use barnabas_records::{BatchBuilder, BatchOptions, ControlType, ProducerFields, RecordBatch};
     use bytes::Bytes;
 
-    use super::compacted::{Last, Newest, differing, newest};
+    use super::compacted::{LatestByKey, LatestRecord, differing, newest};
 
-    fn copy(records: &[(&'static str, i64, Option<&'static str>)]) -> Newest {
+    fn replica(records: &[(&'static str, i64, Option<&'static str>)]) -> LatestByKey {
         let of = |(key, offset, value): &(&'static str, i64, Option<&'static str>)| {
             let value = value.map(|value| Bytes::from_static(value.as_bytes()));
-            let last = Last { offset: *offset, counts_from: *offset, value };
+            let last = LatestRecord { offset: *offset, effective_offset: *offset, value };
             (Bytes::from_static(key.as_bytes()), last)
         };
         records.iter().map(of).collect()
@@ -371,9 +389,9 @@ mod of_compacted {
 
     #[test]
     fn replicas_agree_on_the_newest_record_of_each_key() {
-        let whole = copy(&[("a", 3, Some("x")), ("b", 5, None), ("c", 90, Some("y"))]);
+        let whole = replica(&[("a", 3, Some("x")), ("b", 5, None), ("c", 90, Some("y"))]);
         let found = |other: &[(&'static str, i64, Option<&'static str>)]| {
-            differing(&[(1, whole.clone()), (2, copy(other))], 80).map(|(id, _)| id)
+            differing(&[(1, whole.clone()), (2, replica(other))], 80).map(|(id, _)| id)
         };
         assert_eq!(
             found(&[("a", 3, Some("x")), ("b", 5, None)]),
@@ -382,9 +400,9 @@ mod of_compacted {
         );
         assert_eq!(found(&[("a", 3, Some("x"))]), None, "a tombstone may be gone");
         assert_eq!(found(&[("b", 5, None)]), Some(2), "a value may not");
-        assert!(found(&[("a", 3, Some("z")), ("b", 5, None)]).is_some(), "they contradict");
-        assert_eq!(found(&[("a", 3, Some("x")), ("b", 4, Some("old"))]), Some(2), "it came back");
-        assert_eq!(found(&[("a", 7, Some("x"))]), Some(1), "the first lacks it");
+        assert!(found(&[("a", 3, Some("z")), ("b", 5, None)]).is_some(), "values differ");
+        assert_eq!(found(&[("a", 3, Some("x")), ("b", 4, Some("old"))]), Some(2), "reappeared");
+        assert_eq!(found(&[("a", 7, Some("x"))]), Some(1), "missing on replica 1");
     }
 
     /// A record without a producer, or of a transaction; a batch of its own.
@@ -414,7 +432,7 @@ mod of_compacted {
         ];
         let a = |batches: &[RecordBatch]| {
             let found = newest(batches)[&b"a"[..]].clone();
-            (found.offset, found.counts_from)
+            (found.offset, found.effective_offset)
         };
         assert_eq!(a(&batches), (0, 0), "none has ended");
         batches.push(end(3, 8, ControlType::Abort));
@@ -424,7 +442,7 @@ mod of_compacted {
     }
 }
 
-mod of_decisions {
+mod acl_checks {
     use barnabas_security::acl::{AccessRules, SuperUsers};
     use barnabas_server::access::{Authorizer, StandardAuthorizer};
 
@@ -450,31 +468,32 @@ mod of_decisions {
     }
 
     #[test]
-    fn a_node_decides_by_its_newest_acls() {
-        let cases: [(&[i8], &[i8], Option<Kind>); 4] = [
+    fn authorizer_matches_newest_acls() {
+        let cases: [(&[i8], &[i8], Option<ViolationKind>); 4] = [
             (&[ALLOW], &[ALLOW], None),
             (&[ALLOW, DENY], &[ALLOW, DENY], None),
-            (&[ALLOW], &[ALLOW, DENY], Some(Kind::AccessKept)),
-            (&[], &[ALLOW], Some(Kind::AccessLost)),
+            (&[ALLOW], &[ALLOW, DENY], Some(ViolationKind::AccessKept)),
+            (&[], &[ALLOW], Some(ViolationKind::AccessLost)),
         ];
         for (applied, known, expected) in cases {
             let rules = AccessRules::new(SuperUsers::default(), false);
             let authorizer = StandardAuthorizer::new(rules);
             authorizer.apply(&image(applied, 1).acls);
-            let mut decisions = Decisions::default();
-            let found = (1..=3).find_map(|end| decisions.look(1, &image(known, end), &authorizer));
+            let mut decisions = AclChecker::default();
+            let found =
+                (1..=3).find_map(|end| decisions.observe(1, &image(known, end), &authorizer));
             assert_eq!(kind(found), expected, "{applied:?}, {known:?}");
         }
     }
 
     #[test]
-    fn a_node_may_decide_by_acls_that_it_is_about_to_show() {
+    fn authorizer_may_be_ahead_of_published_image() {
         let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
-        let (shown, next) = (image(&[ALLOW], 1), image(&[ALLOW, DENY], 2));
+        let (published, next) = (image(&[ALLOW], 1), image(&[ALLOW, DENY], 2));
         authorizer.apply(&next.acls);
-        let mut decisions = Decisions::default();
-        for image in [&shown, &shown, &shown, &next] {
-            assert_eq!(kind(decisions.look(1, image, &authorizer)), None);
+        let mut decisions = AclChecker::default();
+        for image in [&published, &published, &published, &next] {
+            assert_eq!(kind(decisions.observe(1, image, &authorizer)), None);
         }
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::Finding;
-use crate::history::Kind;
+use crate::history::ViolationKind;
 use crate::network::VoterChange;
 
 #[derive(Debug, Default)]
@@ -32,7 +32,7 @@ impl Voters {
             let VoterChange { voter, adds, .. } = change;
             let what = if adds { "addition" } else { "removal" };
             let text = format!("the {what} of voter {voter} was acknowledged before any Fetch");
-            (Kind::VotersChangedEarly, text)
+            (ViolationKind::VotersChangedEarly, text)
         })
     }
 }

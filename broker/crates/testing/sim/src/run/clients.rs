@@ -9,15 +9,16 @@ use tokio::task::JoinSet;
 
 use super::Run;
 use crate::client::{
-    Abandoner, Administrator, Committer, Consumer, Deleter, Elector, Granter, Leaver, Member,
-    Membership, Mover, Producer, Protocol, REMADE_TOPIC, Remaker, Repeater, Rotator, Subscriber,
-    Subscription, Throttler, TopicPlan, Upgrader, tune_fetchers,
+    AclAdmin, Administrator, Committer, Consumer, Deleter, HangingProducer, LeaderRotator,
+    LeavingMember, MarkerReplayer, Member, Membership, Producer, Protocol, RECREATED_TOPIC,
+    Reassigner, Subscriber, Subscription, Throttler, TopicRecreator, TopicSpec, Upgrader,
+    VoterAdmin, tune_fetchers,
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
 use crate::{compaction, hanging, sharing, transfers};
 
-/// Mean pause between two heartbeats at least, ms: they must not cost more than all the rest.
+/// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
 const SUBSCRIBER_PAUSE_MS: u64 = 100;
 /// The number of the first producer of large records. Other producers have lower ones.
 const FIRST_BURSTER: u32 = 40_000;
@@ -25,19 +26,19 @@ const FIRST_BURSTER: u32 = 40_000;
 const BURST_PAUSE_MS: u64 = 500;
 /// The number of the producer of corrupt batches.
 const CORRUPTER: u32 = 50_000;
-/// Its mean pause, ms.
+/// Mean pause of the producer of corrupt batches.
 const CORRUPTER_PAUSE_MS: u64 = 300;
 
-/// Everybody who talks to the cluster.
+/// The tasks of all clients.
 #[derive(Default)]
 pub(super) struct Clients {
     /// Clients that run until they are aborted.
     pub(super) background: JoinSet<()>,
     pub(super) workers: JoinSet<()>,
     pub(super) committers: JoinSet<Committer>,
-    pub(super) movers: JoinSet<Mover>,
-    pub(super) electors: JoinSet<Elector>,
-    pub(super) granters: JoinSet<Granter>,
+    pub(super) reassigners: JoinSet<Reassigner>,
+    pub(super) voter_admins: JoinSet<VoterAdmin>,
+    pub(super) acl_admins: JoinSet<AclAdmin>,
 }
 
 impl Run<'_> {
@@ -81,7 +82,7 @@ impl Run<'_> {
             clients.committers.spawn(committer.run());
         }
         self.transfers(cluster, &mut clients, stop);
-        self.abandoner(cluster, &mut clients, stop);
+        self.hanging_producer(cluster, &mut clients, stop);
         self.members(cluster, &mut clients, stop);
         for (protocol, group, members) in [
             (Protocol::Consumer, "subscribers", self.scenario.subscribers),
@@ -97,7 +98,7 @@ impl Run<'_> {
             self.subscribers(cluster, &subscription, &mut clients, stop);
         }
         if let Some(group) = sharing::group(self.scenario) {
-            let (members, router) = (self.scenario.sharers, || self.router(cluster));
+            let (members, router) = (self.scenario.share_consumers, || self.router(cluster));
             sharing::start(&group, members, self.history, router, stop, &mut clients.workers);
         }
         self.administrators(cluster, &mut clients, stop);
@@ -112,15 +113,17 @@ impl Run<'_> {
         let brokers = self.scenario.brokers();
         if self.scenario.faults.access {
             let trace = self.world.trace.clone();
-            let granter = Granter::new(router(), history(), trace, first.name.clone());
-            clients.granters.spawn(granter.run(stop.clone()));
+            let acl_admin = AclAdmin::new(router(), history(), trace, first.name.clone());
+            clients.acl_admins.spawn(acl_admin.run(stop.clone()));
         }
         if workload.compaction {
             compaction::start(self.history, router, stop, &mut clients.workers);
         }
         let topics = self.rotated_topics();
         if !topics.is_empty() {
-            clients.workers.spawn(Rotator { router: router(), topics, stop: stop.clone() }.run());
+            clients
+                .workers
+                .spawn(LeaderRotator { router: router(), topics, stop: stop.clone() }.run());
         }
         if workload.administration {
             let count = i16::try_from(brokers.len()).unwrap_or(i16::MAX);
@@ -141,8 +144,8 @@ impl Run<'_> {
         }
         if workload.hang_ups {
             let partition = Partition::new(&first.name, 0);
-            let leaver = Leaver { router: router(), history: history(), partition };
-            clients.workers.spawn(leaver.run(stop.clone()));
+            let leaving_member = LeavingMember { router: router(), history: history(), partition };
+            clients.workers.spawn(leaving_member.run(stop.clone()));
         }
         if workload.burst_bytes > 0 {
             for (partition, number) in self.shared_partitions().into_iter().zip(FIRST_BURSTER..) {
@@ -193,7 +196,7 @@ impl Run<'_> {
             let share = if workload.long_transactions { 0.05 } else { 0.15 };
             topics.push((transfers::STATE_TOPIC.to_owned(), share));
         }
-        let has_churn = self.scenario.sharers > 0 && self.scenario.workload.sharer_churn;
+        let has_churn = self.scenario.share_consumers > 0 && self.scenario.workload.sharer_churn;
         if has_churn && self.scenario.brokers().len() > 1 {
             topics.push((sharing::TOPIC.to_owned(), 0.4));
         }
@@ -218,16 +221,23 @@ impl Run<'_> {
         transfers::start(&topic, self.scenario, self.history, router, stop, &mut clients.workers);
         if self.scenario.faults.late {
             let (network, history) = (self.world.network.clone(), Arc::clone(self.history));
-            let repeater = Repeater { router: router(), network, history, stop: stop.clone() };
-            clients.workers.spawn(repeater.run());
+            let marker_replayer =
+                MarkerReplayer { router: router(), network, history, stop: stop.clone() };
+            clients.workers.spawn(marker_replayer.run());
         }
     }
 
-    fn abandoner(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+    fn hanging_producer(
+        &self,
+        cluster: &Cluster,
+        clients: &mut Clients,
+        stop: &watch::Receiver<bool>,
+    ) {
         if self.scenario.workload.hanging_transaction {
             let (router, history) = (self.router(cluster), Arc::clone(self.history));
-            let abandoner = Abandoner { router, history, partition: hanging::partition() };
-            clients.workers.spawn(abandoner.run(stop.clone()));
+            let hanging_producer =
+                HangingProducer { router, history, partition: hanging::partition() };
+            clients.workers.spawn(hanging_producer.run(stop.clone()));
         }
     }
 
@@ -274,7 +284,7 @@ impl Run<'_> {
         stop: &watch::Receiver<bool>,
     ) {
         if self.scenario.faults.moves {
-            let mover = Mover {
+            let reassigner = Reassigner {
                 router: self.router(cluster),
                 trace: self.world.trace.clone(),
                 partitions: self.moved_partitions(),
@@ -284,10 +294,10 @@ impl Run<'_> {
                 targets: BTreeMap::new(),
                 lost: BTreeSet::new(),
             };
-            clients.movers.spawn(mover.run());
+            clients.reassigners.spawn(reassigner.run());
         }
         if self.scenario.faults.voters {
-            let elector = Elector {
+            let voter_admin = VoterAdmin {
                 router: self.router(cluster),
                 trace: self.world.trace.clone(),
                 voters: self.scenario.voters(),
@@ -296,7 +306,7 @@ impl Run<'_> {
                 known: BTreeMap::new(),
                 lost: BTreeSet::new(),
             };
-            clients.electors.spawn(elector.run());
+            clients.voter_admins.spawn(voter_admin.run());
         }
         if self.scenario.faults.deletion {
             let deleter = Deleter {
@@ -308,18 +318,18 @@ impl Run<'_> {
             clients.workers.spawn(deleter.run());
         }
         if self.scenario.faults.remaking {
-            let remaker = Remaker {
+            let topic_recreator = TopicRecreator {
                 router: self.router(cluster),
                 history: Arc::clone(self.history),
-                topic: TopicPlan {
-                    name: REMADE_TOPIC.to_owned(),
+                topic: TopicSpec {
+                    name: RECREATED_TOPIC.to_owned(),
                     partitions: 1,
                     ..self.scenario.topics[0].clone()
                 },
                 stop: stop.clone(),
                 deleted: BTreeSet::new(),
             };
-            clients.workers.spawn(remaker.run());
+            clients.workers.spawn(topic_recreator.run());
         }
         if self.scenario.faults.upgrade {
             let pause_ms = self.scenario.seconds * 1_000 / 4;
@@ -328,7 +338,7 @@ impl Run<'_> {
         }
     }
 
-    /// Those of the topic that members of groups share.
+    /// The partitions of the topic that groups subscribe to.
     fn shared_partitions(&self) -> Vec<Partition> {
         let mut partitions = self.partitions();
         partitions.retain(|partition| *partition.topic == *self.scenario.topics[0].name);

@@ -1,11 +1,11 @@
-//! How the faults of a seed are mixed (swarm testing): how many kinds, how often, and against whom.
+//! The fault mix of a seed (swarm testing): number of kinds, frequency and target.
 
 use crate::random::Random;
 
 /// The node that most faults of a seed hit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
-    /// No node more than another.
+pub enum FaultTarget {
+    /// All nodes equally.
     Any,
     /// The victim of the scenario.
     Victim,
@@ -26,7 +26,7 @@ pub enum Traffic {
 
 /// The mix of faults.
 #[derive(Clone, Copy, Debug)]
-pub struct Mix {
+pub struct FaultMix {
     /// The number of kinds of faults to pick from those that the scenario allows; `None` for all.
     pub kinds: Option<usize>,
     /// The longest pause between two faults, ms.
@@ -34,21 +34,21 @@ pub struct Mix {
     /// The duration of faults, in percent of the usual one.
     pub duration_percent: u64,
     /// The node that most faults hit.
-    pub target: Target,
+    pub target: FaultTarget,
     /// The traffic that is flaky during the whole fault phase. Races between a late response and a
     /// retry need many attempts.
     pub flaky_traffic: Option<Traffic>,
 }
 
-impl Mix {
+impl FaultMix {
     pub(super) fn new(random: &Random, may_be_flaky: bool) -> Self {
         let targets = [
-            Target::Any,
-            Target::Any,
-            Target::Any,
-            Target::Victim,
-            Target::QuorumLeader,
-            Target::PartitionLeader,
+            FaultTarget::Any,
+            FaultTarget::Any,
+            FaultTarget::Any,
+            FaultTarget::Victim,
+            FaultTarget::QuorumLeader,
+            FaultTarget::PartitionLeader,
         ];
         let target = random.pick(&targets);
         let traffic = if random.chance(0.75) { Traffic::Metadata } else { Traffic::Brokers };

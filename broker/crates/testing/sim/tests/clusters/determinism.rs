@@ -1,10 +1,9 @@
-//! The same seed is the same simulation. Only with `--cfg tokio_unstable` can the seed decide the
-//! order in which tokio wakes waiters.
+//! Determinism tests. Seeding tokio's wake order requires `--cfg tokio_unstable`.
 
 use barnabas_sim::scenario::Scale;
-use barnabas_sim::{Outcome, Scenario, simulate};
+use barnabas_sim::{Scenario, SimulationResult, simulate};
 
-fn run(seed: u64, nodes: i32) -> Outcome {
+fn run(seed: u64, nodes: i32) -> SimulationResult {
     let scale = Scale { nodes: Some(nodes), seconds: 5 };
     simulate(&Scenario::new(seed, scale), false)
 }

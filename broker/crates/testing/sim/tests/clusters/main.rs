@@ -1,7 +1,7 @@
-//! Short simulations of whole clusters; `barnabas-sim` runs more. One program has all of them: each
-//! would have a broker of its own in it.
+//! Short cluster simulations; `barnabas-sim` runs more. They share one test binary, so that the
+//! broker is linked only once.
 
-#![allow(unexpected_cfgs, reason = "tokio_unstable is tokio's")]
+#![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
 mod determinism;
 mod shares;

@@ -6,7 +6,7 @@ use barnabas_sim::{Scenario, simulate};
 /// The scenarios of the first seeds that have a share group.
 fn scenarios(scale: Scale, count: usize) -> Vec<Scenario> {
     let all = (0..).map(|seed| Scenario::new(seed, scale));
-    all.filter(|scenario| scenario.sharers > 0).take(count).collect()
+    all.filter(|scenario| scenario.share_consumers > 0).take(count).collect()
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn without_faults_everything_is_acknowledged_and_read_back() {
 }
 
 #[test]
-fn users_have_the_passwords_and_rights_that_they_were_given() {
+fn brokers_enforce_credentials_and_acls() {
     for nodes in [1, 3] {
         let mut scenario = Scenario::new(0, Scale { nodes: Some(nodes), seconds: 10 });
         scenario.faults = Faults { access: true, ..Faults::default() };
@@ -38,7 +38,7 @@ fn members_of_a_consumer_group_share_its_partitions() {
 
 /// A sample of what `make qualify` does with hundreds of seeds.
 #[test]
-fn under_faults_clusters_keep_their_promises() {
+fn guarantees_hold_under_faults() {
     for seed in 0..3 {
         let outcome = simulate(&Scenario::new(seed, Scale::default()), false);
         assert_eq!(outcome.violations, [], "seed {seed}");

@@ -10,7 +10,7 @@ fn scenarios(scale: Scale, count: usize) -> Vec<Scenario> {
 }
 
 #[test]
-fn without_faults_transactions_are_committed_as_a_whole() {
+fn transactions_commit_without_faults() {
     for nodes in [1, 3] {
         for mut scenario in scenarios(Scale { nodes: Some(nodes), seconds: 5 }, 1) {
             scenario.faults = Faults::default();
@@ -22,7 +22,7 @@ fn without_faults_transactions_are_committed_as_a_whole() {
 }
 
 #[test]
-fn under_faults_transactions_are_committed_as_a_whole_or_not_at_all() {
+fn transactions_are_atomic_under_faults() {
     for scenario in scenarios(Scale::default(), 3) {
         assert_eq!(simulate(&scenario, false).violations, [], "seed {}", scenario.seed);
     }

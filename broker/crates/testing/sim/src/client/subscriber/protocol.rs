@@ -1,6 +1,5 @@
-//! The protocols in which the coordinator assigns a group's work: that of consumer groups
-//! (KIP-848), and that of streams groups (KIP-1071). An application of the latter reads one topic
-//! here, so that each of its tasks is a partition, too.
+//! Common view of consumer group (KIP-848) and streams group (KIP-1071) heartbeats. The simulated
+//! streams application reads one topic, so each task is one partition.
 
 use std::collections::BTreeSet;
 
@@ -12,41 +11,40 @@ use barnabas_wire::api::streams_group_heartbeat::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-/// Longer than a simulation: a member that is never asked to give up partitions does not get away
-/// with its removal.
+/// Longer than a simulation, so that a rebalance timeout cannot mask a missing revocation.
 const REBALANCE_MS: i32 = 300_000;
 /// The only subtopology of an application.
 const SUBTOPOLOGY: &str = "0";
 
-/// How the members of a group talk to its coordinator.
+/// A group protocol with server-side assignment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protocol {
-    /// Of a consumer group.
+    /// KIP-848.
     Consumer,
-    /// Of a streams group.
+    /// KIP-1071.
     Streams,
 }
 
-/// What a member sends to the coordinator.
+/// A protocol-independent heartbeat request.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heartbeat {
     pub(super) member: String,
     pub(super) epoch: i32,
-    /// Whether it sends its subscription and rebalance timeout, too.
-    pub(super) says_all: bool,
-    /// The topic's id, as far as it knows.
+    /// Whether to include the subscription and the rebalance timeout.
+    pub(super) is_full: bool,
+    /// The topic id, if known.
     pub(super) topic_id: Uuid,
-    /// The partitions that it has, if it reports them.
+    /// The owned partitions, if reported.
     pub(super) owned: Option<Vec<i32>>,
 }
 
-/// What the coordinator answers to a member.
+/// A protocol-independent heartbeat response.
 #[derive(Clone, Debug)]
-pub(super) struct Answer {
+pub(super) struct HeartbeatResult {
     pub(super) error_code: ErrorCode,
     pub(super) epoch: i32,
     pub(super) topic_id: Option<Uuid>,
-    /// The partitions that it is to have, if they have changed.
+    /// The new assignment, if it changed.
     pub(super) assigned: Option<BTreeSet<i32>>,
 }
 
@@ -60,8 +58,8 @@ impl Heartbeat {
             group_id: group.to_owned(),
             member_id: self.member.clone(),
             member_epoch: self.epoch,
-            rebalance_timeout_ms: if self.says_all { REBALANCE_MS } else { -1 },
-            subscribed_topic_names: self.says_all.then(|| vec![topic.to_owned()]),
+            rebalance_timeout_ms: if self.is_full { REBALANCE_MS } else { -1 },
+            subscribed_topic_names: self.is_full.then(|| vec![topic.to_owned()]),
             topic_partitions: owned,
             ..ConsumerGroupHeartbeatRequest::default()
         }
@@ -83,7 +81,7 @@ impl Heartbeat {
             group_id: group.to_owned(),
             member_id: self.member.clone(),
             member_epoch: self.epoch,
-            rebalance_timeout_ms: if self.says_all { REBALANCE_MS } else { -1 },
+            rebalance_timeout_ms: if self.is_full { REBALANCE_MS } else { -1 },
             topology: joins.then(|| Topology { epoch: 0, subtopologies: vec![subtopology] }),
             process_id: joins.then(|| self.member.clone()),
             standby_tasks: active.as_ref().map(|_| Vec::new()),
@@ -94,7 +92,7 @@ impl Heartbeat {
     }
 }
 
-impl From<ConsumerGroupHeartbeatResponse> for Answer {
+impl From<ConsumerGroupHeartbeatResponse> for HeartbeatResult {
     fn from(response: ConsumerGroupHeartbeatResponse) -> Self {
         let topics = response.assignment.map(|assignment| assignment.topic_partitions);
         let partitions = |topics: &Vec<TopicPartitions>| {
@@ -109,7 +107,7 @@ impl From<ConsumerGroupHeartbeatResponse> for Answer {
     }
 }
 
-impl From<StreamsGroupHeartbeatResponse> for Answer {
+impl From<StreamsGroupHeartbeatResponse> for HeartbeatResult {
     fn from(response: StreamsGroupHeartbeatResponse) -> Self {
         let partitions =
             |tasks: Vec<TaskIds>| tasks.into_iter().flat_map(|task| task.partitions).collect();

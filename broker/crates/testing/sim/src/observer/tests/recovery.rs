@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::observer::durability::Durability;
-use crate::observer::progress::{NodeState, obstacle};
+use crate::observer::durability::DurabilityChecker;
+use crate::observer::progress::{NodeState, unmet_condition};
 
 /// Brokers 1 to 4 in racks a, a, b and c. `last` adjusts broker 4.
 fn brokers(last: impl FnOnce(&mut RegisterBrokerRecord)) -> Vec<MetadataRecord> {
@@ -35,25 +35,28 @@ fn with_partition(brokers: &[MetadataRecord], adjust: impl FnOnce(&mut Partition
 
 #[test]
 fn an_image_has_everything_that_was_committed_below_its_offset() {
-    let (mut durability, brokers) = (Durability::default(), brokers(|_| {}));
-    assert_eq!(durability.look(1, &with_partition(&brokers, |_| {})), None);
-    assert_eq!(durability.look(2, &image_of(&brokers, 8)), None, "it is only behind");
-    assert_eq!(kind(durability.look(1, &image_of(&brokers, 12))), Some(Kind::MetadataLost));
+    let (mut durability, brokers) = (DurabilityChecker::default(), brokers(|_| {}));
+    assert_eq!(durability.observe(1, &with_partition(&brokers, |_| {})), None);
+    assert_eq!(durability.observe(2, &image_of(&brokers, 8)), None, "it is only behind");
+    assert_eq!(
+        kind(durability.observe(1, &image_of(&brokers, 12))),
+        Some(ViolationKind::MetadataLost)
+    );
 }
 
 #[test]
 fn a_new_partition_uses_the_rack_of_a_stopped_broker() {
-    let judged = |brokers: &[MetadataRecord], replicas: [i32; 3]| {
+    let checked = |brokers: &[MetadataRecord], replicas: [i32; 3]| {
         let now = with_partition(brokers, |it| (it.replicas, it.isr) = (replicas.into(), vec![1]));
-        kind(placement::judge(&image_of(brokers, 5), &now))
+        kind(placement::check(&image_of(brokers, 5), &now))
     };
     let stopped = brokers(|it| (it.in_controlled_shutdown, it.fenced) = (true, true));
-    assert_eq!(judged(&stopped, [1, 3, 4]), None);
-    assert_eq!(judged(&stopped, [1, 2, 3]), Some(Kind::Misplaced));
+    assert_eq!(checked(&stopped, [1, 3, 4]), None);
+    assert_eq!(checked(&stopped, [1, 2, 3]), Some(ViolationKind::Misplaced));
     let stopping = brokers(|it| it.in_controlled_shutdown = true);
-    assert_eq!(judged(&stopping, [1, 2, 3]), None);
+    assert_eq!(checked(&stopping, [1, 2, 3]), None);
     let (before, now) = (image_of(&brokers(|_| {}), 5), with_partition(&stopped, |_| {}));
-    assert_eq!(placement::judge(&before, &now), None, "it was stopping in between");
+    assert_eq!(placement::check(&before, &now), None, "it was stopping in between");
 }
 
 #[test]
@@ -66,14 +69,14 @@ fn a_topic_may_be_rejected_if_all_brokers_were_fenced_between_two_images() {
 }
 
 /// `stable`: the last stable offset of a log that ends at 7. `behind`: a broker with old metadata.
-fn progress(image: &Image, stable: i64, behind: i32, excused: &[i32]) -> Option<Kind> {
+fn progress(image: &Image, stable: i64, behind: i32, exempt: &[i32]) -> Option<ViolationKind> {
     let node = |id| {
         let metadata_end = if id == behind { 3 } else { 10 };
         (id, NodeState { metadata_end, led: BTreeMap::from([(PARTITION, (stable, 7))]) })
     };
-    let excused = Excused { brokers: excused.iter().copied().collect(), ..Excused::default() };
-    let goal = Goal { metadata_end: 10, min_isr: 2, excused: &excused };
-    kind(obstacle(goal, image, &(1..=4).map(node).collect()))
+    let exempt = Exemptions { brokers: exempt.iter().copied().collect(), ..Exemptions::default() };
+    let goal = RecoveryGoal { metadata_end: 10, min_isr: 2, exempt: &exempt };
+    kind(unmet_condition(goal, image, &(1..=4).map(node).collect()))
 }
 
 #[test]
@@ -81,22 +84,22 @@ fn partitions_reassignments_and_transactions_make_progress() {
     let brokers = brokers(|_| {});
     let healthy = with_partition(&brokers, |_| {});
     assert_eq!(progress(&healthy, 7, 0, &[]), None);
-    assert_eq!(progress(&healthy, 5, 0, &[1]), Some(Kind::Stalled), "an open transaction");
+    assert_eq!(progress(&healthy, 5, 0, &[1]), Some(ViolationKind::Stalled), "an open transaction");
     let shrunk = with_partition(&brokers, |it| it.isr = vec![1, 2]);
-    assert_eq!(progress(&shrunk, 7, 0, &[]), Some(Kind::Stalled));
+    assert_eq!(progress(&shrunk, 7, 0, &[]), Some(ViolationKind::Stalled));
     assert_eq!(progress(&shrunk, 7, 0, &[3]), None);
     let moving = with_partition(&brokers, |it| it.removing_replicas = vec![3]);
-    assert_eq!(progress(&moving, 7, 0, &[]), Some(Kind::Stalled));
+    assert_eq!(progress(&moving, 7, 0, &[]), Some(ViolationKind::Stalled));
     let leaderless = with_partition(&brokers, |it| (it.leader, it.isr) = (-1, vec![3]));
-    assert_eq!(progress(&leaderless, 5, 0, &[2]), Some(Kind::Stalled));
+    assert_eq!(progress(&leaderless, 5, 0, &[2]), Some(ViolationKind::Stalled));
     assert_eq!(progress(&leaderless, 5, 0, &[3]), None);
 }
 
 #[test]
 fn only_a_fenced_broker_may_have_frozen_metadata() {
     let unfenced = with_partition(&brokers(|_| {}), |_| {});
-    assert_eq!(progress(&unfenced, 7, 4, &[4]), Some(Kind::MetadataFrozen));
+    assert_eq!(progress(&unfenced, 7, 4, &[4]), Some(ViolationKind::MetadataFrozen));
     let fenced = with_partition(&brokers(|it| it.fenced = true), |_| {});
     assert_eq!(progress(&fenced, 7, 4, &[4]), None);
-    assert_eq!(progress(&fenced, 7, 4, &[]), Some(Kind::Stalled));
+    assert_eq!(progress(&fenced, 7, 4, &[]), Some(ViolationKind::Stalled));
 }

@@ -1,23 +1,23 @@
-//! Overhears how far a leader's log is replicated at the moment when it confirms a marker.
+//! Captures a leader's high watermark at the moment it acknowledges a marker.
 
 use barnabas_partitions::PartitionKey;
 use barnabas_server::Node;
 use barnabas_wire::api::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use barnabas_wire::{ApiKey, ErrorCode, Message, RequestHeader, ResponseHeader};
 
-use super::Heard;
-use super::endings::frame;
+use super::WireEvent;
+use super::txn_tap::frame;
 
-/// A request with markers that is not answered yet.
+/// A WriteTxnMarkers request awaiting its response.
 #[derive(Debug)]
-pub(super) struct Marking {
+pub(super) struct PendingMarkers {
     header: RequestHeader,
-    /// The partitions that the broker led when the request was sent: epoch and end of the log.
+    /// Leader epoch and log end offset of the partitions that the broker led at request time.
     ends: Vec<(PartitionKey, i32, i64)>,
 }
 
-impl Marking {
-    /// The request is sent to this node.
+impl PendingMarkers {
+    /// Records the state of `node` when the request is sent.
     pub(super) fn new(
         node: &Node,
         header: RequestHeader,
@@ -36,27 +36,27 @@ impl Marking {
         Self { header, ends }
     }
 
-    /// What the node confirms, if these bytes begin with its answer.
-    pub(super) fn answered(&self, node: &Node, bytes: &[u8]) -> Option<Vec<Heard>> {
+    /// Returns the acknowledged markers, if `bytes` starts with the matching response.
+    pub(super) fn on_response(&self, node: &Node, bytes: &[u8]) -> Option<Vec<WireEvent>> {
         let RequestHeader { correlation_id, api_version, .. } = self.header;
         let mut decoder = frame(bytes)?;
         let header = ResponseHeader::decode(&mut decoder, ApiKey::WriteTxnMarkers, api_version);
         header.ok().filter(|header| header.correlation_id == correlation_id)?;
         let response = WriteTxnMarkersResponse::decode(&mut decoder, api_version).ok()?;
-        let mut heard = Vec::new();
+        let mut events = Vec::new();
         for topic in response.markers.iter().flat_map(|marker| &marker.topics) {
             let done = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
-            heard.extend(done.filter_map(|it| self.marked(node, &topic.name, it.partition_index)));
+            events.extend(done.filter_map(|it| self.marked(node, &topic.name, it.partition_index)));
         }
-        Some(heard)
+        Some(events)
     }
 
-    fn marked(&self, node: &Node, topic: &str, index: i32) -> Option<Heard> {
+    fn marked(&self, node: &Node, topic: &str, index: i32) -> Option<WireEvent> {
         let replica = node.replicas.partitions.named(&node.cluster.image.load(), topic, index)?;
-        // Under another leader the log may have been cut.
+        // After a leader change the log may have been truncated.
         let led = (replica.key, replica.leading_epoch()?.0);
         let (partition, _, end) =
             *self.ends.iter().find(|(key, epoch, _)| (*key, *epoch) == led)?;
-        Some(Heard::Marked { partition, end, high_watermark: replica.high_watermark() })
+        Some(WireEvent::Marked { partition, end, high_watermark: replica.high_watermark() })
     }
 }

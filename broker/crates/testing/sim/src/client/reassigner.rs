@@ -1,4 +1,4 @@
-//! An administrator who moves replicas about, and changes his mind.
+//! Admin client that starts and cancels partition reassignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,38 +10,38 @@ use barnabas_wire::api::alter_partition_reassignments::{
 use barnabas_wire::api::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use tokio::sync::watch;
 
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::Partition;
 use crate::trace::Trace;
 
 const VERSION: i16 = 1;
 const LIST_VERSION: i16 = 0;
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
 
 /// Starts, replaces and cancels reassignments until it is stopped.
 #[derive(Debug)]
-pub struct Mover {
-    /// The way to the brokers.
+pub struct Reassigner {
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it did.
+    /// The event trace.
     pub trace: Trace,
     /// The partitions that it may move.
     pub partitions: Vec<Partition>,
     /// The ids of the brokers that it may move replicas to.
     pub brokers: Vec<i32>,
-    /// Least number of replicas.
+    /// Minimum replication factor.
     pub least: usize,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
-    /// Where the replicas of a partition have to be in the end, as far as that is known: a request
-    /// that was lost may be done at any time.
+    /// Expected final replicas, where known. A request without a response may take effect at any
+    /// time.
     pub targets: BTreeMap<Partition, Vec<i32>>,
-    /// Partitions of which a request was lost.
+    /// Partitions with a request that got no response.
     pub lost: BTreeSet<Partition>,
 }
 
-impl Mover {
+impl Reassigner {
     /// Runs until stopped.
     pub async fn run(mut self) -> Self {
         while !*self.stop.borrow() {
@@ -55,12 +55,13 @@ impl Mover {
         self
     }
 
-    /// Waits until everything is where it was asked to be; says what is not.
+    /// Waits for all reassignments to complete.
     ///
     /// # Errors
-    /// What is still to be done.
-    pub async fn settle(&mut self, patience: Duration) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + patience;
+    ///
+    /// Describes an incomplete reassignment on timeout.
+    pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
+        let deadline = tokio::time::Instant::now() + max_wait;
         loop {
             let Err(missing) = self.settled().await else { return Ok(()) };
             if tokio::time::Instant::now() > deadline {
@@ -70,7 +71,7 @@ impl Mover {
         }
     }
 
-    /// Some of the brokers, in any order.
+    /// Picks a random replica list.
     fn target(&self) -> Vec<i32> {
         let random = self.router.random();
         let mut left = self.brokers.clone();
@@ -81,7 +82,7 @@ impl Mover {
 
     /// `None` cancels.
     async fn alter(&mut self, partition: &Partition, target: Option<Vec<i32>>) {
-        // Until an answer comes, nobody knows.
+        // The outcome is unknown until the response arrives.
         self.targets.remove(partition);
         let request = AlterPartitionReassignmentsRequest {
             timeout_ms: 5_000,
@@ -94,11 +95,11 @@ impl Mover {
             }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        let answer = self.router.any(VERSION, &request, PATIENCE).await;
-        let code = answer.map(|answer| {
+        let response = self.router.any(VERSION, &request, REQUEST_TIMEOUT).await;
+        let code = response.map(|response| {
             let of = |topic: &barnabas_wire::api::alter_partition_reassignments::
                 ReassignableTopicResponse| Some(topic.partitions.first()?.error_code);
-            answer.responses.first().and_then(of).unwrap_or(answer.error_code)
+            response.responses.first().and_then(of).unwrap_or(response.error_code)
         });
         self.trace.event(|| format!("{partition} moves to {target:?}: {code:?}"));
         match code {
@@ -106,7 +107,7 @@ impl Mover {
                 self.targets.extend(target.map(|target| (partition.clone(), target)));
             }
             Ok(_) => {}
-            Err(Lost) => {
+            Err(NoResponse) => {
                 self.lost.insert(partition.clone());
             }
         }
@@ -114,10 +115,11 @@ impl Mover {
 
     async fn settled(&mut self) -> Result<(), String> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: 5_000, topics: None };
-        let lost = |Lost| "the brokers cannot be asked".to_owned();
-        let ongoing = self.router.any(LIST_VERSION, &request, PATIENCE).await.map_err(lost)?;
+        let lost = |NoResponse| "the brokers are unreachable".to_owned();
+        let ongoing =
+            self.router.any(LIST_VERSION, &request, REQUEST_TIMEOUT).await.map_err(lost)?;
         if ongoing.error_code != ErrorCode::NONE {
-            return Err(format!("the controller says {:?}", ongoing.error_code));
+            return Err(format!("the controller returned {:?}", ongoing.error_code));
         }
         if let Some(topic) = ongoing.topics.first() {
             return Err(format!("{}: {:?}", topic.name, topic.partitions));

@@ -1,11 +1,11 @@
 //! A transactional producer that writes to several partitions, with Java's retries.
 
-mod habits;
 mod late;
 mod offsets;
+mod profile;
 
-pub use habits::Habits;
-pub use late::Late;
+pub use late::DelayedRequests;
+pub use profile::TxnProfile;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,49 +24,49 @@ use tokio::time::{Instant, timeout};
 
 use super::keyed::append_keyed;
 use super::producer::produce_request;
-use super::{Lost, Router};
-use crate::history::{Fate, History, KeyedWrite, Partition, Value, Written};
+use super::{NoResponse, Router};
+use crate::history::{History, KeyedWrite, Partition, TxnOutcome, Value, Written};
 
 const INIT_VERSION: i16 = 5;
 const ADD_VERSION: i16 = 3;
-/// `retry.backoff.ms`, about.
+/// Approximates `retry.backoff.ms`.
 const BACKOFF: Duration = Duration::from_millis(100);
 /// `request.timeout.ms`.
-const REQUEST: Duration = Duration::from_secs(10);
-/// How long it repeats a request. Transactions may time out meanwhile.
-const PATIENCE: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a request is retried. The transaction may time out meanwhile.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Commits and aborts transactions of values that are never repeated.
+/// Commits and aborts transactions of unique values.
 #[derive(Debug)]
-pub struct Transactor {
-    /// The way to the brokers.
+pub struct TxnProducer {
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it did.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// `transactional.id`.
     pub transactional_id: String,
-    /// Its number; makes its values unique.
+    /// Producer number, which makes its values unique.
     pub number: u32,
-    /// Where it writes.
+    /// The partitions to write to.
     pub partitions: Vec<Partition>,
-    /// Whether it is a client of today, which gets an epoch with each transaction (KIP-890).
+    /// Whether the epoch is bumped with each transaction (KIP-890).
     pub has_epoch_per_transaction: bool,
-    /// What its transactions look like.
-    pub habits: Habits,
+    /// The shape of the transactions.
+    pub profile: TxnProfile,
     /// Whether an EndTxn or TxnOffsetCommit of the current epoch got no response, so that it may
     /// still arrive.
     pub has_stray_request: bool,
-    /// What the network holds up, if it does.
-    pub late: Option<Late>,
-    /// Whether it dies in its first transaction. Another one comes, with another transactional id.
+    /// Delayed requests, if that fault is enabled.
+    pub late: Option<DelayedRequests>,
+    /// Whether to crash in the first transaction and restart with another transactional id.
     pub dies: bool,
     /// Mean pause between two transactions, ms.
     pub pause_ms: u64,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
-/// Producer id and epoch, and what follows in sequence, by partition.
+/// Producer id, epoch and next sequence number per partition.
 #[derive(Debug)]
 struct Session {
     id: i64,
@@ -82,10 +82,10 @@ struct Batch {
     sequence: i32,
 }
 
-/// What a transaction writes, by partition.
-type Plan = Vec<(Partition, Vec<Batch>)>;
+/// The batches of a transaction, by partition.
+type WritePlan = Vec<(Partition, Vec<Batch>)>;
 
-impl Transactor {
+impl TxnProducer {
     /// Runs until it is stopped and has committed a transaction after that.
     pub async fn run(mut self) {
         let (mut session, mut next_value) = (None, 0);
@@ -103,17 +103,18 @@ impl Transactor {
             let transaction = self.begin(&plan);
             current.transaction = transaction;
             let is_written = self.write(&current, plan).await
-                && (!self.habits.commits_offsets
-                    || self.offer(&current, offset_of(transaction)).await);
+                && (!self.profile.commits_offsets
+                    || self.commit_offset(&current, offset_of(transaction)).await);
             if is_written && std::mem::take(&mut self.dies) {
                 self.transactional_id.push_str(", the second");
                 continue;
             }
-            if is_written && !is_last && self.habits.open_max_ms > 0 {
-                tokio::time::sleep(self.router.random().millis(0..self.habits.open_max_ms)).await;
+            if is_written && !is_last && self.profile.open_max_ms > 0 {
+                tokio::time::sleep(self.router.random().millis(0..self.profile.open_max_ms)).await;
             }
-            let commits = is_written && self.router.random().chance(self.habits.commit_probability);
-            if !commits && self.habits.bumps_epoch && self.router.random().chance(0.5) {
+            let commits =
+                is_written && self.router.random().chance(self.profile.commit_probability);
+            if !commits && self.profile.bumps_epoch && self.router.random().chance(0.5) {
                 continue;
             }
             session = self.end(current, commits).await;
@@ -121,12 +122,12 @@ impl Transactor {
                 *known = (next.id, next.epoch);
             }
             if is_last && commits && session.is_some() {
-                while self.habits.commits_offsets && !self.check_offset().await {
+                while self.profile.commits_offsets && !self.check_offset().await {
                     tokio::time::sleep(BACKOFF).await;
                 }
                 return;
             }
-            if self.habits.commits_offsets && self.router.random().chance(0.3) {
+            if self.profile.commits_offsets && self.router.random().chance(0.3) {
                 self.check_offset().await;
             }
             // After a failed write, it is unknown which sequences are used.
@@ -141,15 +142,15 @@ impl Transactor {
     /// Before KIP-890, a request of the last transaction that arrives late takes effect in the next
     /// one, in Apache Kafka too. Only a new epoch prevents that.
     fn may_reuse_session(&self) -> bool {
-        self.has_epoch_per_transaction || (self.habits.keeps_epoch && !self.has_stray_request)
+        self.has_epoch_per_transaction || (self.profile.keeps_epoch && !self.has_stray_request)
     }
 
     /// Records a new transaction in the history, and returns its number.
-    fn begin(&self, plan: &Plan) -> usize {
+    fn begin(&self, plan: &WritePlan) -> usize {
         let values = |batches: &[Batch]| -> Vec<Value> {
             batches.iter().flat_map(|batch| batch.values.iter().copied()).collect()
         };
-        if !self.habits.has_keys {
+        if !self.profile.has_keys {
             let all = plan.iter().flat_map(|(_, batches)| values(batches));
             return self.history.transaction_begins(all.collect());
         }
@@ -162,40 +163,42 @@ impl Transactor {
         transaction
     }
 
-    /// Fences whoever had the transactional id before, and aborts what that one left open.
+    /// Sends InitProducerId, which fences the previous producer and aborts its open transaction.
     /// `known` is the id and epoch to bump, if any.
     async fn init(&mut self, known: &mut Option<(i64, i16)>) -> Option<Session> {
         let (producer_id, producer_epoch) = known.unwrap_or((-1, -1));
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
-            transaction_timeout_ms: self.habits.timeout_ms,
+            transaction_timeout_ms: self.profile.timeout_ms,
             producer_id,
             producer_epoch,
             ..InitProducerIdRequest::default()
         };
-        let response = self.ask(INIT_VERSION, &request).await.ok();
+        let response = self.send(INIT_VERSION, &request).await.ok();
         // A bump without a response may still arrive, and would pass for a retry. A new producer
         // fences it.
-        if response.as_ref().is_none_or(|answer| !answer.error_code.is_retriable()) {
+        if response.as_ref().is_none_or(|response| !response.error_code.is_retriable()) {
             *known = None;
         }
-        let Some(response) = response.filter(|answer| answer.error_code == ErrorCode::NONE) else {
-            self.router.forget_coordinator(&self.transactional_id);
+        let Some(response) = response.filter(|response| response.error_code == ErrorCode::NONE)
+        else {
+            self.router.invalidate_coordinator(&self.transactional_id);
             return None;
         };
         self.history.producer_id(response.producer_id, response.producer_epoch);
-        let keeps_epoch = self.habits.keeps_epoch;
+        let keeps_epoch = self.profile.keeps_epoch;
         self.history.transactional_id(&self.transactional_id, response.producer_id, keeps_epoch);
         self.has_stray_request = false;
-        *known = self.habits.bumps_epoch.then_some((response.producer_id, response.producer_epoch));
+        *known =
+            self.profile.bumps_epoch.then_some((response.producer_id, response.producer_epoch));
         Some(Session::new(response.producer_id, response.producer_epoch))
     }
 
-    /// Some values for some of the partitions, in several batches.
-    fn plan(&self, session: &mut Session, next_value: &mut u32) -> Plan {
+    /// Generates batches for a random subset of the partitions.
+    fn plan(&self, session: &mut Session, next_value: &mut u32) -> WritePlan {
         let random = self.router.random();
         let mut partitions = self.partitions.clone();
-        partitions.retain(|_| random.chance(self.habits.partition_probability));
+        partitions.retain(|_| random.chance(self.profile.partition_probability));
         if partitions.is_empty() {
             partitions.push(self.partitions[random.index(self.partitions.len())].clone());
         }
@@ -209,7 +212,7 @@ impl Transactor {
             *next_sequence += i32::try_from(count).unwrap_or(0);
             Batch { values, sequence }
         };
-        let mut plan = Plan::new();
+        let mut plan = WritePlan::new();
         for partition in partitions {
             let batches = (0..random.within(1..4)).map(|_| batch(&partition)).collect();
             plan.push((partition, batches));
@@ -218,25 +221,24 @@ impl Transactor {
     }
 
     /// Writes everything. Returns whether all of it was acknowledged.
-    async fn write(&mut self, session: &Session, mut plan: Plan) -> bool {
+    async fn write(&mut self, session: &Session, mut plan: WritePlan) -> bool {
         if !self.has_epoch_per_transaction && !self.add(session, &plan).await {
             return false;
         }
-        let held_up = self.hold_up(session, &mut plan);
+        let delayed = self.delay_batches(session, &mut plan);
         for (partition, batches) in plan {
             if !self.produce(session, &partition, batches).await {
                 return false;
             }
             self.deliver_late().await;
         }
-        let is_whole = held_up.is_empty();
-        self.leave_behind(held_up);
-        is_whole
+        let is_complete = delayed.is_empty();
+        self.queue_delayed(delayed);
+        is_complete
     }
 
-    /// Adds the partitions to the transaction at the coordinator. Today's clients leave that to
-    /// the leaders of the partitions.
-    async fn add(&mut self, session: &Session, plan: &Plan) -> bool {
+    /// Sends AddPartitionsToTxn. With KIP-890, the partition leaders do this instead.
+    async fn add(&mut self, session: &Session, plan: &WritePlan) -> bool {
         let topic = |partition: &Partition| AddPartitionsToTxnTopic {
             name: partition.topic.to_string(),
             partitions: vec![partition.number],
@@ -254,35 +256,33 @@ impl Transactor {
             let mut codes = results.map(|result| result.partition_error_code);
             codes.find(|code| *code != ErrorCode::NONE).unwrap_or(ErrorCode::NONE)
         };
-        let answer = self.insist(ADD_VERSION, &request, code).await;
-        answer.is_some_and(|answer| answer.code == ErrorCode::NONE)
+        let result = self.send_with_retries(ADD_VERSION, &request, code).await;
+        result.is_some_and(|result| result.code == ErrorCode::NONE)
     }
 
-    /// Sends batches all at once, and again what is not acknowledged. Returns whether all of them
-    /// are.
+    /// Pipelines the batches and retries failures. Returns whether all were acknowledged.
     async fn produce(
         &mut self,
         session: &Session,
         partition: &Partition,
         mut batches: Vec<Batch>,
     ) -> bool {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RETRY_TIMEOUT;
         while Instant::now() < deadline {
             if let Err(code) = self.round(session, partition, &mut batches).await {
-                self.history.refused("records of a transaction", code);
+                self.history.rejected("records of a transaction", code);
                 return false;
             }
             if batches.is_empty() {
                 return true;
             }
-            self.router.forget_leader(partition);
+            self.router.invalidate_leader(partition);
             tokio::time::sleep(BACKOFF).await;
         }
         false
     }
 
-    /// Sends batches and takes out those that are acknowledged. Fails if it is of no use to send
-    /// the others again.
+    /// Sends the batches and removes the acknowledged ones. Fails on a non-retriable error.
     async fn round(
         &mut self,
         session: &Session,
@@ -291,26 +291,26 @@ impl Transactor {
     ) -> Result<(), ErrorCode> {
         let Ok(connection) = self.router.leader(partition).await else { return Ok(()) };
         let version = self.produce_version();
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for batch in batches.iter() {
             let request = self.request(session, partition, batch);
-            let sent = timeout(REQUEST, connection.send(version, &request)).await;
-            let Ok(Ok(answer)) = sent else { break };
-            answers.push(answer);
+            let sent = timeout(REQUEST_TIMEOUT, connection.send(version, &request)).await;
+            let Ok(Ok(response)) = sent else { break };
+            responses.push(response);
         }
         let mut acked = Vec::new();
-        for (index, answer) in answers.into_iter().enumerate() {
-            let Ok(answer) = answer.receive(REQUEST).await else { break };
-            let topic = answer.responses.first();
-            let answer = topic.and_then(|topic| topic.partition_responses.first());
-            let Some(answer) = answer else { break };
+        for (index, response) in responses.into_iter().enumerate() {
+            let Ok(response) = response.receive(REQUEST_TIMEOUT).await else { break };
+            let topic = response.responses.first();
+            let response = topic.and_then(|topic| topic.partition_responses.first());
+            let Some(response) = response else { break };
             let is_next = acked.len() == index;
-            match answer.error_code {
+            match response.error_code {
                 ErrorCode::NONE => {
-                    let end = answer.base_offset + batches[index].values.len() as i64;
+                    let end = response.base_offset + batches[index].values.len() as i64;
                     self.history.transaction_written(partition, end);
                     let Session { id, epoch, transaction, .. } = *session;
-                    let written = Written { transaction, epoch, offset: answer.base_offset };
+                    let written = Written { transaction, epoch, offset: response.base_offset };
                     self.history.span_extends(partition, id, written);
                     acked.push(index);
                 }
@@ -333,7 +333,7 @@ impl Transactor {
         let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
         let mut builder = BatchBuilder::new(options);
         for value in &batch.values {
-            if self.habits.has_keys {
+            if self.profile.has_keys {
                 append_keyed(&mut builder, *value);
             } else {
                 builder.append(value.timestamp_ms(), None, Some(value.to_string().as_bytes()));
@@ -343,8 +343,8 @@ impl Transactor {
         ProduceRequest { transactional_id, ..produce_request(partition, -1, builder) }
     }
 
-    /// Commits or aborts. Returns who the client is in its next transaction; `None` if it has to
-    /// ask for that.
+    /// Commits or aborts. Returns the session for the next transaction, or `None` if InitProducerId
+    /// is required.
     async fn end(&mut self, session: Session, commits: bool) -> Option<Session> {
         let transaction = session.transaction;
         if !self.has_epoch_per_transaction {
@@ -352,8 +352,8 @@ impl Transactor {
         }
         let (group, offset) = (self.group(), offset_of(transaction));
         if commits {
-            self.history.transaction_turns(transaction, Fate::Uncertain);
-            if self.habits.commits_offsets {
+            self.history.set_transaction_outcome(transaction, TxnOutcome::Uncertain);
+            if self.profile.commits_offsets {
                 self.history.committing(&group, &self.partitions[0], offset);
             }
         }
@@ -363,22 +363,22 @@ impl Transactor {
             producer_epoch: session.epoch,
             committed: commits,
         };
-        self.copy_end(&request);
+        self.duplicate_end_txn(&request);
         let version = self.end_version();
-        let Answer { response, code } =
-            self.insist(version, &request, |response| response.error_code).await?;
+        let FinalResponse { response, code } =
+            self.send_with_retries(version, &request, |response| response.error_code).await?;
         match code {
             ErrorCode::NONE if commits => {
-                self.history.transaction_turns(transaction, Fate::Committed);
-                if self.habits.commits_offsets {
+                self.history.set_transaction_outcome(transaction, TxnOutcome::Committed);
+                if self.profile.commits_offsets {
                     self.history.committed(&group, &self.partitions[0], offset);
                 }
             }
             ErrorCode::NONE => {}
             code => {
                 if code == ErrorCode::INVALID_TXN_STATE {
-                    // It took too long, and was aborted.
-                    self.history.transaction_turns(transaction, Fate::Aborted);
+                    // The transaction timed out and was aborted.
+                    self.history.set_transaction_outcome(transaction, TxnOutcome::Aborted);
                 }
                 return None;
             }
@@ -397,38 +397,42 @@ impl Transactor {
         if self.has_epoch_per_transaction { 5 } else { 4 }
     }
 
-    /// Asks the coordinator until it answers for good; `None` if it does not for so long.
-    async fn insist<R: Request>(
+    /// Retries a coordinator request until the result is not retriable. Returns `None` on timeout.
+    async fn send_with_retries<R: Request>(
         &mut self,
         version: i16,
         request: &R,
         code: impl Fn(&R::Response) -> ErrorCode,
-    ) -> Option<Answer<R::Response>> {
-        let deadline = Instant::now() + PATIENCE;
+    ) -> Option<FinalResponse<R::Response>> {
+        let deadline = Instant::now() + RETRY_TIMEOUT;
         while Instant::now() < deadline {
-            if let Ok(response) = self.ask(version, request).await {
+            if let Ok(response) = self.send(version, request).await {
                 let code = code(&response);
                 if !code.is_retriable() {
-                    return Some(Answer { response, code });
+                    return Some(FinalResponse { response, code });
                 }
             }
-            self.router.forget_coordinator(&self.transactional_id);
+            self.router.invalidate_coordinator(&self.transactional_id);
             tokio::time::sleep(BACKOFF).await;
         }
         None
     }
 
-    async fn ask<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Lost> {
-        let coordinator = self.router.coordinator_of_transactions(&self.transactional_id).await?;
-        let response = coordinator.call(version, request, REQUEST).await;
+    async fn send<R: Request>(
+        &mut self,
+        version: i16,
+        request: &R,
+    ) -> Result<R::Response, NoResponse> {
+        let coordinator = self.router.txn_coordinator(&self.transactional_id).await?;
+        let response = coordinator.call(version, request, REQUEST_TIMEOUT).await;
         self.has_stray_request |= response.is_err() && R::KEY == ApiKey::EndTxn;
         response
     }
 }
 
-/// An answer of the coordinator that lasts.
+/// A successful or non-retriable coordinator response.
 #[derive(Debug)]
-struct Answer<T> {
+struct FinalResponse<T> {
     response: T,
     code: ErrorCode,
 }

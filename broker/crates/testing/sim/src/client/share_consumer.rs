@@ -1,4 +1,4 @@
-//! A member of a share group, which has single records for a while, not partitions (KIP-932).
+//! A share group consumer (KIP-932).
 
 mod membership;
 mod session;
@@ -13,36 +13,36 @@ use tokio::time::Instant;
 
 use self::membership::Membership;
 use self::session::Session;
-use super::{Lost, Router};
-use crate::history::{History, LOCK_MS, Partition, Verdict};
+use super::{NoResponse, Router};
+use crate::history::{AckOutcome, History, LOCK_MS, Partition};
 use crate::random::Random;
 
 const BACKOFF: Duration = Duration::from_millis(100);
 const LOCK: Duration = Duration::from_millis(LOCK_MS);
-/// The longest pause before a member fetches, and before it says what became of its records, ms.
+/// Maximum pause before a fetch and before an acknowledgement.
 const PAUSE_MS: u64 = 200;
-/// How late a member is that has a record for too long, ms: others have it by then, and are not
-/// done with it.
+/// Maximum delay past lock expiry. Other members have then acquired the record but not yet
+/// acknowledged it.
 const LATE_MS: u64 = 300;
-/// How often a slow member looks whether another one has its record.
-const LOOK: Duration = Duration::from_millis(10);
-/// How long members may take to get everything when all faults have ended.
-const PATIENCE: Duration = Duration::from_secs(100);
-/// After that, what was delivered so often that it may be given up is not waited for.
-const QUIET: Duration = Duration::from_secs(20);
+/// How often a slow member checks whether another member has acquired its record.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Time allowed for consuming everything after the faults end.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(100);
+/// After this time, stop waiting for records that may have reached the delivery limit.
+const STRICT_PERIOD: Duration = Duration::from_secs(20);
 
-/// A share group, as all its members know it.
+/// State shared by the members of a share group.
 #[derive(Clone, Debug)]
 pub struct ShareGroup {
     /// The group id that the members join with.
     pub name: String,
     /// Whether members often quit while they have records.
     pub churns: bool,
-    /// What it consumes: all partitions of one topic.
+    /// All partitions of the subscribed topic.
     pub partitions: Vec<Partition>,
-    /// How many producers still write there.
+    /// Number of producers still writing to the topic.
     pub producers: Arc<AtomicUsize>,
-    /// Decides what members renew.
+    /// Randomness for lock renewals.
     pub renewals: Random,
     /// Whether members often need longer than a lock lasts, with and without a renewal.
     pub is_slow: bool,
@@ -54,21 +54,21 @@ impl ShareGroup {
     }
 }
 
-/// Makes a new group known: on return, its partitions have state. What a coordinator is asked for a
-/// second time, because the first answer was lost, would begin the state anew.
-pub async fn begin_share_group(router: &mut Router, group: &ShareGroup) {
+/// Creates the group and waits until its share partitions are initialized. During faults, a retried
+/// initialization would reset their state.
+pub async fn create_share_group(router: &mut Router, group: &ShareGroup) {
     let mut member = Membership::new(router.random());
     while member.numbers.len() < group.partitions.len() {
-        member.beat(router, group).await;
+        member.send_heartbeat(router, group).await;
         tokio::time::sleep(BACKOFF).await;
     }
     member.leave(router, group).await;
 }
 
-/// Gets records, accepts most of them, gives some back, rejects or forgets others, renews the locks
-/// of some, keeps some for too long, and dies.
+/// Fetches records and accepts most of them. Randomly releases, rejects or ignores records, renews
+/// or overruns locks, and crashes.
 #[derive(Debug)]
-pub struct Sharer {
+pub struct ShareConsumer {
     router: Router,
     history: Arc<History>,
     group: ShareGroup,
@@ -76,7 +76,7 @@ pub struct Sharer {
     session: Option<Session>,
 }
 
-impl Sharer {
+impl ShareConsumer {
     /// A member that has not joined yet.
     #[must_use]
     pub fn new(router: Router, history: Arc<History>, group: ShareGroup) -> Self {
@@ -84,67 +84,67 @@ impl Sharer {
         Self { router, history, group, membership, session: None }
     }
 
-    /// Runs until it is stopped and the group is done with everything.
+    /// Runs until stopped and the group has consumed all records.
     pub async fn run(mut self, stop: watch::Receiver<bool>) {
         while !*stop.borrow() {
             self.round(false).await;
             if self.router.random().chance(0.03) {
-                self.end_session().await;
+                self.close_session().await;
             } else if self.router.random().chance(0.01) {
-                self.die();
+                self.crash();
             }
         }
         let since = Instant::now();
-        while since.elapsed() < PATIENCE && !self.is_done(since.elapsed() > QUIET) {
+        while since.elapsed() < DRAIN_TIMEOUT && !self.is_done(since.elapsed() > STRICT_PERIOD) {
             self.round(true).await;
         }
-        self.end_session().await;
+        self.close_session().await;
         self.membership.leave(&mut self.router, &self.group).await;
     }
 
-    fn is_done(&self, forgives: bool) -> bool {
+    fn is_done(&self, lenient: bool) -> bool {
         let is_done =
-            |partition: &Partition| self.history.first_undelivered(partition, forgives).is_none();
+            |partition: &Partition| self.history.first_undelivered(partition, lenient).is_none();
         self.group.producers.load(Ordering::Relaxed) == 0
             && self.group.partitions.iter().all(is_done)
     }
 
-    /// Gets some records of one partition. `accepts`: does what it should with all of them.
+    /// Fetches and processes records of one partition. With `accepts`, accepts all of them.
     async fn round(&mut self, accepts: bool) {
         let pause = self.router.random().millis(0..PAUSE_MS);
         tokio::time::sleep(pause).await;
-        self.membership.beat(&mut self.router, &self.group).await;
+        self.membership.send_heartbeat(&mut self.router, &self.group).await;
         let numbers = &self.membership.numbers;
         let session = self.session.take().filter(|it| numbers.contains(&it.partition.number));
         let session = match session {
             Some(session) => Ok(session),
-            None => self.begin_session().await,
+            None => self.open_session().await,
         };
         let Ok(mut session) = session else { return };
         let partition = session.partition.clone();
         match self.consume(&mut session, accepts).await {
-            // The next partition gets its turn. What the member has there goes on.
+            // Move on to another partition. Acquired records stay locked.
             Ok(0) if self.membership.numbers.len() > 1 => {}
             Ok(_) => self.session = Some(session),
-            Err(Lost) => {
-                self.router.forget_leader(&partition);
+            Err(NoResponse) => {
+                self.router.invalidate_leader(&partition);
                 tokio::time::sleep(BACKOFF).await;
             }
         }
     }
 
-    /// Returns how many runs of records there were.
-    async fn consume(&mut self, session: &mut Session, accepts: bool) -> Result<usize, Lost> {
+    /// Returns the number of acquired ranges.
+    async fn consume(&mut self, session: &mut Session, accepts: bool) -> Result<usize, NoResponse> {
         let acquired = self.fetch(session).await?;
         if acquired.is_empty() {
             return Ok(0);
         }
         if !accepts && self.group.churns && self.router.random().chance(0.08) {
             self.quit(session).await;
-            return Err(Lost);
+            return Err(NoResponse);
         }
         if !accepts && self.group.is_slow && self.router.random().chance(0.15) {
-            self.overstay(session, acquired[0].first_offset).await?;
+            self.accept_after_expiry(session, acquired[0].first_offset).await?;
             return Ok(acquired.len());
         }
         let random = self.router.random();
@@ -165,24 +165,28 @@ impl Sharer {
         Ok(acquired.len())
     }
 
-    /// Accepts a record after its lock has ended, if possible while another member has it.
-    async fn overstay(&mut self, session: &mut Session, offset: i64) -> Result<(), Lost> {
+    /// Accepts a record after its lock has expired, if possible while another member holds it.
+    async fn accept_after_expiry(
+        &mut self,
+        session: &mut Session,
+        offset: i64,
+    ) -> Result<(), NoResponse> {
         let (deadline, member) = (Instant::now() + LOCK + LOCK / 4, self.membership.id);
         while Instant::now() < deadline
             && !self.history.is_held_by_another(&session.partition, offset, member)
         {
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         self.acknowledge(session, &[(offset, session::ACCEPT)]).await.map(drop)
     }
 
-    /// Renews the locks of some records and acknowledges the others. Returns what is left to say,
-    /// when the first locks may have ended.
+    /// Renews the locks of some records and acknowledges the others. Returns the remaining
+    /// acknowledgements once the original locks may have expired.
     async fn renew(
         &mut self,
         session: &mut Session,
         mut intents: Vec<(i64, i8)>,
-    ) -> Result<Vec<(i64, i8)>, Lost> {
+    ) -> Result<Vec<(i64, i8)>, NoResponse> {
         let random = self.group.renewals.clone();
         let mut later = Vec::new();
         for intent in &mut intents {
@@ -197,20 +201,20 @@ impl Sharer {
         // A slow member renews in time, and always finishes after the first lock would have ended.
         let pause_ms = if self.group.is_slow { LOCK_MS / 2..LOCK_MS * 3 / 4 } else { 0..LOCK_MS };
         tokio::time::sleep(random.millis(pause_ms.clone())).await;
-        if self.acknowledge(session, &intents).await? == Verdict::NotHeld {
+        if self.acknowledge(session, &intents).await? == AckOutcome::NotHeld {
             return Ok(Vec::new());
         }
         tokio::time::sleep(random.millis(pause_ms)).await;
         Ok(later)
     }
 
-    /// What the member says of records; nothing of those that it forgets.
+    /// Chooses an acknowledge type for each record, omitting the ignored records.
     fn intents(&self, acquired: &[AcquiredRecords], accepts: bool) -> Vec<(i64, i8)> {
         let random = self.router.random();
         let offsets = acquired.iter().flat_map(|run| run.first_offset..=run.last_offset);
         let intent = |offset: i64| {
-            let lot = if accepts { u64::MAX } else { random.within(0..100) };
-            let kind = match lot {
+            let roll = if accepts { u64::MAX } else { random.within(0..100) };
+            let kind = match roll {
                 0..3 => return None,
                 3..18 => session::RELEASE,
                 18..25 => session::REJECT,
@@ -230,8 +234,8 @@ impl Sharer {
         self.membership = Membership::new(self.router.random());
     }
 
-    /// Another one comes. The coordinator keeps this one until its session ends.
-    fn die(&mut self) {
+    /// Restarts as a new member. The coordinator keeps the old one until its session expires.
+    fn crash(&mut self) {
         if let Some(session) = self.session.take() {
             session.connection.close();
         }

@@ -1,4 +1,4 @@
-//! What clients check after the faults have ended.
+//! Client-side checks after the faults have ended.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,41 +8,43 @@ use barnabas_metadata::image::is_internal;
 use tokio::time::{Instant, timeout};
 
 use super::clients::Clients;
-use super::{RECOVERY, Run};
-use crate::client::{Leaver, REMADE_TOPIC, Router, probe_transactional_id, probe_write, read_all};
+use super::{RECOVERY_TIMEOUT, Run};
+use crate::client::{
+    LeavingMember, RECREATED_TOPIC, Router, probe_transactional_id, probe_write, read_all,
+};
 use crate::history::Partition;
-use crate::observer::Excused;
+use crate::observer::Exemptions;
 use crate::{hanging, sharing, transfers};
 
-/// How long clients get to finish what they began: longer than a producer's delivery timeout.
-const FINISH: Duration = Duration::from_secs(150);
+/// Time allowed for clients to finish. Longer than the producer's delivery timeout.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(150);
 
 impl Run<'_> {
     /// Waits for the clients, and reads everything once more.
     pub(super) async fn finish(&self, mut router: Router, clients: &mut Clients) {
         let workers = &mut clients.workers;
         let finished = async { while workers.join_next().await.is_some() {} };
-        if timeout(FINISH, finished).await.is_err() {
+        if timeout(FINISH_TIMEOUT, finished).await.is_err() {
             self.history.unavailable("producing");
         }
         workers.abort_all();
-        while let Some(Ok(mut elector)) = clients.electors.join_next().await {
-            if let Err(missing) = elector.settle(RECOVERY).await {
+        while let Some(Ok(mut voter_admin)) = clients.voter_admins.join_next().await {
+            if let Err(missing) = voter_admin.settle(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
-        while let Some(Ok(mut mover)) = clients.movers.join_next().await {
-            if let Err(missing) = mover.settle(RECOVERY).await {
+        while let Some(Ok(mut reassigner)) = clients.reassigners.join_next().await {
+            if let Err(missing) = reassigner.settle(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
-        while let Some(Ok(mut granter)) = clients.granters.join_next().await {
-            if let Err(missing) = granter.settle(RECOVERY).await {
+        while let Some(Ok(mut acl_admin)) = clients.acl_admins.join_next().await {
+            if let Err(missing) = acl_admin.settle(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
         for partition in &self.partitions() {
-            match read_all(&mut router, partition, self.history, RECOVERY).await {
+            match read_all(&mut router, partition, self.history, RECOVERY_TIMEOUT).await {
                 Ok(reads) => self.history.read_finally(partition, &reads),
                 Err(code) => {
                     self.history.unavailable(&format!("reading {partition} ({code:?})"));
@@ -50,29 +52,29 @@ impl Run<'_> {
             }
         }
         if let Some(group) = sharing::group(self.scenario) {
-            sharing::judge(&group, self.history);
+            sharing::check(&group, self.history);
         }
         if let Some(topic) = transfers::topic(self.scenario) {
-            transfers::judge(&topic, self.history, &mut router, RECOVERY).await;
+            transfers::check(&topic, self.history, &mut router, RECOVERY_TIMEOUT).await;
         }
         while let Some(Ok(committer)) = clients.committers.join_next().await {
-            committer.check_finally(RECOVERY).await;
+            committer.check_finally(RECOVERY_TIMEOUT).await;
         }
     }
 
     /// Checks that the recovered cluster accepts a write to every partition and a new producer for
     /// every transactional id, and that it removes members that leave.
-    pub(super) async fn probe(&self, mut router: Router, image: &Image, excused: &Excused) {
+    pub(super) async fn probe(&self, mut router: Router, image: &Image, exempt: &Exemptions) {
         if self.scenario.workload.hanging_transaction {
-            // Before the writes below, which the history does not know.
-            hanging::judge(self.history, &mut router, RECOVERY).await;
+            // Must precede the probe writes, which are not in the history.
+            hanging::check(self.history, &mut router, RECOVERY_TIMEOUT).await;
         }
-        let deadline = Instant::now() + RECOVERY;
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
         // A deletion that timed out may still take effect.
-        let is_writable = |name: &str| !is_internal(name) && name != REMADE_TOPIC;
+        let is_writable = |name: &str| !is_internal(name) && name != RECREATED_TOPIC;
         for topic in image.topics.iter().filter(|topic| is_writable(&topic.name)) {
             let partitions = topic.partitions.keys().map(|it| Partition::new(&topic.name, *it));
-            for partition in partitions.filter(|it| !excused.partitions.contains(it)) {
+            for partition in partitions.filter(|it| !exempt.partitions.contains(it)) {
                 if let Err(code) = probe_write(&mut router, &partition, deadline).await {
                     self.history.unavailable(&format!("a write to {partition} ({code:?})"));
                 }
@@ -85,7 +87,9 @@ impl Run<'_> {
         }
         if self.scenario.workload.hang_ups {
             let partition = Partition::new(&self.scenario.topics[0].name, 0);
-            Leaver { router, history: Arc::clone(self.history), partition }.check(RECOVERY).await;
+            LeavingMember { router, history: Arc::clone(self.history), partition }
+                .check(RECOVERY_TIMEOUT)
+                .await;
         }
     }
 }

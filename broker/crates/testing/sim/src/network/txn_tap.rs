@@ -1,4 +1,4 @@
-//! Overhears how transactions end: who coordinates, and which markers go to the leaders.
+//! Captures EndTxn and WriteTxnMarkers requests.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -6,31 +6,30 @@ use barnabas_wire::api::write_txn_markers::WriteTxnMarkersRequest;
 use barnabas_wire::{ApiKey, Decoder, Message, RequestHeader};
 use bytes::Bytes;
 
-/// Length of a frame's length.
+/// Size of a frame's length prefix.
 const PREFIX: usize = 4;
-/// Requests with markers that are kept until somebody asks for them.
+/// Maximum number of captured WriteTxnMarkers requests.
 const MARKERS_MAX: usize = 100;
 
-/// What was heard since somebody asked.
+/// Transaction traffic captured since it was last drained.
 #[derive(Debug, Default)]
-pub(super) struct Endings {
-    /// The last coordinator that had a transaction to end.
+pub(super) struct TxnTap {
+    /// The last coordinator seen completing a transaction.
     pub(super) coordinator: Option<IpAddr>,
-    /// Markers, and where they went.
+    /// Marker requests and their destinations.
     pub(super) markers: Vec<(SocketAddr, WriteTxnMarkersRequest)>,
 }
 
-impl Endings {
-    /// A client asks a broker something.
-    pub(super) fn client_asks(&mut self, broker: SocketAddr, bytes: &[u8]) {
+impl TxnTap {
+    /// Inspects a request from a client.
+    pub(super) fn on_client_request(&mut self, broker: SocketAddr, bytes: &[u8]) {
         if key(bytes) == Some(ApiKey::EndTxn as i16) {
             self.coordinator = Some(broker.ip());
         }
     }
 
-    /// A node asks a broker something. Only the first request is heard of those that are written
-    /// together.
-    pub(super) fn node_asks(&mut self, node: IpAddr, broker: SocketAddr, bytes: &[u8]) {
+    /// Inspects a request from a node. Only the first request of each write is captured.
+    pub(super) fn on_node_request(&mut self, node: IpAddr, broker: SocketAddr, bytes: &[u8]) {
         if key(bytes) != Some(ApiKey::WriteTxnMarkers as i16) {
             return;
         }
@@ -41,18 +40,18 @@ impl Endings {
     }
 }
 
-/// The API of the request at the beginning.
+/// The API key of the first request in `bytes`.
 pub(super) fn key(bytes: &[u8]) -> Option<i16> {
     Some(i16::from_be_bytes(*bytes.get(PREFIX..)?.first_chunk()?))
 }
 
-/// The frame at the beginning, if it is whole.
+/// The first frame in `bytes`, if it is complete.
 pub(super) fn frame(bytes: &[u8]) -> Option<Decoder> {
     let length = usize::try_from(i32::from_be_bytes(*bytes.first_chunk()?)).ok()?;
     Some(Decoder::new(Bytes::copy_from_slice(bytes.get(PREFIX..)?.get(..length)?)))
 }
 
-/// The request at the beginning, if it is a whole one with markers.
+/// The first request in `bytes`, if it is a complete WriteTxnMarkers request.
 pub(super) fn markers(bytes: &[u8]) -> Option<(RequestHeader, WriteTxnMarkersRequest)> {
     key(bytes).filter(|key| *key == ApiKey::WriteTxnMarkers as i16)?;
     let mut decoder = frame(bytes)?;
@@ -69,21 +68,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn coordinators_and_markers_are_heard_and_nothing_else() {
+    fn captures_only_coordinators_and_markers() {
         let [node, broker] = [1, 2].map(|number| IpAddr::from([10, 0, 0, number]));
         let to = SocketAddr::new(broker, 9092);
         let markers = WriteTxnMarkersRequest { markers: Vec::new() };
         let markers_sent = encode_request(2, 1, Some("sim"), &markers).unwrap().bytes;
         let end = encode_request(5, 1, Some("sim"), &EndTxnRequest::default()).unwrap().bytes;
-        let mut heard = Endings::default();
-        heard.node_asks(node, to, &end);
-        heard.client_asks(to, &markers_sent);
-        assert!(heard.coordinator.is_none() && heard.markers.is_empty());
-        heard.client_asks(to, &end);
-        assert_eq!(heard.coordinator, Some(broker));
-        heard.node_asks(node, to, &markers_sent);
-        assert_eq!(heard.coordinator, Some(node));
-        heard.node_asks(node, to, &markers_sent[..markers_sent.len() - 1]);
-        assert_eq!(heard.markers, [(to, markers)], "a part of a request is none");
+        let mut tap = TxnTap::default();
+        tap.on_node_request(node, to, &end);
+        tap.on_client_request(to, &markers_sent);
+        assert!(tap.coordinator.is_none() && tap.markers.is_empty());
+        tap.on_client_request(to, &end);
+        assert_eq!(tap.coordinator, Some(broker));
+        tap.on_node_request(node, to, &markers_sent);
+        assert_eq!(tap.coordinator, Some(node));
+        tap.on_node_request(node, to, &markers_sent[..markers_sent.len() - 1]);
+        assert_eq!(tap.markers, [(to, markers)], "a partial request is ignored");
     }
 }

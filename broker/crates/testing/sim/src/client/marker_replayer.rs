@@ -1,4 +1,4 @@
-//! A network that delivers the markers of transactions once more, late and in any order.
+//! Redelivers transaction markers late and out of order.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,22 +10,22 @@ use crate::history::History;
 use crate::network::SimNetwork;
 
 const VERSION: i16 = 2;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Repeats what coordinators have sent to the leaders of partitions.
+/// Replays captured WriteTxnMarkers requests to partition leaders.
 #[derive(Debug)]
-pub struct Repeater {
-    /// The way to the brokers.
+pub struct MarkerReplayer {
+    /// The client's connections.
     pub router: Router,
-    /// Where the markers are overheard.
+    /// The network that captures the markers.
     pub network: SimNetwork,
-    /// Knows which producers keep their epoch.
+    /// Identifies the producers that keep their epoch.
     pub history: Arc<History>,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
-impl Repeater {
+impl MarkerReplayer {
     /// Runs until stopped.
     pub async fn run(mut self) {
         let mut late = Vec::new();
@@ -33,8 +33,8 @@ impl Repeater {
             let pause = self.router.random().millis(10..300);
             tokio::time::sleep(pause).await;
             let random = self.router.random();
-            let heard = self.network.markers().into_iter();
-            late.extend(heard.filter(|_| random.chance(0.2)));
+            let captured = self.network.markers().into_iter();
+            late.extend(captured.filter(|_| random.chance(0.2)));
             if late.is_empty() || random.chance(0.3) {
                 continue;
             }
@@ -42,8 +42,8 @@ impl Repeater {
             // Nothing distinguishes such a producer's old marker from its next one, so coordinators
             // must not send duplicates. TCP does not create any.
             request.markers.retain(|marker| !self.history.keeps_epoch(marker.producer_id));
-            // Whatever the answer is: the coordinator has one already.
-            let _ = self.router.at(leader, VERSION, &request, REQUEST).await;
+            // Ignore the response; the coordinator already got the original one.
+            let _ = self.router.at(leader, VERSION, &request, REQUEST_TIMEOUT).await;
         }
     }
 }

@@ -1,4 +1,4 @@
-//! An administrator who takes voters out of the metadata quorum and puts them back.
+//! Admin client that removes and re-adds voters of the metadata quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,71 +14,73 @@ use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::{Lost, Router};
-use crate::history::{History, Kind};
+use super::{NoResponse, Router};
+use crate::history::{History, ViolationKind};
 use crate::trace::Trace;
 
 const ADD_VERSION: i16 = 0;
 const REMOVE_VERSION: i16 = 0;
 const DESCRIBE_VERSION: i16 = 2;
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
-/// A change that times out sooner was never begun: another one is, or the node is behind.
-const REFUSAL: Duration = Duration::from_millis(500);
-/// Voters that stay at least.
-pub const LEAST_VOTERS: usize = 2;
+/// A change that times out faster than this was never started, because another change is in
+/// progress or the node is lagging.
+const FAST_REJECTION: Duration = Duration::from_millis(500);
+/// Minimum number of voters.
+pub const MIN_VOTERS: usize = 2;
 
-/// Changes the voters until it is stopped, and makes all of them voters again then.
+/// Changes the voter set until stopped, then restores all voters.
 #[derive(Debug)]
-pub struct Elector {
-    /// The way to the brokers.
+pub struct VoterAdmin {
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it did.
+    /// The event trace.
     pub trace: Trace,
     /// All controllers.
     pub voters: Vec<Voter>,
-    /// Where it writes down what is wrong.
+    /// The history that records the results.
     pub history: Arc<History>,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
-    /// Who votes and who does not, as far as that was acknowledged.
+    /// Acknowledged membership by node id: `true` for a voter.
     pub known: BTreeMap<i32, bool>,
-    /// Of whom a request was lost, or may still be done: nothing is known of them any more.
+    /// Nodes whose membership is unknown because a request may still take effect.
     pub lost: BTreeSet<i32>,
 }
 
-impl Elector {
+impl VoterAdmin {
     /// Runs until stopped.
     pub async fn run(mut self) -> Self {
         while !*self.stop.borrow() {
             let pause = self.router.random().millis(500..8_000);
             tokio::time::sleep(pause).await;
-            let Ok(now) = self.now().await else { continue };
+            let Ok(now) = self.current_voters().await else { continue };
             let index = self.router.random().index(self.voters.len());
             let voter = self.voters[index].clone();
             if !now.contains(&voter.key.id.0) {
                 self.add(&voter).await;
-            } else if now.len() > LEAST_VOTERS {
+            } else if now.len() > MIN_VOTERS {
                 self.remove(&voter).await;
             }
         }
         self
     }
 
-    /// Looks whether what was acknowledged lasts, then makes every controller a voter.
+    /// Checks that acknowledged changes persisted, then makes every controller a voter.
     ///
     /// # Errors
-    /// What is still to be done.
-    pub async fn settle(&mut self, patience: Duration) -> Result<(), String> {
-        self.look(patience).await;
-        let deadline = Instant::now() + patience;
+    ///
+    /// Names the missing voter on timeout.
+    pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
+        self.check_acknowledged(max_wait).await;
+        let deadline = Instant::now() + max_wait;
         loop {
-            let now = self.now().await;
+            let now = self.current_voters().await;
             let known = now.clone().unwrap_or_default();
             let missing = self.voters.iter().find(|voter| !known.contains(&voter.key.id.0));
             let Some(missing) = missing.cloned() else { return Ok(()) };
             if Instant::now() > deadline {
-                return Err(format!("{:?} does not vote: {now:?}", missing.key.id));
+                return Err(format!("{:?} is not a voter: {now:?}", missing.key.id));
             }
             if now.is_ok() {
                 self.add(&missing).await;
@@ -87,38 +89,39 @@ impl Elector {
         }
     }
 
-    /// A former leader of the quorum answers with stale voters for a while.
-    async fn look(&mut self, patience: Duration) {
-        let deadline = Instant::now() + patience;
+    /// Retries, because a former quorum leader briefly reports a stale voter set.
+    async fn check_acknowledged(&mut self, max_wait: Duration) {
+        let deadline = Instant::now() + max_wait;
         loop {
-            let now = self.now().await;
+            let now = self.current_voters().await;
             let differs = |now: &BTreeSet<i32>| {
                 self.known.iter().any(|(id, votes)| now.contains(id) != *votes)
             };
             match now {
                 Ok(now) if !differs(&now) => return,
                 Ok(now) if Instant::now() > deadline => {
-                    let text = format!("{:?} was acknowledged, {now:?} vote", self.known);
-                    return self.history.violation(Kind::VoterLost, text);
+                    let text =
+                        format!("{:?} was acknowledged, but the voters are {now:?}", self.known);
+                    return self.history.violation(ViolationKind::VoterLost, text);
                 }
-                // Whether they can be asked at all is looked at elsewhere.
-                Err(Lost) if Instant::now() > deadline => return,
+                // Availability is checked elsewhere.
+                Err(NoResponse) if Instant::now() > deadline => return,
                 _ => tokio::time::sleep(BACKOFF).await,
             }
         }
     }
 
-    async fn now(&mut self) -> Result<BTreeSet<i32>, Lost> {
+    async fn current_voters(&mut self) -> Result<BTreeSet<i32>, NoResponse> {
         let request = DescribeQuorumRequest {
             topics: vec![RequestTopicData {
                 topic_name: "__cluster_metadata".to_owned(),
                 partitions: vec![RequestPartitionData { partition_index: 0 }],
             }],
         };
-        let answer = self.router.any(DESCRIBE_VERSION, &request, PATIENCE).await?;
-        let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
+        let response = self.router.any(DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let partition = response.topics.first().and_then(|topic| topic.partitions.first());
         let partition =
-            partition.filter(|found| found.error_code == ErrorCode::NONE).ok_or(Lost)?;
+            partition.filter(|found| found.error_code == ErrorCode::NONE).ok_or(NoResponse)?;
         Ok(partition.current_voters.iter().map(|voter| voter.replica_id).collect())
     }
 
@@ -136,9 +139,9 @@ impl Elector {
             listeners: voter.endpoints.iter().map(listener).collect(),
             ..AddRaftVoterRequest::default()
         };
-        let begin = Instant::now();
-        let answer = self.router.any(ADD_VERSION, &request, PATIENCE).await;
-        self.note_answer(voter, true, begin, answer.map(|answer| answer.error_code));
+        let start = Instant::now();
+        let response = self.router.any(ADD_VERSION, &request, REQUEST_TIMEOUT).await;
+        self.record_result(voter, true, start, response.map(|response| response.error_code));
     }
 
     async fn remove(&mut self, voter: &Voter) {
@@ -148,30 +151,30 @@ impl Elector {
             voter_id: voter.key.id.0,
             voter_directory_id: voter.key.directory.unwrap_or_default(),
         };
-        let begin = Instant::now();
-        let answer = self.router.any(REMOVE_VERSION, &request, PATIENCE).await;
-        self.note_answer(voter, false, begin, answer.map(|answer| answer.error_code));
+        let start = Instant::now();
+        let response = self.router.any(REMOVE_VERSION, &request, REQUEST_TIMEOUT).await;
+        self.record_result(voter, false, start, response.map(|response| response.error_code));
     }
 
-    fn note_answer(
+    fn record_result(
         &mut self,
         voter: &Voter,
         votes: bool,
-        begin: Instant,
-        code: Result<ErrorCode, Lost>,
+        start: Instant,
+        code: Result<ErrorCode, NoResponse>,
     ) {
         let id = voter.key.id.0;
-        self.trace.event(|| format!("voter {id} is to vote: {votes}: {code:?}"));
-        // A broker may have asked twice, and return the result of the second try.
-        let refused = match code {
+        self.trace.event(|| format!("set voter {id} to {votes}: {code:?}"));
+        // The broker may have retried and returned the result of the second attempt.
+        let rejected = match code {
             Ok(ErrorCode::DUPLICATE_VOTER | ErrorCode::VOTER_NOT_FOUND) => true,
-            Ok(ErrorCode::REQUEST_TIMED_OUT) => begin.elapsed() < REFUSAL,
+            Ok(ErrorCode::REQUEST_TIMED_OUT) => start.elapsed() < FAST_REJECTION,
             _ => false,
         };
         self.known.remove(&id);
         if code == Ok(ErrorCode::NONE) && !self.lost.contains(&id) {
             self.known.insert(id, votes);
-        } else if !refused {
+        } else if !rejected {
             self.lost.insert(id);
         }
     }

@@ -1,6 +1,6 @@
-//! Whether the simulator finds every seeded bug, and after how many seeds.
+//! Measures how many seeds the simulator needs to detect each seeded bug.
 
-mod needs;
+mod preconditions;
 mod search;
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use barnabas_bugs::{Bug, seed};
 use barnabas_runtime::Unpoisoned;
-use barnabas_sim::history::{Kind, Violation};
+use barnabas_sim::history::{Violation, ViolationKind};
 use barnabas_sim::scenario::Scale;
 use barnabas_sim::{Scenario, simulate};
 use serde::Serialize;
@@ -20,120 +20,120 @@ use serde::Serialize;
 use crate::arguments::Arguments;
 use search::Search;
 
-/// What became of one bug.
+/// Search result for one bug.
 #[derive(Debug, Serialize)]
-struct Hunted {
+struct BugResult {
     bug: String,
-    /// The seed that found it.
+    /// The seed that detected the bug.
     seed: Option<u64>,
-    /// The check that did.
-    found_by: Option<Kind>,
+    /// The check that detected the bug.
+    found_by: Option<ViolationKind>,
     violation: Option<String>,
-    /// How many seeds were simulated with it.
+    /// Number of seeds simulated.
     tried: u64,
     seconds: f64,
 }
 
 #[derive(Debug, Serialize)]
-struct Bag {
+struct SearchReport {
     found: usize,
     missed: usize,
     wall_seconds: f64,
-    bugs: Vec<Hunted>,
+    bugs: Vec<BugResult>,
 }
 
 /// The seed that found each bug.
-type Memory = BTreeMap<String, u64>;
+type SeedCache = BTreeMap<String, u64>;
 
-/// What the jobs of a hunt share.
-struct Hunt<'a> {
+/// State shared by the search jobs.
+struct BugSearch<'a> {
     arguments: &'a Arguments,
-    begin: Instant,
+    start: Instant,
     search: Mutex<Search>,
-    hunted: Mutex<Vec<Hunted>>,
+    results: Mutex<Vec<BugResult>>,
     /// Whether a seed passes without a bug.
     passes: Mutex<BTreeMap<u64, bool>>,
 }
 
-/// Simulates each bug until it is found, as many at the same time as there are jobs. Fails if one
-/// is not found within the seeds or the budget.
-pub(super) fn hunt(arguments: &Arguments) -> ExitCode {
-    let asked = |bug: &&Bug| format!("{bug:?}").contains(&arguments.bug);
-    let bugs: Vec<Bug> = Bug::ALL.iter().filter(asked).copied().collect();
-    let memories: Vec<Memory> = arguments.memory.iter().map(|path| recall(path)).collect();
-    let kept = |bug: &Bug| -> Vec<u64> {
+/// Searches for the bugs in parallel. Fails if any is not detected within the seeds or the budget.
+pub(super) fn bug_search(arguments: &Arguments) -> ExitCode {
+    let is_selected = |bug: &&Bug| format!("{bug:?}").contains(&arguments.bug);
+    let bugs: Vec<Bug> = Bug::ALL.iter().filter(is_selected).copied().collect();
+    let caches: Vec<SeedCache> = arguments.memory.iter().map(|path| load_cache(path)).collect();
+    let cached = |bug: &Bug| -> Vec<u64> {
         let name = format!("{bug:?}");
-        memories.iter().filter_map(|memory| memory.get(&name).copied()).collect()
+        caches.iter().filter_map(|memory| memory.get(&name).copied()).collect()
     };
-    let hunt = Hunt {
+    let bug_search = BugSearch {
         arguments,
-        begin: Instant::now(),
-        search: Mutex::new(Search::new(bugs.iter().map(kept), &arguments.seeds)),
-        hunted: Mutex::new(bugs.iter().copied().map(Hunted::new).collect()),
+        start: Instant::now(),
+        search: Mutex::new(Search::new(bugs.iter().map(cached), &arguments.seeds)),
+        results: Mutex::new(bugs.iter().copied().map(BugResult::new).collect()),
         passes: Mutex::default(),
     };
     std::thread::scope(|scope| {
         for _ in 0..arguments.jobs.max(1) {
-            scope.spawn(|| hunt.work(&bugs));
+            scope.spawn(|| bug_search.work(&bugs));
         }
     });
-    let wall_seconds = hunt.begin.elapsed().as_secs_f64();
+    let wall_seconds = bug_search.start.elapsed().as_secs_f64();
     let budget = arguments.budget.filter(|_| arguments.is_over());
-    let bugs = hunt.hunted.into_inner().unpoisoned();
-    for missed in bugs.iter().filter(|hunted| hunted.seed.is_none()) {
+    let bugs = bug_search.results.into_inner().unpoisoned();
+    for missed in bugs.iter().filter(|results| results.seed.is_none()) {
         missed.print(budget);
     }
-    if let (Some(path), Some(memory)) = (arguments.memory.first(), memories.into_iter().next()) {
-        remember(path, memory, &bugs);
+    if let (Some(path), Some(memory)) = (arguments.memory.first(), caches.into_iter().next()) {
+        save_cache(path, memory, &bugs);
     }
-    let found = bugs.iter().filter(|hunted| hunted.seed.is_some()).count();
+    let found = bugs.iter().filter(|results| results.seed.is_some()).count();
     let missed = bugs.len() - found;
-    let bag = Bag { found, missed, wall_seconds, bugs };
-    let text = serde_json::to_string_pretty(&bag).unwrap_or_default();
+    let report = SearchReport { found, missed, wall_seconds, bugs };
+    let text = serde_json::to_string_pretty(&report).unwrap_or_default();
     let _ = writeln!(io::stdout(), "{text}");
     if missed == 0 && found > 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Nothing if there is no such file, or none that can be read: then the hunt takes longer.
-fn recall(path: &Path) -> Memory {
+/// A missing or unreadable cache is treated as empty, which only slows the search.
+fn load_cache(path: &Path) -> SeedCache {
     let text = std::fs::read(path).unwrap_or_default();
     serde_json::from_slice(&text).unwrap_or_default()
 }
 
-fn remember(path: &Path, mut memory: Memory, bugs: &[Hunted]) {
-    memory.extend(bugs.iter().filter_map(|hunted| Some((hunted.bug.clone(), hunted.seed?))));
+fn save_cache(path: &Path, mut memory: SeedCache, bugs: &[BugResult]) {
+    memory.extend(bugs.iter().filter_map(|results| Some((results.bug.clone(), results.seed?))));
     let text = serde_json::to_string_pretty(&memory).unwrap_or_default();
     if let Err(error) = std::fs::write(path, text) {
         let _ = writeln!(io::stdout(), "{}: {error}", path.display());
     }
 }
 
-impl Hunt<'_> {
-    /// Takes one seed after the other, until all bugs are found or the search is over.
+impl BugSearch<'_> {
+    /// Simulates seeds until all bugs are found or the search is exhausted.
     fn work(&self, bugs: &[Bug]) {
-        let suits = |index: usize, number: u64| needs::are_met(bugs[index], &self.scenario(number));
+        let suits =
+            |index: usize, number: u64| preconditions::are_met(bugs[index], &self.scenario(number));
         while !self.arguments.is_over() {
             let next = self.search.lock().unpoisoned().next(suits);
             let Some((index, seed)) = next else { return };
-            let begin = Instant::now();
+            let start = Instant::now();
             let violation = self.violation(seed, Some(bugs[index]));
-            // What fails without the bug, too, says nothing about it.
+            // Ignore seeds that also fail without the bug.
             let violation = violation.filter(|_| self.passes(seed));
-            let mut hunted = self.hunted.lock().unpoisoned();
-            let hunted = &mut hunted[index];
-            hunted.tried += 1;
-            hunted.seconds += begin.elapsed().as_secs_f64();
-            if let Some(violation) = violation.filter(|_| hunted.seed.is_none()) {
-                hunted.seed = Some(seed);
-                hunted.found_by = Some(violation.kind);
-                hunted.violation = Some(violation.text);
-                hunted.print(None);
+            let mut results = self.results.lock().unpoisoned();
+            let results = &mut results[index];
+            results.tried += 1;
+            results.seconds += start.elapsed().as_secs_f64();
+            if let Some(violation) = violation.filter(|_| results.seed.is_none()) {
+                results.seed = Some(seed);
+                results.found_by = Some(violation.kind);
+                results.violation = Some(violation.text);
+                results.print(None);
                 self.search.lock().unpoisoned().found(index);
             }
         }
     }
 
-    /// Simulated once for all bugs that the seed finds.
+    /// Whether the seed passes without a bug. Cached across bugs.
     fn passes(&self, seed: u64) -> bool {
         let known = self.passes.lock().unpoisoned().get(&seed).copied();
         known.unwrap_or_else(|| {
@@ -143,7 +143,7 @@ impl Hunt<'_> {
         })
     }
 
-    /// The first thing that is wrong in the simulation of a seed.
+    /// Simulates a seed and returns its first violation.
     fn violation(&self, number: u64, bug: Option<Bug>) -> Option<Violation> {
         seed(bug);
         let outcome = simulate(&self.scenario(number), false);
@@ -157,13 +157,13 @@ impl Hunt<'_> {
     }
 }
 
-impl Hunted {
+impl BugResult {
     fn new(bug: Bug) -> Self {
         let (bug, seconds) = (format!("{bug:?}"), 0.0);
         Self { bug, seed: None, found_by: None, violation: None, tried: 0, seconds }
     }
 
-    /// Prints what became of it. `budget` is what ended the search, if that did.
+    /// Prints the result. `budget` is set if the search ran out of time.
     fn print(&self, budget: Option<u64>) {
         let Self { bug, seed, found_by, violation, tried, seconds } = self;
         let text = match (seed, found_by, violation) {

@@ -1,4 +1,4 @@
-//! An administrator who deletes a topic and makes it again, with other records in it.
+//! Admin client that repeatedly deletes and recreates a topic with new records.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,39 +14,39 @@ use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::{Lost, Router, TopicPlan, create_topics};
-use crate::history::{History, Kind, Partition};
+use super::{NoResponse, Router, TopicSpec, create_topics};
+use crate::history::{History, Partition, ViolationKind};
 
 /// The only topic that is ever deleted.
-pub const REMADE_TOPIC: &str = "again";
+pub const RECREATED_TOPIC: &str = "again";
 
 const DELETE_VERSION: i16 = 6;
 const LIST_VERSION: i16 = 7;
-/// Names topics by id: what is meant for one never reaches its successor.
+/// This version uses topic ids, so a late request cannot reach the recreated topic.
 const PRODUCE_VERSION: i16 = 13;
 /// `ListOffsetsRequest.LATEST_TIMESTAMP`.
 const LATEST: i64 = -1;
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
-/// Longer than all faults last: then the cluster has to have what it acknowledged.
-const SETTLED: Duration = Duration::from_secs(90);
+/// Longer than any fault. After this, acknowledged changes must be visible.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Deletes the topic and makes it again until it is stopped.
+/// Deletes and recreates the topic until stopped.
 #[derive(Debug)]
-pub struct Remaker {
-    /// The way to the brokers.
+pub struct TopicRecreator {
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what is lost.
+    /// The history that records the results.
     pub history: Arc<History>,
     /// The topic, of one partition.
-    pub topic: TopicPlan,
-    /// Says when to stop.
+    pub topic: TopicSpec,
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
-    /// Ids of topics that are gone, which some brokers do not know yet.
+    /// Ids of deleted topics, which brokers with stale metadata may still report.
     pub deleted: BTreeSet<Uuid>,
 }
 
-impl Remaker {
+impl TopicRecreator {
     /// Runs until stopped.
     pub async fn run(mut self) {
         let partition = Partition::new(&self.topic.name, 0);
@@ -54,9 +54,9 @@ impl Remaker {
         while !*self.stop.borrow() {
             let topics = [self.topic.clone()];
             let is_new = create_topics(&mut self.router, &topics).await;
-            // A controller that was replaced answers from old metadata until it learns so. Then
-            // a topic that was unknown is still there, or one that existed is gone.
-            let id = match timeout(SETTLED, self.id()).await {
+            // A deposed controller briefly responds from stale metadata. A topic reported as
+            // unknown may then still exist, and one reported as existing may be deleted.
+            let id = match timeout(RECOVERY_TIMEOUT, self.id()).await {
                 Ok(id) => id,
                 Err(_) if is_new => return self.history.unavailable("a topic that was created"),
                 Err(_) => {
@@ -76,7 +76,7 @@ impl Remaker {
         }
     }
 
-    /// The id of the topic that is there now.
+    /// Returns the current topic id.
     async fn id(&mut self) -> Uuid {
         loop {
             if let Ok(metadata) = self.router.metadata(Some(&self.topic.name)).await
@@ -90,8 +90,8 @@ impl Remaker {
         }
     }
 
-    /// Where the log ends at least after a record was acknowledged.
-    async fn produce(&mut self, partition: &Partition, topic_id: Uuid) -> Result<i64, Lost> {
+    /// Produces one record and returns the offset after it.
+    async fn produce(&mut self, partition: &Partition, topic_id: Uuid) -> Result<i64, NoResponse> {
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(crate::clock::EPOCH_MS, None, Some(b"again"));
         let records = Some(batch.build().to_bytes());
@@ -103,21 +103,22 @@ impl Remaker {
             topic_data: vec![topic],
             ..ProduceRequest::default()
         };
-        let answer = match self.router.leader(partition).await {
-            Ok(leader) => leader.call(PRODUCE_VERSION, &request, PATIENCE).await,
+        let response = match self.router.leader(partition).await {
+            Ok(leader) => leader.call(PRODUCE_VERSION, &request, REQUEST_TIMEOUT).await,
             Err(lost) => Err(lost),
         };
-        let answer = answer.inspect_err(|_| self.router.forget(partition))?;
-        let produced = answer.responses.first().and_then(|topic| topic.partition_responses.first());
+        let response = response.inspect_err(|_| self.router.reset_partition(partition))?;
+        let produced =
+            response.responses.first().and_then(|topic| topic.partition_responses.first());
         let produced = produced.filter(|it| it.error_code == ErrorCode::NONE);
-        produced.map(|it| it.base_offset + 1).ok_or(Lost).inspect_err(|_| {
-            self.router.forget(partition);
+        produced.map(|it| it.base_offset + 1).ok_or(NoResponse).inspect_err(|_| {
+            self.router.reset_partition(partition);
         })
     }
 
-    /// Whether everything is there that was acknowledged.
+    /// Checks that all acknowledged records are present.
     async fn check(&mut self, partition: &Partition, end: i64) {
-        let deadline = Instant::now() + SETTLED;
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
         loop {
             let found = self.end(partition).await;
             if found.is_ok_and(|found| found >= end) || !self.history.promise().durable {
@@ -125,23 +126,25 @@ impl Remaker {
             }
             if Instant::now() > deadline {
                 let text = format!("{partition} ends at {found:?}, {end} were acknowledged");
-                return self.history.violation(Kind::AckedLost, text);
+                return self.history.violation(ViolationKind::AckedLost, text);
             }
-            self.router.forget(partition);
+            self.router.reset_partition(partition);
             tokio::time::sleep(BACKOFF).await;
         }
     }
 
-    async fn end(&mut self, partition: &Partition) -> Result<i64, Lost> {
-        let asked = ListOffsetsPartition { timestamp: LATEST, ..ListOffsetsPartition::default() };
-        let topic = ListOffsetsTopic { name: partition.topic.to_string(), partitions: vec![asked] };
+    async fn end(&mut self, partition: &Partition) -> Result<i64, NoResponse> {
+        let requested =
+            ListOffsetsPartition { timestamp: LATEST, ..ListOffsetsPartition::default() };
+        let topic =
+            ListOffsetsTopic { name: partition.topic.to_string(), partitions: vec![requested] };
         let request =
             ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() };
         let leader = self.router.leader(partition).await?;
-        let answer = leader.call(LIST_VERSION, &request, PATIENCE).await?;
-        let found = answer.topics.first().and_then(|topic| topic.partitions.first());
+        let response = leader.call(LIST_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let found = response.topics.first().and_then(|topic| topic.partitions.first());
         let found = found.filter(|found| found.error_code == ErrorCode::NONE);
-        found.map(|found| found.offset).ok_or(Lost)
+        found.map(|found| found.offset).ok_or(NoResponse)
     }
 
     async fn delete(&mut self, topic_id: Uuid) -> ErrorCode {
@@ -149,11 +152,12 @@ impl Remaker {
         let request = DeleteTopicsRequest { topics, timeout_ms: 5_000, ..Default::default() };
         let gone = [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_ID];
         loop {
-            let answer = self.router.any(DELETE_VERSION, &request, PATIENCE).await;
-            let code = answer.ok().and_then(|answer| Some(answer.responses.first()?.error_code));
+            let response = self.router.any(DELETE_VERSION, &request, REQUEST_TIMEOUT).await;
+            let code =
+                response.ok().and_then(|response| Some(response.responses.first()?.error_code));
             if let Some(code) = code.filter(|code| gone.contains(code)) {
                 self.deleted.insert(topic_id);
-                self.router.forget(&Partition::new(&self.topic.name, 0));
+                self.router.reset_partition(&Partition::new(&self.topic.name, 0));
                 return code;
             }
             tokio::time::sleep(BACKOFF).await;

@@ -5,7 +5,7 @@ use crate::scenario::{Scenario, Traffic};
 
 /// A fault that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Act {
+pub(super) enum FaultAction {
     Kill,
     KillCoordinator,
     Restart,
@@ -29,16 +29,16 @@ pub(super) enum Act {
     FullVolume,
     FailVolume,
     LoseVolume,
-    DamageFiles,
+    CorruptFiles,
     Clock,
     Rot,
 }
 
-impl Act {
-    /// The acts of a scenario.
+impl FaultAction {
+    /// The faults enabled in a scenario, repeated according to their weight.
     pub(super) fn all_of(scenario: &Scenario, random: &Random) -> Vec<Self> {
         let faults = scenario.faults;
-        let acts = [
+        let actions = [
             (faults.kill, Self::Kill),
             (faults.coordinators, Self::KillCoordinator),
             (faults.restart, Self::Restart),
@@ -61,33 +61,35 @@ impl Act {
             (faults.clock, Self::Clock),
             (faults.rot, Self::Rot),
         ];
-        let mut acts: Vec<Self> =
-            acts.into_iter().filter_map(|(may, act)| may.then_some(act)).collect();
-        while scenario.mix.kinds.is_some_and(|kinds| acts.len() > kinds) {
-            acts.remove(random.index(acts.len()));
+        let mut actions: Vec<Self> = actions
+            .into_iter()
+            .filter_map(|(is_enabled, action)| is_enabled.then_some(action))
+            .collect();
+        while scenario.mix.kinds.is_some_and(|kinds| actions.len() > kinds) {
+            actions.remove(random.index(actions.len()));
         }
         // These faults matter to one workload only, so its seeds get them often.
-        let share = acts.len().div_ceil(3).max(1);
+        let share = actions.len().div_ceil(3).max(1);
         if faults.flaky && scenario.workload.epoch_keepers {
-            acts.extend([Self::LateMarkers].repeat(share));
+            actions.extend([Self::LateMarkers].repeat(share));
         }
         if faults.metadata_lag && scenario.workload.long_transactions {
-            acts.extend([Self::LongMetadataLag].repeat(share));
+            actions.extend([Self::LongMetadataLag].repeat(share));
         }
         if scenario.mix.flaky_traffic == Some(Traffic::Metadata) {
             // The metadata log of these seeds is short: each lag ends with a snapshot transfer.
-            acts.extend([Self::BriefMetadataLag].repeat(acts.len().max(1)));
+            actions.extend([Self::BriefMetadataLag].repeat(actions.len().max(1)));
         }
         if faults.data_loss {
-            // These seeds do without several other faults, so data is lost in most of them.
-            let share = acts.len().div_ceil(4).max(1);
-            let other = if faults.removed_log_dirs { Self::LoseVolume } else { Self::DamageFiles };
-            acts.extend([Self::LoseVolume, other].repeat(share));
+            // These seeds disable several other faults, so make sure that most of them lose data.
+            let share = actions.len().div_ceil(4).max(1);
+            let other = if faults.removed_log_dirs { Self::LoseVolume } else { Self::CorruptFiles };
+            actions.extend([Self::LoseVolume, other].repeat(share));
         }
-        acts
+        actions
     }
 
-    /// Whether the act can end a process without a clean shutdown, or destroys data.
+    /// Whether the fault can cause an unclean shutdown or destroy data.
     pub(super) fn is_unclean(self) -> bool {
         matches!(
             self,
@@ -99,7 +101,7 @@ impl Act {
                 | Self::FullVolume
                 | Self::FailVolume
                 | Self::LoseVolume
-                | Self::DamageFiles
+                | Self::CorruptFiles
                 | Self::Rot
         )
     }

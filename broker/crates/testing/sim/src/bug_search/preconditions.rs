@@ -1,15 +1,15 @@
-//! What a scenario must have for a seeded bug to show. Computing a scenario is almost free, so the
-//! hunt simulates only the seeds that have it.
+//! Scenario preconditions for each seeded bug. Generating a scenario is cheap, so the search
+//! simulates only seeds that meet them.
 
 use barnabas_bugs::Bug;
 use barnabas_sim::Scenario;
 use barnabas_sim::scenario::Traffic;
 
 /// A condition, and the bugs that need it.
-type Need = (fn(&Scenario) -> bool, &'static [Bug]);
+type Precondition = (fn(&Scenario) -> bool, &'static [Bug]);
 
 /// A bug needs every condition that lists it. Any seed may find a bug that none lists.
-const NEEDS: &[Need] = &[
+const PRECONDITIONS: &[Precondition] = &[
     // Replication and storage.
     (
         |it| it.brokers().len() > 1,
@@ -122,7 +122,7 @@ const NEEDS: &[Need] = &[
         ],
     ),
     (
-        |it| it.sharers > 0,
+        |it| it.share_consumers > 0,
         &[
             Bug::AcknowledgeSharesEarly,
             Bug::ArchiveReleased,
@@ -140,7 +140,7 @@ const NEEDS: &[Need] = &[
 
 /// Whether the scenario has everything that the bug needs.
 pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
-    NEEDS.iter().all(|(holds, bugs)| !bugs.contains(&bug) || holds(scenario))
+    PRECONDITIONS.iter().all(|(holds, bugs)| !bugs.contains(&bug) || holds(scenario))
 }
 
 fn damages_metadata(scenario: &Scenario) -> bool {
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_seeds_of_a_hunt_meet_the_needs_of_every_bug() {
+    fn enough_seeds_meet_preconditions_of_every_bug() {
         let scenarios: Vec<_> =
             (0..1_000).map(|seed| Scenario::new(seed, Scale::default())).collect();
         for bug in Bug::ALL {

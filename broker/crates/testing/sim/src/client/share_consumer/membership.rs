@@ -1,4 +1,4 @@
-//! What a member of a share group knows of itself, and its heartbeats.
+//! Membership state and heartbeats of a share consumer.
 
 use std::time::Duration;
 
@@ -9,26 +9,26 @@ use barnabas_wire::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
 use super::ShareGroup;
-use crate::client::{Lost, Router};
+use crate::client::{NoResponse, Router};
 use crate::random::Random;
 
 const VERSION: i16 = 1;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time between two heartbeats of a member that has partitions.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The epochs of a member that joins and of one that leaves.
-const JOINS: i32 = 0;
-const LEAVES: i32 = -1;
+const JOIN_EPOCH: i32 = 0;
+const LEAVE_EPOCH: i32 = -1;
 
 #[derive(Debug)]
 pub(super) struct Membership {
     pub(super) id: u64,
     epoch: i32,
-    /// Whether the coordinator may have missed something.
-    says_all: bool,
-    next_beat: Instant,
+    /// Whether the next heartbeat must include all fields, because one may have been lost.
+    is_full: bool,
+    next_heartbeat: Instant,
     pub(super) topic_id: Uuid,
-    /// The partitions that it is to consume. Others may have them, too.
+    /// Assigned partitions, which other members may share.
     pub(super) numbers: Vec<i32>,
 }
 
@@ -37,41 +37,41 @@ impl Membership {
     pub(super) fn new(random: &Random) -> Self {
         Self {
             id: random.number(),
-            epoch: JOINS,
-            says_all: true,
-            next_beat: Instant::now(),
+            epoch: JOIN_EPOCH,
+            is_full: true,
+            next_heartbeat: Instant::now(),
             topic_id: Uuid::ZERO,
             numbers: Vec::new(),
         }
     }
 
-    /// Its name in requests.
+    /// The member id.
     pub(super) fn name(&self) -> String {
         format!("{:x}", self.id)
     }
 
     /// Sends a heartbeat if it is time.
-    pub(super) async fn beat(&mut self, router: &mut Router, group: &ShareGroup) {
-        if !self.numbers.is_empty() && Instant::now() < self.next_beat {
+    pub(super) async fn send_heartbeat(&mut self, router: &mut Router, group: &ShareGroup) {
+        if !self.numbers.is_empty() && Instant::now() < self.next_heartbeat {
             return;
         }
-        self.next_beat = Instant::now() + INTERVAL;
+        self.next_heartbeat = Instant::now() + INTERVAL;
         match self.send(router, group, self.epoch).await {
-            Ok(answer) if answer.error_code == ErrorCode::NONE => self.take(answer),
-            Ok(answer) if is_forgotten(answer.error_code) => {
-                self.epoch = JOINS;
+            Ok(response) if response.error_code == ErrorCode::NONE => self.apply(response),
+            Ok(response) if must_rejoin(response.error_code) => {
+                self.epoch = JOIN_EPOCH;
                 self.numbers.clear();
             }
             _ => {
-                router.forget_coordinator(&group.name);
-                self.says_all = true;
+                router.invalidate_coordinator(&group.name);
+                self.is_full = true;
             }
         }
     }
 
     /// Notifies the coordinator that the member leaves.
     pub(super) async fn leave(&mut self, router: &mut Router, group: &ShareGroup) {
-        let _ = self.send(router, group, LEAVES).await;
+        let _ = self.send(router, group, LEAVE_EPOCH).await;
     }
 
     async fn send(
@@ -79,21 +79,21 @@ impl Membership {
         router: &mut Router,
         group: &ShareGroup,
         member_epoch: i32,
-    ) -> Result<ShareGroupHeartbeatResponse, Lost> {
-        let says_all = member_epoch == JOINS || (self.says_all && member_epoch != LEAVES);
+    ) -> Result<ShareGroupHeartbeatResponse, NoResponse> {
+        let is_full = member_epoch == JOIN_EPOCH || (self.is_full && member_epoch != LEAVE_EPOCH);
         let request = ShareGroupHeartbeatRequest {
             group_id: group.name.clone(),
             member_id: self.name(),
             member_epoch,
-            subscribed_topic_names: says_all.then(|| vec![group.topic().to_owned()]),
+            subscribed_topic_names: is_full.then(|| vec![group.topic().to_owned()]),
             ..ShareGroupHeartbeatRequest::default()
         };
-        router.coordinator(&group.name).await?.call(VERSION, &request, REQUEST).await
+        router.coordinator(&group.name).await?.call(VERSION, &request, REQUEST_TIMEOUT).await
     }
 
-    fn take(&mut self, answer: ShareGroupHeartbeatResponse) {
-        (self.epoch, self.says_all) = (answer.member_epoch, false);
-        let Some(assignment) = answer.assignment else { return };
+    fn apply(&mut self, response: ShareGroupHeartbeatResponse) {
+        (self.epoch, self.is_full) = (response.member_epoch, false);
+        let Some(assignment) = response.assignment else { return };
         self.numbers.clear();
         for topic in assignment.topic_partitions {
             self.topic_id = topic.topic_id;
@@ -103,7 +103,7 @@ impl Membership {
 }
 
 /// Whether the member has to join again.
-fn is_forgotten(code: ErrorCode) -> bool {
+fn must_rejoin(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::FENCED_MEMBER_EPOCH

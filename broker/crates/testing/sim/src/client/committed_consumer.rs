@@ -12,28 +12,28 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Router;
-use super::consumer::ask;
+use super::consumer::fetch_partition;
 use crate::history::{History, Partition, Read, Value};
 
 const BACKOFF: Duration = Duration::from_millis(100);
 const WAIT_MS: i32 = 500;
-/// The isolation level of those who read what is committed.
+/// `IsolationLevel.READ_COMMITTED`.
 const COMMITTED: i8 = 1;
 
-/// Reads what is committed in a partition.
+/// A `read_committed` consumer of one partition.
 #[derive(Debug)]
-pub struct Auditor {
-    /// The way to the brokers.
+pub struct CommittedConsumer {
+    /// The client's connections.
     pub router: Router,
-    /// Where it writes down what it read.
+    /// The history that records the results.
     pub history: Arc<History>,
-    /// The partition that it reads.
+    /// The partition to consume.
     pub partition: Partition,
-    /// Says when to stop.
+    /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
 }
 
-impl Auditor {
+impl CommittedConsumer {
     /// Runs until stopped.
     pub async fn run(mut self) {
         let mut offset = 0;
@@ -44,7 +44,7 @@ impl Auditor {
                     offset = fetched.next;
                 }
                 Err(_) => {
-                    self.router.forget_leader(&self.partition);
+                    self.router.invalidate_leader(&self.partition);
                     tokio::time::sleep(BACKOFF).await;
                 }
             }
@@ -52,19 +52,19 @@ impl Auditor {
     }
 }
 
-/// Reads everything that is committed in a partition, once all transactions have ended there.
-/// `None` if that is not so for so long. `end`: where the log ends at least.
+/// Reads all committed records of a partition, at least up to `end`, once no transaction is open.
+/// Returns `None` on timeout.
 pub async fn read_committed(
     router: &mut Router,
     partition: &Partition,
     end: i64,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Option<Vec<Read>> {
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + max_wait;
     let (mut all, mut offset) = (Vec::new(), 0);
     while Instant::now() < deadline {
         let Ok(fetched) = fetch(router, partition, offset, 0).await else {
-            router.forget_leader(partition);
+            router.invalidate_leader(partition);
             tokio::time::sleep(BACKOFF).await;
             continue;
         };
@@ -84,7 +84,7 @@ pub async fn read_committed(
 #[derive(Debug)]
 struct Fetched {
     reads: Vec<Read>,
-    /// The offset after them.
+    /// The next fetch offset.
     next: i64,
     /// The high watermark, if no transaction is open below it.
     stable_up_to_end: Option<i64>,
@@ -96,12 +96,11 @@ async fn fetch(
     offset: i64,
     max_wait_ms: i32,
 ) -> Result<Fetched, ErrorCode> {
-    let data = ask(router, partition, offset, max_wait_ms, COMMITTED).await?;
+    let data = fetch_partition(router, partition, offset, max_wait_ms, COMMITTED).await?;
     committed(&data, offset).map_err(|_| ErrorCode::CORRUPT_MESSAGE)
 }
 
-/// The records at and above the offset, without those of aborted transactions. The leader sends
-/// all of them, and says who has aborted what.
+/// Returns the records at or above `offset`, filtered by the response's aborted transactions.
 fn committed(data: &PartitionData, offset: i64) -> Result<Fetched, BatchError> {
     let is_stable = data.last_stable_offset >= data.high_watermark;
     let stable_up_to_end = is_stable.then_some(data.high_watermark);
@@ -113,8 +112,8 @@ fn committed(data: &PartitionData, offset: i64) -> Result<Fetched, BatchError> {
     for batch in Batches::new(bytes.unwrap_or_default()) {
         let batch = batch?;
         let (producer, end) = (batch.header.producer_id, batch.header.next_offset());
-        while let Some(begun) = aborted.pop_if(|transaction| transaction.first_offset < end) {
-            aborting.insert(begun.producer_id);
+        while let Some(started) = aborted.pop_if(|transaction| transaction.first_offset < end) {
+            aborting.insert(started.producer_id);
         }
         fetched.next = end;
         let payload = batch.decompress(1 << 20)?;

@@ -1,25 +1,24 @@
-//! What the network holds up: it arrives while its client is in a later transaction, and must
-//! change nothing there.
+//! Delayed requests, which arrive during a later transaction and must not affect it.
 
 use barnabas_wire::api::end_txn::EndTxnRequest;
 use barnabas_wire::api::produce::ProduceRequest;
 use tokio::time::timeout;
 
-use super::{Batch, Plan, REQUEST, Session, Transactor};
+use super::{Batch, REQUEST_TIMEOUT, Session, TxnProducer, WritePlan};
 use crate::history::Partition;
 
-/// Requests on their way.
+/// Requests that have not been delivered yet.
 #[derive(Debug, Default)]
-pub struct Late {
-    /// Copies of requests that the client has repeated.
+pub struct DelayedRequests {
+    /// Duplicates of EndTxn requests.
     ends: Vec<EndTxnRequest>,
-    /// Records of transactions that the client has aborted without them.
+    /// Produce requests of transactions that were aborted before they arrived.
     records: Vec<(Partition, ProduceRequest)>,
 }
 
-impl Transactor {
-    /// Maybe a copy of the request arrives later, too.
-    pub(super) fn copy_end(&mut self, request: &EndTxnRequest) {
+impl TxnProducer {
+    /// Randomly queues a duplicate of the request.
+    pub(super) fn duplicate_end_txn(&mut self, request: &EndTxnRequest) {
         if let Some(late) = &mut self.late
             && self.router.random().chance(0.3)
         {
@@ -27,11 +26,11 @@ impl Transactor {
         }
     }
 
-    /// Maybe takes the records of a partition out of the plan: they arrive later.
-    pub(super) fn hold_up(
+    /// Randomly removes one partition's batches from the plan, to deliver them later.
+    pub(super) fn delay_batches(
         &self,
         session: &Session,
-        plan: &mut Plan,
+        plan: &mut WritePlan,
     ) -> Vec<(Partition, ProduceRequest)> {
         if self.late.is_none() || self.router.random().chance(0.9) {
             return Vec::new();
@@ -41,14 +40,14 @@ impl Transactor {
         batches.iter().map(|batch| (partition.clone(), request(batch))).collect()
     }
 
-    /// The transaction is given up without these records.
-    pub(super) fn leave_behind(&mut self, records: Vec<(Partition, ProduceRequest)>) {
+    /// Queues the requests of an abandoned transaction.
+    pub(super) fn queue_delayed(&mut self, records: Vec<(Partition, ProduceRequest)>) {
         if let Some(late) = &mut self.late {
             late.records.extend(records);
         }
     }
 
-    /// Some of the requests arrive, in any order. Nobody waits for the answers.
+    /// Delivers a random subset of the delayed requests, ignoring the responses.
     pub(super) async fn deliver_late(&mut self) {
         let Some(late) = &mut self.late else { return };
         let random = self.router.random();
@@ -59,14 +58,16 @@ impl Transactor {
             std::mem::take(&mut late.records).into_iter().partition(|_| random.chance(0.6));
         late.records = later;
         for request in ends {
-            let coordinator = self.router.coordinator_of_transactions(&request.transactional_id);
+            let coordinator = self.router.txn_coordinator(&request.transactional_id);
             if let Ok(coordinator) = coordinator.await {
-                let _ = timeout(REQUEST, coordinator.send(self.end_version(), &request)).await;
+                let _ =
+                    timeout(REQUEST_TIMEOUT, coordinator.send(self.end_version(), &request)).await;
             }
         }
         for (partition, request) in records {
             if let Ok(leader) = self.router.leader(&partition).await {
-                let _ = timeout(REQUEST, leader.send(self.produce_version(), &request)).await;
+                let _ =
+                    timeout(REQUEST_TIMEOUT, leader.send(self.produce_version(), &request)).await;
             }
         }
     }

@@ -10,24 +10,24 @@ use barnabas_wire::{ErrorCode, encode_request};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use super::offsets::{CONSUMER_VERSION, Committing, commit_request};
-use super::{Lost, Router};
+use super::offsets::{CONSUMER_VERSION, CommitIdentity, commit_request};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition};
 
 const GROUP: &str = "leavers";
 const HEARTBEAT_VERSION: i16 = 1;
 const DESCRIBE_VERSION: i16 = 0;
 const LEAVE_EPOCH: i32 = -1;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
-/// A member that has left is gone within this time, which is much shorter than its session.
-const PROMPTLY: Duration = Duration::from_secs(3);
+/// Deadline for removing a member that left. Much shorter than the session timeout.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Members whose departure is checked.
 const CHECKED: usize = 3;
 
 /// Joins, commits, leaves and disconnects, as one member after the other.
 #[derive(Debug)]
-pub struct Leaver {
+pub struct LeavingMember {
     /// The client's connections.
     pub router: Router,
     /// Where the results are recorded.
@@ -36,7 +36,7 @@ pub struct Leaver {
     pub partition: Partition,
 }
 
-impl Leaver {
+impl LeavingMember {
     /// Runs until stopped. Nothing is checked, because a fault may lose the last requests.
     pub async fn run(mut self, stop: watch::Receiver<bool>) {
         while !*stop.borrow() {
@@ -53,7 +53,7 @@ impl Leaver {
             while stayed.len() < CHECKED {
                 match self.stays().await {
                     Ok(stays) => stayed.push(stays),
-                    Err(Lost) => tokio::time::sleep(BACKOFF).await,
+                    Err(NoResponse) => tokio::time::sleep(BACKOFF).await,
                 }
             }
         };
@@ -63,9 +63,9 @@ impl Leaver {
         }
     }
 
-    async fn stays(&mut self) -> Result<bool, Lost> {
+    async fn stays(&mut self) -> Result<bool, NoResponse> {
         let member = self.join_and_leave().await?;
-        let deadline = Instant::now() + PROMPTLY;
+        let deadline = Instant::now() + LEAVE_TIMEOUT;
         let request = ConsumerGroupDescribeRequest {
             group_ids: vec![GROUP.to_owned()],
             include_authorized_operations: false,
@@ -73,9 +73,9 @@ impl Leaver {
         while Instant::now() < deadline {
             tokio::time::sleep(BACKOFF).await;
             let coordinator = self.router.coordinator(GROUP).await?;
-            let response = coordinator.call(DESCRIBE_VERSION, &request, REQUEST).await?;
+            let response = coordinator.call(DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
             let group = response.groups.first().filter(|it| it.error_code == ErrorCode::NONE);
-            if group.ok_or(Lost)?.members.iter().all(|it| it.member_id != member) {
+            if group.ok_or(NoResponse)?.members.iter().all(|it| it.member_id != member) {
                 return Ok(false);
             }
         }
@@ -83,7 +83,7 @@ impl Leaver {
     }
 
     /// Returns the id that the member had.
-    async fn join_and_leave(&mut self) -> Result<String, Lost> {
+    async fn join_and_leave(&mut self) -> Result<String, NoResponse> {
         let member = format!("leaver{:x}", self.router.random().number());
         let heartbeat = |member_epoch| ConsumerGroupHeartbeatRequest {
             group_id: GROUP.to_owned(),
@@ -97,19 +97,20 @@ impl Leaver {
             topic_partitions: Some(Vec::new()),
             ..heartbeat(0)
         };
-        self.router.forget_coordinator(GROUP);
+        self.router.invalidate_coordinator(GROUP);
         let coordinator = self.router.coordinator(GROUP).await?;
-        let joined = coordinator.call(HEARTBEAT_VERSION, &join, REQUEST).await?;
+        let joined = coordinator.call(HEARTBEAT_VERSION, &join, REQUEST_TIMEOUT).await?;
         if joined.error_code != ErrorCode::NONE {
-            return Err(Lost);
+            return Err(NoResponse);
         }
         let generation = joined.member_epoch;
-        let by = Committing { member: member.clone(), generation, version: CONSUMER_VERSION };
+        let by = CommitIdentity { member: member.clone(), generation, version: CONSUMER_VERSION };
         let commit = commit_request(GROUP, &by, &self.partition, i64::from(generation));
-        let commit = encode_request(by.version, 0, Some("sim"), &commit).map_err(|_| Lost)?;
+        let commit = encode_request(by.version, 0, Some("sim"), &commit).map_err(|_| NoResponse)?;
         let leave = heartbeat(LEAVE_EPOCH);
-        let leave = encode_request(HEARTBEAT_VERSION, 0, Some("sim"), &leave).map_err(|_| Lost)?;
-        coordinator.hang_up_after(&[&commit.bytes[..], &leave.bytes[..]].concat()).await?;
+        let leave =
+            encode_request(HEARTBEAT_VERSION, 0, Some("sim"), &leave).map_err(|_| NoResponse)?;
+        coordinator.send_and_close(&[&commit.bytes[..], &leave.bytes[..]].concat()).await?;
         Ok(member)
     }
 }

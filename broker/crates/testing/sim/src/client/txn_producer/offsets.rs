@@ -7,20 +7,20 @@ use barnabas_wire::api::txn_offset_commit::{
 };
 use tokio::time::Instant;
 
-use super::{BACKOFF, PATIENCE, REQUEST, Session, Transactor};
-use crate::client::Lost;
+use super::{BACKOFF, REQUEST_TIMEOUT, RETRY_TIMEOUT, Session, TxnProducer};
+use crate::client::NoResponse;
 use crate::client::offsets::committed;
 
 const ADD_VERSION: i16 = 3;
 
-impl Transactor {
+impl TxnProducer {
     /// The group whose offsets it commits.
     pub(super) fn group(&self) -> String {
         format!("group of {}", self.transactional_id)
     }
 
-    /// Makes an offset part of the transaction. Returns whether it is.
-    pub(super) async fn offer(&mut self, session: &Session, offset: i64) -> bool {
+    /// Adds an offset commit to the transaction. Returns whether that succeeded.
+    pub(super) async fn commit_offset(&mut self, session: &Session, offset: i64) -> bool {
         if !self.has_epoch_per_transaction && !self.add_group(session).await {
             return false;
         }
@@ -41,26 +41,29 @@ impl Transactor {
             }],
             ..TxnOffsetCommitRequest::default()
         };
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RETRY_TIMEOUT;
         while Instant::now() < deadline {
             match self.send_offset(&request).await {
                 Ok(ErrorCode::NONE) => return true,
                 Ok(code) if !code.is_retriable() => return false,
                 _ => {}
             }
-            self.router.forget_coordinator(&request.group_id);
+            self.router.invalidate_coordinator(&request.group_id);
             tokio::time::sleep(BACKOFF).await;
         }
         false
     }
 
-    async fn send_offset(&mut self, request: &TxnOffsetCommitRequest) -> Result<ErrorCode, Lost> {
+    async fn send_offset(
+        &mut self,
+        request: &TxnOffsetCommitRequest,
+    ) -> Result<ErrorCode, NoResponse> {
         let version = if self.has_epoch_per_transaction { 5 } else { 4 };
         let coordinator = self.router.coordinator(&request.group_id).await?;
-        let response = coordinator.call(version, request, REQUEST).await;
-        let response = response.inspect_err(|Lost| self.has_stray_request = true)?;
-        let answer = response.topics.first().and_then(|topic| topic.partitions.first());
-        Ok(answer.ok_or(Lost)?.error_code)
+        let response = coordinator.call(version, request, REQUEST_TIMEOUT).await;
+        let response = response.inspect_err(|NoResponse| self.has_stray_request = true)?;
+        let result = response.topics.first().and_then(|topic| topic.partitions.first());
+        Ok(result.ok_or(NoResponse)?.error_code)
     }
 
     /// Adds the group to the transaction, which is going to commit its offsets.
@@ -71,17 +74,18 @@ impl Transactor {
             producer_epoch: session.epoch,
             group_id: self.group(),
         };
-        let answer = self.insist(ADD_VERSION, &request, |response| response.error_code).await;
-        answer.is_some_and(|answer| answer.code == ErrorCode::NONE)
+        let result =
+            self.send_with_retries(ADD_VERSION, &request, |response| response.error_code).await;
+        result.is_some_and(|result| result.code == ErrorCode::NONE)
     }
 
-    /// Asks for the committed offset. Returns whether there was an answer: none is given while it
-    /// is not known whether the last transaction is committed.
+    /// Fetches and checks the committed offset. Returns `false` if the fetch fails, as it does
+    /// while the last transaction is pending.
     pub(super) async fn check_offset(&mut self) -> bool {
         let group = self.group();
         let found = committed(&mut self.router, &group, &self.partitions[0]).await;
         let Ok(Ok(offset)) = found else {
-            self.router.forget_coordinator(&group);
+            self.router.invalidate_coordinator(&group);
             return false;
         };
         self.history.fetched_commit(&group, &self.partitions[0], offset);

@@ -1,4 +1,4 @@
-//! Files that go missing or are damaged while a node is down.
+//! Deletes or corrupts files while a node is down.
 
 use std::path::{Path, PathBuf};
 
@@ -10,19 +10,19 @@ use barnabas_storage::disk::{Disk, OpenMode, read_file};
 use crate::random::Random;
 use crate::scenario::Layout;
 
-/// Larger segments of the metadata log are not damaged.
+/// Larger metadata log segments are never corrupted.
 const SEGMENT_MAX: u64 = 16 << 20;
 /// The snapshot that formatting writes. It holds the first voters, not metadata.
 const BOOTSTRAP_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
-/// Endings of the files of a partition that a broker can rebuild from its segments.
+/// Extensions of the partition files that a broker can rebuild from its segments.
 const DERIVED: [&str; 3] = [".index", ".timeindex", ".snapshot"];
 
-/// What is lost.
+/// A kind of file loss or corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Damage {
-    /// Indexes or producer snapshots are missing or cut short.
+pub(super) enum FileFault {
+    /// Indexes or producer snapshots are missing or truncated.
     DerivedFiles,
-    /// A checkpoint file of a log directory is missing or cut short.
+    /// A checkpoint file of a log directory is missing or truncated.
     Checkpoint,
     /// The active segment of a partition is missing after a crash.
     ActiveSegment,
@@ -34,12 +34,12 @@ pub(super) enum Damage {
     MetadataSnapshots,
     /// A bit is flipped in the newest snapshot of the metadata log.
     MetadataSnapshotBit,
-    /// A bit is flipped in a batch of the metadata log. Intact batches follow it: damage in the
-    /// last batch cannot be told from a torn write.
+    /// A bit is flipped in a metadata log batch other than the last, where corruption would be
+    /// indistinguishable from a torn write.
     MetadataLogBit,
 }
 
-impl Damage {
+impl FileFault {
     pub(super) const OF_PARTITIONS: [Self; 3] =
         [Self::DerivedFiles, Self::Checkpoint, Self::ActiveSegment];
     /// Not combined with [`Self::DerivedFiles`], which could remove the evidence.
@@ -47,8 +47,8 @@ impl Damage {
     pub(super) const OF_METADATA: [Self; 3] =
         [Self::MetadataSnapshots, Self::MetadataSnapshotBit, Self::MetadataLogBit];
 
-    /// Damages the files, and returns the paths of those that it found.
-    pub(super) fn inflict(self, disk: &SimDisk, layout: &Layout, random: &Random) -> Vec<PathBuf> {
+    /// Applies the fault and returns the affected paths.
+    pub(super) fn inject(self, disk: &SimDisk, layout: &Layout, random: &Random) -> Vec<PathBuf> {
         let metadata = Path::new(layout.metadata_dir).join(METADATA_DIR);
         let is_snapshot = |name: &str| name.ends_with(".checkpoint") && name != BOOTSTRAP_SNAPSHOT;
         let is_segment = |name: &str| name.ends_with(".log");
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_hits_only_the_files_that_it_names() {
+    fn fault_affects_only_its_target_files() {
         let snapshot = "/data/__cluster_metadata-0/00000000000000000009-0000000001.checkpoint";
         let active = "/data/topic0-0/00000000000000000007.log";
         let spared = [
@@ -178,9 +178,10 @@ mod tests {
         for path in spared.iter().chain(&[snapshot, active]) {
             write(&disk, path, 10).unwrap();
         }
-        let inflict = |damage: Damage| damage.inflict(&disk, &Layout::single(), &Random::new(0));
-        assert_eq!(inflict(Damage::MetadataSnapshots), [Path::new(snapshot)]);
-        assert_eq!(inflict(Damage::ActiveSegment), [Path::new(active)]);
+        let inject =
+            |file_fault: FileFault| file_fault.inject(&disk, &Layout::single(), &Random::new(0));
+        assert_eq!(inject(FileFault::MetadataSnapshots), [Path::new(snapshot)]);
+        assert_eq!(inject(FileFault::ActiveSegment), [Path::new(active)]);
         let exists = |path: &str| disk.metadata(Path::new(path)).unwrap().is_some();
         assert!(spared.into_iter().all(exists) && !exists(snapshot) && !exists(active));
     }
@@ -195,11 +196,12 @@ mod tests {
             write(&disk, &path(base, "timeindex"), 10).unwrap();
         }
         write(&disk, &path(1, "txnindex"), 10).unwrap();
-        let inflict = |damage: Damage| damage.inflict(&disk, &Layout::single(), &Random::new(0));
+        let inject =
+            |file_fault: FileFault| file_fault.inject(&disk, &Layout::single(), &Random::new(0));
         let indexes = [path(1, "index"), path(1, "txnindex")].map(PathBuf::from);
-        assert_eq!(inflict(Damage::TransactionIndex), indexes);
-        assert_eq!(inflict(Damage::InnerSegment), [PathBuf::from(path(2, "log"))]);
-        assert!(inflict(Damage::InnerSegment).is_empty());
+        assert_eq!(inject(FileFault::TransactionIndex), indexes);
+        assert_eq!(inject(FileFault::InnerSegment), [PathBuf::from(path(2, "log"))]);
+        assert!(inject(FileFault::InnerSegment).is_empty());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What a member of a share group asks the leader of a partition.
+//! ShareFetch and ShareAcknowledge requests.
 
 use std::time::Duration;
 
@@ -12,21 +12,21 @@ use barnabas_wire::api::share_fetch::{
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
-use super::Sharer;
-use crate::client::Lost;
+use super::ShareConsumer;
+use crate::client::NoResponse;
 use crate::client::connection::Connection;
-use crate::history::{Acknowledged, Delivery, Intent, Partition, Span, Verdict};
+use crate::history::{AckIntent, AckOutcome, Acknowledged, Delivery, Partition, Span};
 
 const VERSION: i16 = 2;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const WAIT_MS: i32 = 500;
-/// Records that a member asks for at once, at most.
+/// Maximum records per fetch.
 const RECORDS_MAX: u64 = 20;
-/// The epochs with which a session begins and ends.
+/// Share session epochs that open and close a session.
 const FIRST: i32 = 0;
 const LAST: i32 = -1;
 
-/// What a member says of a record (`AcknowledgeType`).
+/// `AcknowledgeType` values.
 pub(super) const ACCEPT: i8 = 1;
 pub(super) const RELEASE: i8 = 2;
 pub(super) const REJECT: i8 = 3;
@@ -51,33 +51,33 @@ impl Session {
     }
 }
 
-impl Sharer {
+impl ShareConsumer {
     /// Finds the leader of one of the member's partitions.
-    pub(super) async fn begin_session(&mut self) -> Result<Session, Lost> {
+    pub(super) async fn open_session(&mut self) -> Result<Session, NoResponse> {
         let numbers = &self.membership.numbers;
         if numbers.is_empty() {
-            return Err(Lost);
+            return Err(NoResponse);
         }
         let number = self.router.random().pick(numbers);
         let partition = Partition::new(self.group.topic(), number);
         let connection = self.router.leader(&partition).await?;
-        let broker = self.router.leader_id(&partition).ok_or(Lost)?;
+        let broker = self.router.leader_id(&partition).ok_or(NoResponse)?;
         let topic_id = self.membership.topic_id;
         Ok(Session { partition, connection, topic_id, broker, epoch: FIRST })
     }
 
-    /// Ends the session, if there is one: the member gives back what it has.
-    pub(super) async fn end_session(&mut self) {
+    /// Closes the session, if any, which releases the acquired records.
+    pub(super) async fn close_session(&mut self) {
         if let Some(session) = self.session.take() {
             let _ = self.send(&session, LAST, Vec::new()).await;
         }
     }
 
-    /// Gets records.
+    /// Acquires records.
     pub(super) async fn fetch(
         &mut self,
         session: &mut Session,
-    ) -> Result<Vec<AcquiredRecords>, Lost> {
+    ) -> Result<Vec<AcquiredRecords>, NoResponse> {
         let (random, epoch) = (self.router.random(), session.next_epoch());
         let added = FetchTopic {
             topic_id: session.topic_id,
@@ -101,16 +101,16 @@ impl Sharer {
             ..ShareFetchRequest::default()
         };
         let since = Instant::now();
-        let answer = session.connection.call(VERSION, &request, REQUEST).await;
-        let answer = answer.inspect_err(|_| self.history.delivery_lost(&session.partition))?;
-        if answer.error_code != ErrorCode::NONE {
-            return Err(Lost);
+        let response = session.connection.call(VERSION, &request, REQUEST_TIMEOUT).await;
+        let response = response.inspect_err(|_| self.history.delivery_lost(&session.partition))?;
+        if response.error_code != ErrorCode::NONE {
+            return Err(NoResponse);
         }
         let given = Span::since(since);
-        let mut partitions = answer.responses.into_iter().flat_map(|topic| topic.partitions);
+        let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
         let Some(found) = partitions.next() else { return Ok(Vec::new()) };
         if found.error_code != ErrorCode::NONE {
-            return Err(Lost);
+            return Err(NoResponse);
         }
         for run in &found.acquired_records {
             let (member, broker) = (self.membership.id, session.broker);
@@ -122,37 +122,37 @@ impl Sharer {
         Ok(found.acquired_records)
     }
 
-    /// Says what became of records, all at once. Returns whether the member had them.
+    /// Acknowledges records in one request. The result shows whether the member held them.
     pub(super) async fn acknowledge(
         &mut self,
         session: &mut Session,
         intents: &[(i64, i8)],
-    ) -> Result<Verdict, Lost> {
+    ) -> Result<AckOutcome, NoResponse> {
         let batch = |(offset, kind): &(i64, i8)| AcknowledgementBatch {
             first_offset: *offset,
             last_offset: *offset,
             acknowledge_types: vec![*kind],
         };
         let (since, epoch) = (Instant::now(), session.next_epoch());
-        let answer = self.send(session, epoch, intents.iter().map(batch).collect()).await;
-        let code = answer.as_ref().ok().and_then(code_of);
-        let verdict = match code {
-            Some(ErrorCode::NONE) => Verdict::Kept,
-            Some(ErrorCode::INVALID_RECORD_STATE) => Verdict::NotHeld,
-            _ => Verdict::Unknown,
+        let response = self.send(session, epoch, intents.iter().map(batch).collect()).await;
+        let code = response.as_ref().ok().and_then(code_of);
+        let outcome = match code {
+            Some(ErrorCode::NONE) => AckOutcome::Applied,
+            Some(ErrorCode::INVALID_RECORD_STATE) => AckOutcome::NotHeld,
+            _ => AckOutcome::Unknown,
         };
-        let said = Span::since(since);
+        let interval = Span::since(since);
         for (offset, kind) in intents {
             let intent = match *kind {
-                RELEASE => Intent::Again,
-                RENEW => Intent::Renew,
-                _ => Intent::Done,
+                RELEASE => AckIntent::Release,
+                RENEW => AckIntent::Renew,
+                _ => AckIntent::Done,
             };
-            let acknowledged = Acknowledged { intent, said, verdict };
+            let acknowledged = Acknowledged { intent, interval, outcome };
             let member = self.membership.id;
             self.history.acknowledged(&session.partition, *offset, member, acknowledged);
         }
-        if verdict == Verdict::Unknown { Err(Lost) } else { Ok(verdict) }
+        if outcome == AckOutcome::Unknown { Err(NoResponse) } else { Ok(outcome) }
     }
 
     async fn send(
@@ -160,7 +160,7 @@ impl Sharer {
         session: &Session,
         share_session_epoch: i32,
         acknowledgement_batches: Vec<AcknowledgementBatch>,
-    ) -> Result<ShareAcknowledgeResponse, Lost> {
+    ) -> Result<ShareAcknowledgeResponse, NoResponse> {
         let is_renewal = |batch: &AcknowledgementBatch| batch.acknowledge_types.contains(&RENEW);
         let is_renew_ack = acknowledgement_batches.iter().any(is_renewal);
         let partition_index = session.partition.number;
@@ -173,12 +173,12 @@ impl Sharer {
             is_renew_ack,
             topics: if share_session_epoch == LAST { Vec::new() } else { vec![topic] },
         };
-        session.connection.call(VERSION, &request, REQUEST).await
+        session.connection.call(VERSION, &request, REQUEST_TIMEOUT).await
     }
 }
 
-/// What became of the acknowledgements of one partition; none if the session is over.
-fn code_of(answer: &ShareAcknowledgeResponse) -> Option<ErrorCode> {
-    let topic = answer.responses.first().filter(|_| answer.error_code == ErrorCode::NONE)?;
+/// The partition's error code, or `None` if the session has failed.
+fn code_of(response: &ShareAcknowledgeResponse) -> Option<ErrorCode> {
+    let topic = response.responses.first().filter(|_| response.error_code == ErrorCode::NONE)?;
     Some(topic.partitions.first()?.error_code)
 }

@@ -1,4 +1,4 @@
-//! An administrator who moves leadership between the replicas of some partitions.
+//! Admin client that rotates partition leadership.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use barnabas_wire::api::alter_partition_reassignments::{
 use tokio::sync::watch;
 
 use super::admin::elect_preferred;
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 
 const VERSION: i16 = 1;
-const REQUEST: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reorders replicas and elects the preferred leaders. Brokers keep running and stay connected, so
 /// requests to a former leader are still in flight. No other client may reassign these topics.
 #[derive(Debug)]
-pub struct Rotator {
+pub struct LeaderRotator {
     /// The client's connections.
     pub router: Router,
     /// Topics, each with the probability that a round includes it.
@@ -25,7 +25,7 @@ pub struct Rotator {
     pub stop: watch::Receiver<bool>,
 }
 
-impl Rotator {
+impl LeaderRotator {
     /// Runs until stopped.
     pub async fn run(mut self) {
         let pause_max_ms = self.router.random().pick(&[600, 1_500, 4_000]);
@@ -34,14 +34,14 @@ impl Rotator {
             tokio::time::sleep(pause).await;
             for (topic, probability) in self.topics.clone() {
                 if self.router.random().chance(probability) {
-                    // A round that fails is only a round without a change.
+                    // A failed rotation is harmless.
                     let _ = self.rotate(&topic).await;
                 }
             }
         }
     }
 
-    async fn rotate(&mut self, topic: &str) -> Result<(), Lost> {
+    async fn rotate(&mut self, topic: &str) -> Result<(), NoResponse> {
         let metadata = self.router.metadata(Some(topic)).await?;
         let mut partitions = Vec::new();
         for found in metadata.topics.into_iter().flat_map(|topic| topic.partitions) {
@@ -57,7 +57,7 @@ impl Rotator {
             topics: vec![ReassignableTopic { name: topic.to_owned(), partitions }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        self.router.any(VERSION, &request, REQUEST).await?;
+        self.router.any(VERSION, &request, REQUEST_TIMEOUT).await?;
         elect_preferred(&mut self.router, Some((topic, numbers))).await
     }
 }

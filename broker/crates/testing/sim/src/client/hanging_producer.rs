@@ -11,7 +11,7 @@ use barnabas_wire::api::produce::ProduceRequest;
 use tokio::sync::watch;
 
 use super::producer::produce_request;
-use super::{Lost, Router};
+use super::{NoResponse, Router};
 use crate::history::{History, Partition, Value};
 
 const TRANSACTIONAL_ID: &str = "abandoner";
@@ -19,23 +19,23 @@ const INIT_VERSION: i16 = 4;
 /// The last version with which a leader does not add the partition itself (KIP-890).
 const PRODUCE_VERSION: i16 = 11;
 const TIMEOUT_MS: i32 = 1_000;
-const REQUEST: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
-/// The only value that it writes. Other producers have lower numbers.
+/// The only value written. Other producers have lower numbers.
 const VALUE: Value = Value { producer: 60_000, number: 0 };
 
-/// Writes one record of a transaction that no coordinator knows.
+/// Writes one transactional record without registering the partition with the coordinator.
 #[derive(Debug)]
-pub struct Abandoner {
+pub struct HangingProducer {
     /// The client's connections.
     pub router: Router,
     /// Records the transaction, which must never be read as committed.
     pub history: Arc<History>,
-    /// The partition that it writes to.
+    /// The partition to produce to.
     pub partition: Partition,
 }
 
-impl Abandoner {
+impl HangingProducer {
     /// Runs until the record is acknowledged, or until stopped.
     pub async fn run(mut self, stop: watch::Receiver<bool>) {
         self.history.transaction_begins(vec![VALUE]);
@@ -51,26 +51,26 @@ impl Abandoner {
             {
                 return;
             }
-            self.router.forget_coordinator(TRANSACTIONAL_ID);
-            self.router.forget_leader(&self.partition);
+            self.router.invalidate_coordinator(TRANSACTIONAL_ID);
+            self.router.invalidate_leader(&self.partition);
             tokio::time::sleep(BACKOFF).await;
         }
     }
 
-    async fn init(&mut self) -> Result<ProducerFields, Lost> {
+    async fn init(&mut self) -> Result<ProducerFields, NoResponse> {
         let request = InitProducerIdRequest {
             transactional_id: Some(TRANSACTIONAL_ID.to_owned()),
             transaction_timeout_ms: TIMEOUT_MS,
             ..InitProducerIdRequest::default()
         };
-        let coordinator = self.router.coordinator_of_transactions(TRANSACTIONAL_ID).await?;
-        let response = coordinator.call(INIT_VERSION, &request, REQUEST).await?;
+        let coordinator = self.router.txn_coordinator(TRANSACTIONAL_ID).await?;
+        let response = coordinator.call(INIT_VERSION, &request, REQUEST_TIMEOUT).await?;
         let (id, epoch) = (response.producer_id, response.producer_epoch);
         let fields = ProducerFields { id, epoch, base_sequence: 0 };
-        (response.error_code == ErrorCode::NONE).then_some(fields).ok_or(Lost)
+        (response.error_code == ErrorCode::NONE).then_some(fields).ok_or(NoResponse)
     }
 
-    async fn write(&mut self, producer: ProducerFields) -> Result<(), Lost> {
+    async fn write(&mut self, producer: ProducerFields) -> Result<(), NoResponse> {
         let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
         let mut batch = BatchBuilder::new(options);
         batch.append(VALUE.timestamp_ms(), None, Some(VALUE.to_string().as_bytes()));
@@ -79,9 +79,10 @@ impl Abandoner {
             ..produce_request(&self.partition, -1, batch)
         };
         let leader = self.router.leader(&self.partition).await?;
-        let response = leader.call(PRODUCE_VERSION, &request, REQUEST).await?;
+        let response = leader.call(PRODUCE_VERSION, &request, REQUEST_TIMEOUT).await?;
         let result = response.responses.first().and_then(|topic| topic.partition_responses.first());
-        let written = result.filter(|result| result.error_code == ErrorCode::NONE).ok_or(Lost)?;
+        let written =
+            result.filter(|result| result.error_code == ErrorCode::NONE).ok_or(NoResponse)?;
         self.history.transaction_written(&self.partition, written.base_offset + 1);
         Ok(())
     }

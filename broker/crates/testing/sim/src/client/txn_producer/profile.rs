@@ -1,8 +1,8 @@
-//! How transactional producers differ from each other.
+//! Behavior profiles of transactional producers.
 
 /// The shape of a producer's transactions.
 #[derive(Clone, Copy, Debug)]
-pub struct Habits {
+pub struct TxnProfile {
     /// Whether a client from before KIP-890 uses one epoch for many transactions, as librdkafka and
     /// Java before 4.0 do. Otherwise it calls InitProducerId before each.
     pub keeps_epoch: bool,
@@ -23,7 +23,7 @@ pub struct Habits {
     pub timeout_ms: i32,
 }
 
-impl Default for Habits {
+impl Default for TxnProfile {
     fn default() -> Self {
         Self {
             keeps_epoch: false,
