@@ -96,7 +96,7 @@ fn a_node_rejects_tls_configs_that_it_cannot_use() {
         ("ssl.keystore.location", missing.as_str(), Some("cannot read")),
         ("ssl.keystore.location", ca.as_str(), Some("has no key")),
         ("ssl.truststore.location", missing.as_str(), Some("cannot read")),
-        ("ssl.keystore.key", "text", Some("keep either the file or the texts")),
+        ("ssl.keystore.key", "text", Some("keep either the file or the inline PEM")),
         ("ssl.cipher.suites", "TLS_RSA_WITH_AES_128_CBC_SHA", Some("is not supported")),
         ("ssl.keystore.location", padded.as_str(), None),
     ];

@@ -44,7 +44,8 @@ const SECURE: &Protocols = &[("PLAINTEXT", "SASL_SSL"), ("CONTROLLER", "SSL")];
 /// What a node logs when one does not let another in, or a client.
 const FAILURES: &[&str] = &[
     "no TLS with",
-    "a TLS handshake took too long",
+    "TLS handshake with another node failed",
+    "TLS handshake timed out",
     "failed to authenticate to peer",
     "failed to re-authenticate to peer",
 ];

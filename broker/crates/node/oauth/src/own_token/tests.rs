@@ -139,7 +139,7 @@ async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_shown() {
         ("401 Unauthorized", "", "check the address, the client id"),
         ("302 Found", "", "302"),
         ("503 Service Unavailable", "", "503"),
-        ("200 OK", r#"{"access_token": "opaque"}"#, "brokers refuse"),
+        ("200 OK", r#"{"access_token": "opaque"}"#, "invalid token"),
         ("200 OK", &big, "longer than"),
     ];
     for (status, body, reason) in failures {

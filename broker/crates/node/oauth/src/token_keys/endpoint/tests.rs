@@ -157,7 +157,7 @@ async fn an_issuer_that_fails_is_asked_again_and_the_old_keys_stay() {
     let failures = [
         ("302 Found", "", "302"),
         ("503 Service Unavailable", "", "503"),
-        ("200 OK", "{}", "no JSON Web Key Set"),
+        ("200 OK", "{}", "not a JSON Web Key Set"),
         ("200 OK", &big, "longer than"),
     ];
     for (status, body, reason) in failures {

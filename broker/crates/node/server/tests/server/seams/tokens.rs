@@ -78,8 +78,8 @@ async fn a_token_that_is_not_for_this_broker_leads_nowhere() {
     let unsigned = token(&key, valid);
     let (unsigned, _) = unsigned.rsplit_once('.').expect("three parts");
     let cases = [
-        (token(&other, valid), "none of the keys has signed it"),
-        (format!("{unsigned}."), "none of the keys has signed it"),
+        (token(&other, valid), "its signature is invalid"),
+        (format!("{unsigned}."), "its signature is invalid"),
         (token(&key, &valid.replace("kafka", "web")), "audience"),
         (token(&key, &valid.replace("160", "60")), "expired"),
     ];
