@@ -259,7 +259,7 @@ impl Nemesis {
             }
             FaultAction::Reset => links::reset(cluster, index, &self.random),
             FaultAction::Flaky => {
-                links::flaky(cluster, index, self.duration(5_000..30_000), &self.random)
+                links::flaky(cluster, index, self.duration(5_000..30_000), &self.random);
             }
             FaultAction::Narrow => {
                 links::narrow(cluster, index, self.duration(1_000..15_000), &self.random);

@@ -136,7 +136,7 @@ impl Maintenance {
             }
             // A voter must not come back with its directory id and without its log.
             MaintenanceTask::DiscardMetadata if host.is_controller() => {
-                self.replace(host, metadata_dir)
+                self.replace(host, metadata_dir);
             }
             MaintenanceTask::DiscardMetadata => {
                 let log = Path::new(metadata_dir).join(METADATA_DIR);

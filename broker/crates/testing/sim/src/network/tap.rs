@@ -191,7 +191,7 @@ impl Tap {
                 events.extend(changes(request, &response));
             }
             PendingRequest::Voters(change) => {
-                events.extend(voters_changed(change, version, &mut decoder))
+                events.extend(voters_changed(change, version, &mut decoder));
             }
             PendingRequest::ForwardedVoters(change, forwarded_version) => {
                 ResponseHeader::decode(&mut decoder, ApiKey::Envelope, version).ok()?;
