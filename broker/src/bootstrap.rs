@@ -22,7 +22,7 @@ const DYNAMIC_QUORUM_LEVEL: i16 = 21;
 /// The snapshot that formatting writes.
 const BOOTSTRAP_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 
-/// What formatting writes to `bootstrap.checkpoint`.
+/// The contents of `bootstrap.checkpoint`.
 #[derive(Clone, Debug)]
 pub(crate) struct Bootstrap {
     pub(crate) version: MetadataVersion,
@@ -43,7 +43,7 @@ impl Bootstrap {
         arguments: &BootstrapArguments,
         is_dynamic_quorum: bool,
     ) -> Result<Self, StartError> {
-        let features = Self::of_features(arguments, is_dynamic_quorum);
+        let features = Self::from_features(arguments, is_dynamic_quorum);
         let mut bootstrap = features.map_err(StartError::Features)?;
         for user in &arguments.add_scram {
             bootstrap.add_user(scram::record(user)?)?;
@@ -63,7 +63,7 @@ impl Bootstrap {
         Ok(())
     }
 
-    fn of_features(arguments: &BootstrapArguments, is_dynamic: bool) -> Result<Self, String> {
+    fn from_features(arguments: &BootstrapArguments, is_dynamic: bool) -> Result<Self, String> {
         let mut levels = parse_levels(&arguments.features)?;
         let release = arguments.release_version.as_deref();
         let version = metadata_version(release, levels.remove(METADATA_VERSION))?;

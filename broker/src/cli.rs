@@ -1,4 +1,4 @@
-//! The command line.
+//! Command-line arguments.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -19,33 +19,33 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Runs a node until SIGTERM or SIGINT.
+    /// Run a node until SIGTERM or SIGINT.
     ///
-    /// The log directories must be formatted: by `format`, or here when --cluster-id is given.
+    /// The log directories must be formatted. Run `format` first, or pass --cluster-id.
     Run(RunArguments),
-    /// Prepares the log directories of a node for a cluster.
+    /// Format a node's log directories.
     ///
-    /// Writes meta.properties and bootstrap.checkpoint, as `kafka-storage.sh format` does.
+    /// Writes meta.properties and bootstrap.checkpoint, like `kafka-storage.sh format`.
     Format(FormatArguments),
-    /// Runs a broker for development; no configuration is needed.
+    /// Run a single-node development broker that needs no configuration.
     Dev(DevArguments),
-    /// Runs a node in a container, configured by KAFKA_... variables as the image apache/kafka is.
+    /// Run a node configured by KAFKA_* environment variables, like the apache/kafka image.
     Container(ContainerArguments),
-    /// Prints a new id, for a cluster or a directory.
+    /// Print a random UUID for use as a cluster or directory ID.
     RandomUuid,
-    /// Prints the version.
+    /// Print the version.
     Version,
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Source {
-    /// The properties file, with Kafka's names (docs/configuration.md).
+pub(crate) struct ConfigSource {
+    /// Kafka properties file (see docs/configuration.md).
     #[arg(short = 'c', long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Sets one property over the file; can be repeated.
+    /// Override a property from the file. Can be repeated.
     #[arg(long = "override", value_name = "NAME=VALUE")]
     pub(crate) overrides: Vec<String>,
-    /// Logs properties that no config has the name of, instead of refusing them.
+    /// Log unknown properties instead of rejecting them.
     #[arg(long)]
     pub(crate) ignore_unknown: bool,
 }
@@ -53,39 +53,38 @@ pub(crate) struct Source {
 #[derive(Debug, Args)]
 pub(crate) struct RunArguments {
     #[command(flatten)]
-    pub(crate) source: Source,
-    /// The cluster that the node belongs to: empty log directories are formatted for it, those of
-    /// another cluster are refused.
+    pub(crate) source: ConfigSource,
+    /// Cluster ID. Empty log directories are formatted with this ID, and directories of another
+    /// cluster are rejected.
     #[arg(long, value_name = "ID")]
     pub(crate) cluster_id: Option<String>,
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
-    /// A file that somebody writes the broker's rack into once it is known (`-` for none): the
-    /// start waits a minute for it. Can be repeated; the first that has text counts.
+    /// Read broker.rack from this file (`-` in the file means no rack). Startup waits up to 60
+    /// seconds for content. Can be repeated; the first non-empty file is used.
     #[arg(long = "rack-file", value_name = "FILE")]
     pub(crate) rack_files: Vec<PathBuf>,
-    /// A file that somebody writes advertised.listeners into once the addresses are known: the
-    /// start waits a minute for it, and then does with what is configured.
+    /// Read advertised.listeners from this file. Startup waits up to 60 seconds for content, then
+    /// falls back to the configured value.
     #[arg(long = "advertised-file", value_name = "FILE")]
     pub(crate) advertised_file: Option<PathBuf>,
-    /// Address of /livez, /readyz and /metrics; the same as barnabas.http.listener.
+    /// Address for /livez, /readyz and /metrics. Overrides barnabas.http.listener.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) http: Option<SocketAddr>,
 }
 
-/// Who votes first in a dynamic quorum; nothing of it for static voters.
+/// The initial voters of a dynamic quorum. Not allowed with static voters.
 #[derive(Clone, Debug, Default, Args)]
 #[group(multiple = false)]
 pub(crate) struct VoterArguments {
-    /// Empty directories: this controller is the only voter.
+    /// When formatting, make this controller the only voter.
     #[arg(short = 's', long)]
     pub(crate) standalone: bool,
-    /// Empty directories: these controllers are the voters, as ID@HOST:PORT:DIRECTORY-ID,... The
-    /// same on every node. An empty list is none.
+    /// When formatting, set the initial voters: ID@HOST:PORT:DIRECTORY-ID,... Use the same list on
+    /// every node. An empty list sets no initial voters.
     #[arg(short = 'I', long, value_name = "VOTERS", value_delimiter = ',')]
     pub(crate) initial_controllers: Vec<String>,
-    /// Empty directories: the voters are those of the running quorum, which this controller may
-    /// join.
+    /// When formatting, set no initial voters. Use this to join an existing quorum.
     #[arg(short = 'N', long)]
     pub(crate) no_initial_controllers: bool,
 }
@@ -100,16 +99,16 @@ impl VoterArguments {
 #[derive(Debug, Args)]
 pub(crate) struct FormatArguments {
     #[command(flatten)]
-    pub(crate) source: Source,
-    /// Id of the cluster, the same for all its nodes, as `random-uuid` prints one.
+    pub(crate) source: ConfigSource,
+    /// Cluster ID, the same on all nodes. Generate it with `random-uuid`.
     #[arg(short = 't', long, value_name = "ID")]
     pub(crate) cluster_id: String,
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
     #[command(flatten)]
     pub(crate) bootstrap: BootstrapArguments,
-    /// Leaves log directories alone that are formatted for this cluster and node already. They get
-    /// no users either.
+    /// Skip log directories that are already formatted for this cluster and node. --add-scram does
+    /// not apply to them.
     #[arg(short = 'g', long)]
     pub(crate) ignore_formatted: bool,
 }
@@ -117,16 +116,16 @@ pub(crate) struct FormatArguments {
 /// The feature levels and users that a new cluster starts with.
 #[derive(Debug, Default, Args)]
 pub(crate) struct BootstrapArguments {
-    /// The Apache Kafka release whose feature levels the cluster starts with, as 4.1 or 4.1-IV1.
-    /// The default is the latest.
+    /// Apache Kafka release that sets the initial feature levels, such as 4.1 or 4.1-IV1. Defaults
+    /// to the latest.
     #[arg(short = 'r', long, value_name = "VERSION")]
     pub(crate) release_version: Option<String>,
-    /// The initial level of one feature, as group.version=1; can be repeated.
+    /// Initial level of a feature, such as group.version=1. Can be repeated.
     #[arg(short = 'f', long = "feature", value_name = "NAME=LEVEL")]
     pub(crate) features: Vec<String>,
-    /// A user of the new cluster, as SCRAM-SHA-256=[name=alice,password=…], or with
-    /// saltedpassword, salt and iterations; can be repeated. Others on the machine can see what
-    /// is typed here.
+    /// Add a SCRAM credential, such as SCRAM-SHA-256=[name=alice,password=…]. Also accepts
+    /// saltedpassword, salt and iterations. Can be repeated. The value is visible to other users of
+    /// this machine.
     #[arg(short = 'S', long, value_name = "CREDENTIAL", value_parser = secret)]
     pub(crate) add_scram: Vec<Secret>,
 }
@@ -143,45 +142,45 @@ fn secret(text: &str) -> Result<Secret, Infallible> {
 
 #[derive(Debug, Args)]
 pub(crate) struct DevArguments {
-    /// Where the data is kept; created if it does not exist.
+    /// Data directory. Created if it does not exist.
     #[arg(long, value_name = "DIRECTORY", default_value = "barnabas-data")]
     pub(crate) dir: PathBuf,
-    /// Address to listen on. With 0.0.0.0, as in a container, clients are told to use localhost.
+    /// Address to listen on. With 0.0.0.0, as in a container, the broker advertises localhost.
     #[arg(long, value_name = "ADDRESS", default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     pub(crate) listen: IpAddr,
-    /// Port of the broker; 0 takes a free one.
+    /// Broker port. Use 0 to pick a free port.
     #[arg(long, default_value_t = 9092)]
     pub(crate) port: u16,
-    /// Address of /livez, /readyz and /metrics; none if absent.
+    /// Address for /livez, /readyz and /metrics. Disabled by default.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) http: Option<SocketAddr>,
-    /// Port of the page with topics, records and groups, for browsers on this machine. Without it
-    /// 9080 or, if that is taken, a free one.
+    /// Port of the localhost web page that shows topics, records and groups. Defaults to 9080, or
+    /// to a free port if 9080 is in use.
     #[arg(long, value_name = "PORT")]
     pub(crate) page_port: Option<u16>,
-    /// Sets one property; can be repeated.
+    /// Override a property. Can be repeated.
     #[arg(long = "override", value_name = "NAME=VALUE")]
     pub(crate) overrides: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct LogArguments {
-    /// What is logged to standard error: a level, or targets with levels as in
-    /// `warn,barnabas_server=debug`.
+    /// Log filter: a level, or per-target levels such as `warn,barnabas_server=debug`. Logs are
+    /// written to standard error.
     #[arg(long, global = true, env = "BARNABAS_LOG", value_name = "FILTER")]
     #[arg(default_value = "warn,barnabas_broker=info,barnabas_server::audit=info,\
                            barnabas_server::cluster_events=info,barnabas_server::tls=info")]
     pub(crate) log: String,
-    /// How it is logged; text on a terminal, JSON otherwise.
+    /// Log format. Defaults to text on a terminal, and to JSON otherwise.
     #[arg(long, global = true, env = "BARNABAS_LOG_FORMAT", value_name = "FORMAT")]
     pub(crate) log_format: Option<LogFormat>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// Lines for people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -197,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_operator_s_command_line_is_understood() {
+    fn parses_arguments_passed_by_operator() {
         let cli = Cli::try_parse_from([
             "barnabas-broker",
             "run",

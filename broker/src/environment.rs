@@ -1,5 +1,5 @@
-//! The configuration of a container: what its environment variables say, by the rules of the image
-//! `apache/kafka`. A compose file for that image or for `bitnami/kafka` starts this broker, too.
+//! Configures a container from environment variables, following the `apache/kafka` image. Compose
+//! files for that image or for `bitnami/kafka` also work with this broker.
 
 mod bitnami;
 mod existing_data;
@@ -21,18 +21,18 @@ use crate::voters::FirstVoters;
 use bitnami::Bitnami;
 use format_arguments::FormatOptions;
 
-/// A properties file that somebody may mount. Variables win over it.
+/// An optional mounted properties file. Variables take precedence.
 const MOUNTED: &str = "mnt/shared/config/server.properties";
-/// Where the files are that [`FILES`] name.
+/// The directory of the files that [`FILES`] refers to.
 const SECRETS: &str = "etc/kafka/secrets";
 const PREFIX: &str = "KAFKA_";
-/// The cluster id of containers that are given none: several have to agree on it.
+/// The default cluster ID. Fixed, so that multiple containers can form a cluster.
 const CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The log directory of a container without settings.
 const DEFAULT_LOG_DIR: &str = "/tmp/kraft-combined-logs";
 
 /// Variables that are for the JVM, its logs or the image.
-const NO_CONFIGS: [&str; 11] = [
+const NON_CONFIG_VARIABLES: [&str; 11] = [
     "KAFKA_GC_LOG_OPTS",
     "KAFKA_HEAP_OPTS",
     "KAFKA_JMX_HOSTNAME",
@@ -46,11 +46,11 @@ const NO_CONFIGS: [&str; 11] = [
     "KAFKA_VERSION",
 ];
 
-/// Makes a value of the path of a file.
-type Read = fn(PathBuf) -> Value;
+/// Converts a file path to a config value.
+type ToValue = fn(PathBuf) -> Value;
 
-/// Variables that name a file in [`SECRETS`], with the config that it is for.
-const FILES: [(&str, &str, Read); 5] = [
+/// Variables that name a file in [`SECRETS`], and the configs that they set.
+const FILES: [(&str, &str, ToValue); 5] = [
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password", Value::ContentOf),
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location", Value::Path),
     ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password", Value::ContentOf),
@@ -58,7 +58,7 @@ const FILES: [(&str, &str, Read); 5] = [
     ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location", Value::Path),
 ];
 
-/// What a container is that nobody configures: one node, for clients on the same host.
+/// Defaults for an unconfigured container: a single node for clients on the same host.
 const DEFAULTS: [(&str, &str); 7] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
@@ -69,7 +69,7 @@ const DEFAULTS: [(&str, &str); 7] = [
     ("log.dirs", DEFAULT_LOG_DIR),
 ];
 
-/// Configs of the internal topics that are 1 in such a container.
+/// Internal topic configs that default to 1 in an unconfigured container.
 const SINGLE_REPLICA: [&str; 5] = [
     "offsets.topic.replication.factor",
     "transaction.state.log.replication.factor",
@@ -81,7 +81,7 @@ const SINGLE_REPLICA: [&str; 5] = [
 /// The environment variables of a process, by name.
 pub(crate) type Variables = BTreeMap<String, String>;
 
-/// What a container starts with. All but `config` matter only to empty log directories.
+/// A container's startup settings. All fields except `config` apply only to formatting.
 #[derive(Debug)]
 pub(crate) struct Container {
     pub(crate) config: BrokerConfig,
@@ -102,7 +102,7 @@ struct Setting {
 enum Value {
     Text(String),
     Path(PathBuf),
-    /// A password, without the end of its line.
+    /// The contents of a password file, without trailing newlines.
     ContentOf(PathBuf),
 }
 
@@ -152,13 +152,13 @@ impl Container {
         let voters = FirstVoters::new(&voters, &config)?;
         let mut bootstrap = Bootstrap::new(&options.bootstrap, is_dynamic)?;
         users.into_iter().try_for_each(|user| bootstrap.add_user(user))?;
-        let of_bitnami = bitnami.as_ref().and_then(Bitnami::cluster_id);
-        let cluster_id = non_empty(variables, "CLUSTER_ID").or(of_bitnami).unwrap_or(CLUSTER_ID);
+        let bitnami_id = bitnami.as_ref().and_then(Bitnami::cluster_id);
+        let cluster_id = non_empty(variables, "CLUSTER_ID").or(bitnami_id).unwrap_or(CLUSTER_ID);
         Ok(Self { config, cluster_id: cluster_id.to_owned(), voters, bootstrap })
     }
 }
 
-/// Those of this process. One that is not UTF-8 is none of ours.
+/// Returns this process's environment, skipping variables that are not UTF-8.
 pub(crate) fn variables() -> Variables {
     let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
         Some((name.into_string().ok()?, value.into_string().ok()?))
@@ -185,17 +185,17 @@ fn settings_with(
     variables: &Variables,
     root: &Path,
 ) -> Result<Settings, SettingsError> {
-    // Apache Kafka ignores unknown configs, and Kubernetes adds variables for Services, such as
-    // KAFKA_PORT for one named kafka.
+    // Apache Kafka ignores unknown configs, and Kubernetes injects variables such as KAFKA_PORT for
+    // a Service named kafka.
     let mut settings = match files.iter().find(|path| path.exists()) {
         Some(path) => Settings::read(path, Unknown::Ignore)?,
         None => Settings::new(Unknown::Ignore),
     };
-    for Setting { variable, name, value } in named(variables) {
+    for Setting { variable, name, value } in variable_settings(variables) {
         settings.apply_variable(&variable, &name, &value.read()?)?;
     }
-    // Apache's image reads these variables only for a listener with SSL at the end of its name.
-    // For other names they fill gaps, if their files exist.
+    // Apache's image reads these variables only if a listener name ends in SSL. Otherwise, use them
+    // as defaults if their files exist.
     let advertised = non_empty(variables, "KAFKA_ADVERTISED_LISTENERS");
     let is_required = advertised.is_some_and(|listeners| listeners.contains("SSL://"));
     let has_any = !settings.values().is_empty();
@@ -219,12 +219,12 @@ fn has_store(settings: &Settings, name: &str) -> bool {
     settings.values().keys().any(|key| key == name || key.ends_with(inline))
 }
 
-/// What the variables set, by `KafkaDockerWrapper` and the scripts around it.
-fn named(variables: &Variables) -> Vec<Setting> {
+/// Maps variables to settings, as `KafkaDockerWrapper` and its scripts do.
+fn variable_settings(variables: &Variables) -> Vec<Setting> {
     let is_file = |name: &str| FILES.iter().any(|(variable, ..)| *variable == name);
     let plain = variables.iter().filter_map(|(variable, value)| {
         let rest = variable.strip_prefix(PREFIX)?;
-        let is_other = NO_CONFIGS.contains(&variable.as_str()) || bitnami::owns(variable);
+        let is_other = NON_CONFIG_VARIABLES.contains(&variable.as_str()) || bitnami::owns(variable);
         let is_config = !is_other && !is_file(variable);
         is_config.then(|| setting(variable, &config_name(rest), Value::Text(value.clone())))
     });
@@ -244,7 +244,7 @@ fn non_empty<'a>(variables: &'a Variables, name: &str) -> Option<&'a str> {
     variables.get(name).map(String::as_str).filter(|value| !value.is_empty())
 }
 
-/// Sets a config unless it is set.
+/// Sets a config unless it already has a value.
 fn set_default(settings: &mut Settings, name: &str, value: &str) -> Result<(), SettingsError> {
     if settings.values().contains_key(name) {
         return Ok(());
@@ -261,7 +261,7 @@ fn config_name(rest: &str) -> String {
     rest.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_")
 }
 
-/// `A://host:1,B://[::1]:2` as `A://0.0.0.0:1,B://0.0.0.0:2`.
+/// Converts `A://host:1,B://[::1]:2` to `A://0.0.0.0:1,B://0.0.0.0:2`.
 fn on_all_addresses(advertised: &str) -> String {
     let listener = |text: &str| {
         let parts = text.split_once("://").zip(text.rsplit_once(':'));

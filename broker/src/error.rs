@@ -1,4 +1,4 @@
-//! Why the broker does not start or stops: each says the cause and the next step.
+//! Fatal errors. Each message states the cause and the next step.
 
 use std::io;
 use std::net::SocketAddr;
@@ -18,9 +18,9 @@ use thiserror::Error;
 
 use crate::scram::AddScramError;
 
-/// Why a node does not start or stop.
+/// An error that prevents startup or stops a node.
 #[derive(Debug, Error)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the error messages document the variants")]
 pub enum StartError {
     #[error(transparent)]
     Settings(#[from] SettingsError),
@@ -46,11 +46,11 @@ pub enum StartError {
     NoLogDir,
     #[error(transparent)]
     LogDirs(#[from] DirectoryFailure),
-    #[error("a log could not be closed, it will be recovered at the next start: {0}")]
+    #[error("failed to close a log; it will be recovered at the next start: {0}")]
     Close(LogError),
     #[error(
-        "{0:?} is not a cluster id: expected letters, digits, - and _, at most 64; \
-         by custom 22 characters of base64"
+        "{0:?} is not a cluster id: expected up to 64 letters, digits, - and _ (usually 22 \
+         base64 characters)"
     )]
     ClusterId(String),
     #[error(
@@ -60,25 +60,24 @@ pub enum StartError {
     )]
     NotFormatted(PathBuf),
     #[error(
-        "{} is formatted already: add --ignore-formatted to leave it as it is, \
-         or remove its data first",
+        "{} is already formatted: add --ignore-formatted to skip it, or remove its data first",
         .0.display()
     )]
     AlreadyFormatted(PathBuf),
     #[error(
-        "the metadata log is in {}, but is expected in {}: set metadata.log.dir to where it is \
-         (without it, the first of log.dirs counts)",
+        "the metadata log is in {}, but is expected in {}: set metadata.log.dir to its location \
+         (the default is the first of log.dirs)",
         .found.display(), .expected.display()
     )]
-    MetadataElsewhere { found: PathBuf, expected: PathBuf },
-    #[error("the voters of the metadata quorum: {0}")]
+    MetadataDirMismatch { found: PathBuf, expected: PathBuf },
+    #[error("invalid initial voters: {0}")]
     Voters(String),
     #[error(
-        "an empty metadata directory needs to know who votes: add --standalone if this is the only \
-         controller, --initial-controllers for several that begin together, \
-         --no-initial-controllers to join a quorum that runs, or set controller.quorum.voters"
+        "formatting the metadata directory requires initial voters: use --standalone for a \
+         single controller, --initial-controllers for several, --no-initial-controllers to join \
+         an existing quorum, or set controller.quorum.voters"
     )]
-    VotersUnsaid,
+    VotersUnspecified,
     #[error("cannot format: {0}")]
     Features(String),
     #[error(
@@ -95,15 +94,15 @@ pub enum StartError {
     UnsupportedLevel { dir: PathBuf, name: String, feature_level: i16 },
     #[error("--add-scram: {0}")]
     AddScram(#[from] AddScramError),
-    #[error("log filter {0:?}: {1}")]
+    #[error("invalid log filter {0:?}: {1}")]
     LogFilter(String, String),
     #[error(
-        "cannot listen on {address} ({name}): {source}; another address is set by listeners, \
-         or with `dev` by --port"
+        "cannot listen on {address} ({name}): {source}; change the address in listeners, or use \
+         --port with `dev`"
     )]
     Listen { name: String, address: String, source: io::Error },
     #[error("cannot serve HTTP on {address}: {source}")]
     Http { address: SocketAddr, source: io::Error },
-    #[error("cannot start the runtime: {0}")]
+    #[error("failed to start the runtime: {0}")]
     Runtime(io::Error),
 }

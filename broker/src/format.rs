@@ -1,4 +1,4 @@
-//! Preparing log directories for a cluster.
+//! Formats log directories.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;
 
 use crate::bootstrap::Bootstrap;
-use crate::cli::{FormatArguments, Source};
+use crate::cli::{ConfigSource, FormatArguments};
 use crate::environment;
 use crate::error::StartError;
 use crate::voters::FirstVoters;
@@ -22,9 +22,9 @@ const CLUSTER_ID_MAX: usize = 64;
 /// A log directory that is ready for use.
 #[derive(Clone, Debug)]
 pub struct Formatted {
-    /// Where it is.
+    /// The directory's path.
     pub path: PathBuf,
-    /// Its `meta.properties`.
+    /// The contents of `meta.properties`.
     pub meta: MetaProperties,
 }
 
@@ -62,22 +62,23 @@ pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Only a new metadata directory takes users. As in Apache Kafka, that is no failure: scripts may
-/// format before each start.
+/// Users can only be added to a new metadata directory. As in Apache Kafka, this is not an error,
+/// because scripts may run `format` before each start.
 fn warn_of_missing_users(dir: &Path) {
-    // Not a log line: whoever typed the command reads it.
+    // User-facing output, so bypass the logger.
     let _ = writeln!(
         std::io::stderr(),
-        "warning: {} is formatted already, so the users of --add-scram were not added. While the \
-         cluster runs, add them with `kafka-configs.sh --bootstrap-server HOST:PORT --alter \
-         --entity-type users --entity-name NAME --add-config 'SCRAM-SHA-512=[password=PASSWORD]'`. \
-         If the node has never run, remove its data and format it again.",
+        "warning: {} is already formatted, so the --add-scram users were not added. Add them to \
+         the running cluster with `kafka-configs.sh --bootstrap-server HOST:PORT --alter \
+         --entity-type users --entity-name NAME --add-config \
+         'SCRAM-SHA-512=[password=PASSWORD]'`. If the node has never run, remove its data and \
+         format it again.",
         dir.display()
     );
 }
 
-/// The configuration that a file and its overrides give.
-pub(crate) fn read(source: &Source) -> Result<BrokerConfig, StartError> {
+/// Reads the config file and applies the overrides.
+pub(crate) fn read(source: &ConfigSource) -> Result<BrokerConfig, StartError> {
     let unknown = if source.ignore_unknown { Unknown::Ignore } else { Unknown::Refuse };
     let mut settings = Settings::read(&source.config, unknown)?;
     for text in &source.overrides {
@@ -87,14 +88,14 @@ pub(crate) fn read(source: &Source) -> Result<BrokerConfig, StartError> {
     Ok(BrokerConfig::new(settings)?)
 }
 
-/// The node's directories, each formatted for it: those that are not are, when the cluster is
-/// known; the first voters matter to a metadata directory that is empty. One that cannot be read
-/// or written is left out: the node starts without it, as Kafka does, unless it holds the metadata
-/// log or no other is left.
+/// Returns the node's log directories, formatting empty directories if the cluster ID is known.
+/// `voters` applies only to an empty metadata directory. As in Kafka, directories with I/O errors
+/// are skipped.
 ///
 /// # Errors
-/// If a directory belongs to another node or cluster, or the disk fails that a node cannot do
-/// without.
+///
+/// Fails if a directory belongs to another node or cluster, or if the metadata directory or all log
+/// directories are unusable.
 pub fn prepare(
     disk: &dyn Disk,
     config: &BrokerConfig,
@@ -104,7 +105,7 @@ pub fn prepare(
     prepare_with(disk, config, cluster_id, voters, &Bootstrap::default())
 }
 
-/// [`prepare`], with the records that empty directories get.
+/// Like [`prepare`], with custom bootstrap records.
 pub(crate) fn prepare_with(
     disk: &dyn Disk,
     config: &BrokerConfig,
@@ -122,7 +123,7 @@ pub(crate) fn prepare_with(
         match MetaProperties::load(disk, &dir) {
             Ok(Some(meta)) => formatted.push((dir, meta)),
             Ok(None) => missing.push(dir),
-            Err(MetaPropertiesError::Disk(error)) => do_without(config, &dir, error)?,
+            Err(MetaPropertiesError::Disk(error)) => skip_failed_dir(config, &dir, error)?,
             Err(error) => return Err(error.into()),
         }
     }
@@ -141,7 +142,7 @@ pub(crate) fn prepare_with(
                 tracing::info!(dir = %path, cluster_id, "formatted an empty log directory");
                 formatted.push((dir, meta));
             }
-            Err(StartError::Disk(error)) => do_without(config, &dir, error)?,
+            Err(StartError::Disk(error)) => skip_failed_dir(config, &dir, error)?,
             Err(error) => return Err(error),
         }
     }
@@ -153,28 +154,28 @@ pub(crate) fn prepare_with(
     Ok(formatted.into_iter().map(|(path, meta)| Formatted { path, meta }).collect())
 }
 
-/// A controller that is formatted without voters would wait for a quorum that nobody began.
+/// A controller formatted without voters would wait forever for a quorum.
 fn check_voters(voters: &FirstVoters) -> Result<(), StartError> {
-    if *voters == FirstVoters::Unsaid { Err(StartError::VotersUnsaid) } else { Ok(()) }
+    if *voters == FirstVoters::Unspecified { Err(StartError::VotersUnspecified) } else { Ok(()) }
 }
 
-/// The metadata log lies in the first of `log.dirs`, unless `metadata.log.dir` is set. A node that
-/// looked for it elsewhere would begin with an empty one: without its vote, alone even without its
-/// topics.
+/// Fails if the metadata log is outside `metadata.log.dir` (by default the first of `log.dirs`).
+/// The node would otherwise start with an empty log and lose its vote. A single node would also
+/// lose its topics.
 fn check_metadata_dir(disk: &dyn Disk, config: &BrokerConfig) -> Result<(), StartError> {
     let expected = &config.metadata_log_dir;
     for dir in config.log_dirs.iter().filter(|dir| *dir != expected) {
-        // A directory that cannot be read is judged later.
+        // Unreadable directories are handled later.
         if matches!(disk.metadata(&dir.join(METADATA_DIR)), Ok(Some(_))) {
             let (found, expected) = (dir.clone(), expected.clone());
-            return Err(StartError::MetadataElsewhere { found, expected });
+            return Err(StartError::MetadataDirMismatch { found, expected });
         }
     }
     Ok(())
 }
 
-/// Goes on without a directory that fails, if that is possible.
-pub(crate) fn do_without(
+/// Logs and skips a failed directory. Fails if it holds the metadata log.
+pub(crate) fn skip_failed_dir(
     config: &BrokerConfig,
     dir: &Path,
     error: DiskError,
@@ -186,7 +187,7 @@ pub(crate) fn do_without(
     Ok(())
 }
 
-/// The cluster of the node's directories; none when no directory is formatted.
+/// Returns the stored cluster ID, or `None` if no directory is formatted.
 pub(crate) fn cluster_of(
     disk: &dyn Disk,
     config: &BrokerConfig,
@@ -194,7 +195,7 @@ pub(crate) fn cluster_of(
     for dir in directories(config) {
         match MetaProperties::load(disk, &dir) {
             Ok(Some(meta)) => return Ok(Some(meta.cluster_id)),
-            // `prepare` knows whether the node can do without a directory that fails.
+            // `prepare` decides whether a failed directory is fatal.
             Ok(None) | Err(MetaPropertiesError::Disk(_)) => {}
             Err(error) => return Err(error.into()),
         }
@@ -202,7 +203,7 @@ pub(crate) fn cluster_of(
     Ok(None)
 }
 
-/// What is written last says that the directory is formatted.
+/// Formats one directory. Writes `meta.properties` last, because it marks completion.
 fn format(
     disk: &dyn Disk,
     dir: &Path,
@@ -212,7 +213,7 @@ fn format(
     bootstrap: &Bootstrap,
 ) -> Result<MetaProperties, StartError> {
     disk.create_dir(dir)?;
-    // It describes the metadata log of an earlier format.
+    // An existing watermark belongs to a previous metadata log.
     match disk.remove_file(&dir.join(WATERMARK_FILE)) {
         Err(error) if !error.is_not_found() => return Err(error.into()),
         _ => {}
@@ -230,8 +231,8 @@ fn format(
     Ok(meta)
 }
 
-/// A random id that none of the reserved ones is: of a log directory, or of a cluster. None looks
-/// like an option of a command line.
+/// Generates a random directory or cluster ID. Avoids reserved IDs, and a leading `-`, which would
+/// parse as a command-line option.
 pub(crate) fn new_id() -> Uuid {
     loop {
         let id = Uuid::from_random(machine::random());
@@ -242,7 +243,7 @@ pub(crate) fn new_id() -> Uuid {
     }
 }
 
-/// `log.dirs`, and the metadata log's if it is another one.
+/// Returns `log.dirs`, plus the metadata directory if it is separate.
 fn directories(config: &BrokerConfig) -> Vec<PathBuf> {
     let mut dirs = config.log_dirs.clone();
     if !dirs.contains(&config.metadata_log_dir) {
@@ -253,7 +254,7 @@ fn directories(config: &BrokerConfig) -> Vec<PathBuf> {
 
 fn check_cluster_id(id: &str) -> Result<(), StartError> {
     let valid = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    // Apache Kafka takes base64 with its padding, too, and compose files have such ids.
+    // Apache Kafka accepts padded base64, and some Compose files use it.
     let digits = id.strip_suffix("==").unwrap_or(id);
     if !digits.is_empty() && id.len() <= CLUSTER_ID_MAX && digits.bytes().all(valid) {
         return Ok(());

@@ -10,8 +10,7 @@ use dns_lookup::{AddrInfoHints, getaddrinfo};
 /// `AI_CANONNAME`: getaddrinfo returns the canonical name, too.
 const CANONICAL_NAME: i32 = 2;
 
-/// The host for clients when nothing is advertised: the machine's full name, which clients in
-/// other domains can resolve, or its short one if the resolver does not know the full one.
+/// The default advertised host: the FQDN, or the short host name if the FQDN cannot be resolved.
 pub(crate) fn own_name() -> String {
     static NAME: LazyLock<String> = LazyLock::new(|| {
         let name = std::fs::read_to_string(Path::new("/proc/sys/kernel/hostname"));
@@ -24,8 +23,8 @@ pub(crate) fn own_name() -> String {
     NAME.clone()
 }
 
-/// The canonical name if it is the short one with a domain. It may be another altogether, as
-/// `localhost` where the hosts file lists the machine's name behind that.
+/// Returns the canonical name if it is `name` plus a domain. The canonical name can be unrelated,
+/// such as `localhost` when the hosts file lists `name` as its alias.
 fn full_name(name: &str, canonical: Option<String>) -> Option<String> {
     let full = canonical?.trim_end_matches('.').to_ascii_lowercase();
     let domain = full.strip_prefix(&name.to_ascii_lowercase())?;
@@ -37,17 +36,17 @@ fn canonical_name(name: &str) -> Option<String> {
     getaddrinfo(Some(name), None, Some(hints)).ok()?.next()?.ok()?.canonname
 }
 
-/// The address to listen on for a host.
+/// Resolves the address to listen on.
 ///
 /// # Errors
-/// The host has no address, or cannot be resolved.
+///
+/// Fails if the host cannot be resolved or has no address.
 pub(crate) fn address_of(host: &str, port: u16) -> io::Result<SocketAddr> {
     let addresses: Vec<SocketAddr> = (host, port).to_socket_addrs()?.collect();
     preferred(&addresses).ok_or_else(|| io::Error::other("the host name has no address"))
 }
 
-/// Java takes the IPv4 address of a host that has both kinds, to listen and to connect, and does
-/// not try the other.
+/// Prefers IPv4, because Java uses only the IPv4 address of a dual-stack host.
 fn preferred(addresses: &[SocketAddr]) -> Option<SocketAddr> {
     addresses.iter().find(|address| address.is_ipv4()).or(addresses.first()).copied()
 }
@@ -57,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_with_both_kinds_of_address_listens_on_ipv4() {
+    fn dual_stack_host_listens_on_ipv4() {
         let parse = |texts: &[&str]| -> Vec<SocketAddr> {
             texts.iter().map(|text| text.parse().expect("an address")).collect()
         };
@@ -69,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn the_full_name_is_the_own_one_with_a_domain() {
+    fn fqdn_must_extend_host_name() {
         let full = |canonical: &str| full_name("kafka1", Some(canonical.to_owned()));
         assert_eq!(full("kafka1.example.com").as_deref(), Some("kafka1.example.com"));
         assert_eq!(full("Kafka1.example.com.").as_deref(), Some("kafka1.example.com"));

@@ -1,5 +1,5 @@
-//! A Kafka broker and controller without the JVM: what the binary is made of, so that a simulator
-//! can run many of them in one process.
+//! A Kafka broker and controller without the JVM. The binary is built from this library, so that
+//! the simulator can run many nodes in one process.
 
 mod bootstrap;
 mod cli;
@@ -30,14 +30,14 @@ pub use scram::AddScramError;
 pub use service::Service;
 pub use voters::FirstVoters;
 
-/// Does what the command line says.
+/// Parses the command line and runs the command.
 #[must_use]
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     match execute(cli) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // Not a log line: whoever typed the command reads it.
+            // User-facing output, so bypass the logger.
             let _ = writeln!(std::io::stderr(), "error: {error}");
             ExitCode::FAILURE
         }

@@ -1,4 +1,4 @@
-//! Where log lines go, and which there are.
+//! Logging setup.
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -12,15 +12,15 @@ use tracing_subscriber::{fmt, reload};
 
 use crate::cli::{LogArguments, LogFormat};
 use crate::error::StartError;
-use crate::repeats::Repeats;
+use crate::repeats::RepeatFilter;
 
-/// Logs to standard error from now on, at levels that can be changed.
+/// Installs a subscriber that logs to standard error, with reloadable levels.
 pub(crate) fn start(arguments: &LogArguments) -> Result<Arc<Loggers>, StartError> {
     let targets: Targets = arguments
         .log
         .parse()
         .map_err(|error| StartError::LogFilter(arguments.log.clone(), format!("{error}")))?;
-    let started = levels(&targets);
+    let initial = levels(&targets);
     let terminal = std::io::stderr().is_terminal();
     let format = match arguments.log_format {
         Some(format) => format,
@@ -28,15 +28,15 @@ pub(crate) fn start(arguments: &LogArguments) -> Result<Arc<Loggers>, StartError
         None => LogFormat::Json,
     };
     let (filter, handle) = reload::Layer::new(targets);
-    let filtered = tracing_subscriber::registry().with(filter).with(Repeats::default());
+    let filtered = tracing_subscriber::registry().with(filter).with(RepeatFilter::default());
     let lines = fmt::layer().with_writer(std::io::stderr);
     match format {
         LogFormat::Text => filtered.with(lines.with_ansi(terminal)).init(),
         LogFormat::Json => filtered.with(lines.json().flatten_event(true)).init(),
     }
-    Ok(Arc::new(Loggers::new(started, move |levels| {
+    Ok(Arc::new(Loggers::new(initial, move |levels| {
         if let Err(error) = handle.reload(filter_of(levels)) {
-            tracing::error!(%error, "cannot change log levels");
+            tracing::error!(%error, "failed to change log levels");
         }
     })))
 }

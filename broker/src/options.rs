@@ -1,4 +1,4 @@
-//! From the configuration to what the parts of a node are started with.
+//! Derives component options from the broker configuration.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::format::Formatted;
 /// How long a graceful shutdown of the quorum waits for a successor, ms.
 const QUORUM_SHUTDOWN_MS: u64 = 5_000;
 
-/// What the metadata thread is started with.
+/// Builds the options of the metadata thread.
 pub(crate) fn metadata(
     config: &BrokerConfig,
     dirs: &[Formatted],
@@ -60,7 +60,7 @@ pub(crate) fn metadata(
     })
 }
 
-/// How the broker behaves in the cluster.
+/// Builds the registration, heartbeat and shutdown options.
 pub(crate) fn lifecycle(
     config: &BrokerConfig,
     registration: Option<Registration>,
@@ -86,7 +86,7 @@ pub(crate) fn dir_failure_timeout(config: &BrokerConfig) -> Result<Duration, Set
     config.settings().number("log.dir.failure.timeout.ms").map(Duration::from_millis)
 }
 
-/// How often a log directory is looked after.
+/// The intervals of log directory maintenance.
 pub(crate) fn intervals(config: &BrokerConfig) -> Result<Intervals, SettingsError> {
     let ms = |name| config.settings().number(name).map(Duration::from_millis);
     Ok(Intervals {
@@ -170,7 +170,7 @@ fn controller(
     let settings = config.settings();
     let rebalance = settings.boolean("auto.leader.rebalance.enable")?;
     let imbalance_s: u64 = settings.number("leader.imbalance.check.interval.seconds")?;
-    // What is added to a clock must not overflow it.
+    // Clamp the interval so that deadlines cannot overflow.
     let imbalance_ms = imbalance_s.min(u32::MAX.into()) * 1000;
     Ok(ControllerConfig {
         cluster_id,
@@ -224,14 +224,14 @@ mod tests {
     }
 
     #[test]
-    fn whatever_number_a_definition_allows_can_be_started_with() {
+    fn accepts_boundary_values_of_all_numeric_configs() {
         let ids = ["broker.id", "node.id"];
-        // Those of a protocol of groups also have to fit each other.
-        let of_groups = ["group.consumer.", "group.share.", "group.streams."];
-        let is_alone = |name: &str| {
-            !ids.contains(&name) && !of_groups.iter().any(|prefix| name.starts_with(prefix))
+        // Group protocol configs also constrain each other.
+        let group_prefixes = ["group.consumer.", "group.share.", "group.streams."];
+        let is_independent = |name: &str| {
+            !ids.contains(&name) && !group_prefixes.iter().any(|prefix| name.starts_with(prefix))
         };
-        for definition in definitions(Scope::Broker).filter(|d| is_alone(d.name)) {
+        for definition in definitions(Scope::Broker).filter(|d| is_independent(d.name)) {
             let edges = match definition.config_type {
                 ConfigType::Short | ConfigType::Int => [i32::MIN.into(), i32::MAX.into()],
                 ConfigType::Long => [i64::MIN, i64::MAX],

@@ -23,7 +23,7 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
         ("controller.quorum.voters", "1@127.0.0.1:0"),
         ("log.dirs", &path(&arguments.dir)),
         ("offsets.topic.replication.factor", "1"),
-        // Nobody waits for more members on a developer's machine.
+        // Do not wait for more members during development.
         ("group.initial.rebalance.delay.ms", "0"),
     ];
     for (name, value) in preset {
@@ -43,7 +43,8 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
     BrokerConfig::new(settings)
 }
 
-/// Whether no client has to say who it is. The page asks nobody, and shows all records.
+/// Whether the broker has no authentication, TLS or ACLs. The developer page requires this, because
+/// it shows all records without authentication.
 pub(crate) fn is_open(config: &BrokerConfig) -> bool {
     let mut protocols = config.listeners.iter().flat_map(Listener::protocols);
     config.access.is_none() && protocols.all(|protocol| protocol == SecurityProtocol::Plaintext)
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_asks_clients_who_they_are_is_not_open() {
+    fn secured_broker_is_not_open() {
         let with = |overrides: &[&str]| {
             let arguments = DevArguments {
                 dir: "data".into(),

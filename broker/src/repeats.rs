@@ -1,6 +1,6 @@
-//! A complaint that comes again and again is logged once and counted.
+//! Suppresses and counts repeated warnings and errors.
 //!
-//! A broker with ten thousand partitions on a disk that fails has the same to say of each.
+//! Otherwise, a failing disk with ten thousand partitions would log the same error for each.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt::{Debug, Write};
@@ -16,124 +16,124 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// How long repetitions are counted until that is logged.
+/// The period over which repeats are counted before a summary is logged.
 const WINDOW: Duration = Duration::from_secs(60);
-/// The same of so many different things, such as partitions, is logged in that time.
-const DIFFERENT_MAX: usize = 20;
-/// The target of the lines that count repetitions. They are never left out.
+/// Maximum number of distinct events logged per callsite and window.
+const DISTINCT_MAX: usize = 20;
+/// The target of the summaries, which are never suppressed.
 const TARGET: &str = "barnabas_broker::repeats";
 
-/// Leaves warnings and errors out that were logged a moment ago, and says later how many.
+/// A layer that suppresses recently logged warnings and errors, and later logs their count.
 #[derive(Debug, Default)]
-pub(crate) struct Repeats {
-    complaints: Arc<Mutex<Complaints>>,
+pub(crate) struct RepeatFilter {
+    history: Arc<Mutex<EventHistory>>,
 }
 
-impl<S: Subscriber> Layer<S> for Repeats {
+impl<S: Subscriber> Layer<S> for RepeatFilter {
     fn event_enabled(&self, event: &Event<'_>, _context: Context<'_, S>) -> bool {
         let metadata = event.metadata();
         if *metadata.level() > Level::WARN || metadata.target() == TARGET {
             return true;
         }
-        let mut said = Said::default();
-        event.record(&mut said);
-        let mut complaints = lock(&self.complaints);
-        let is_new = complaints.admit(metadata.callsite(), &said, Instant::now());
-        if !is_new && !complaints.is_watched {
-            let watched = Arc::clone(&self.complaints);
+        let mut text = EventText::default();
+        event.record(&mut text);
+        let mut history = lock(&self.history);
+        let is_new = history.admit(metadata.callsite(), &text, Instant::now());
+        if !is_new && !history.is_watched {
+            let watched = Arc::clone(&self.history);
             let thread = thread::Builder::new().name("repeats".to_owned());
-            // Without a thread to give, the system has other worries than a count.
-            complaints.is_watched = thread.spawn(move || watch(&watched)).is_ok();
+            // Best effort: if spawning fails, the next suppressed event retries.
+            history.is_watched = thread.spawn(move || watch(&watched)).is_ok();
         }
         is_new
     }
 }
 
-/// Logs what was left out, for as long as there is any.
-fn watch(complaints: &Mutex<Complaints>) {
+/// Logs summaries until no suppressed events remain.
+fn watch(history: &Mutex<EventHistory>) {
     loop {
         let next = {
-            let mut complaints = lock(complaints);
-            let next = complaints.next();
-            complaints.is_watched = next.is_some();
+            let mut history = lock(history);
+            let next = history.next();
+            history.is_watched = next.is_some();
             next
         };
         let Some(next) = next else { return };
         thread::sleep(next.saturating_duration_since(Instant::now()));
-        // Not under the lock: this is an event, too.
-        let ended = lock(complaints).take(Instant::now());
-        for Repeated { times, what } in ended {
-            tracing::warn!(target: TARGET, times, what, "complaints were left out as repeated");
+        // Release the lock before logging, because the summary passes through this layer.
+        let ended = lock(history).take(Instant::now());
+        for RepeatSummary { times, what } in ended {
+            tracing::warn!(target: TARGET, times, what, "suppressed repeated log messages");
         }
     }
 }
 
-fn lock(complaints: &Mutex<Complaints>) -> MutexGuard<'_, Complaints> {
-    complaints.lock().unpoisoned()
+fn lock(history: &Mutex<EventHistory>) -> MutexGuard<'_, EventHistory> {
+    history.lock().unpoisoned()
 }
 
-/// What was logged lately, by the place in the program that it comes from.
+/// Recently logged events, by callsite.
 #[derive(Debug, Default)]
-struct Complaints {
-    recent: HashMap<Identifier, Recent>,
-    /// A thread waits to log what was left out.
+struct EventHistory {
+    recent: HashMap<Identifier, CallsiteWindow>,
+    /// Whether the summary thread is running.
     is_watched: bool,
 }
 
 #[derive(Debug)]
-struct Recent {
+struct CallsiteWindow {
     until: Instant,
-    /// Hashes of what was logged.
+    /// Hashes of the logged events.
     logged: HashSet<u64>,
-    left_out: u64,
+    suppressed: u64,
     message: String,
 }
 
-/// What was left out.
+/// A summary of the suppressed events of one callsite.
 #[derive(Debug, PartialEq, Eq)]
-struct Repeated {
+struct RepeatSummary {
     times: u64,
     what: String,
 }
 
-impl Complaints {
-    /// Whether to log it.
-    fn admit(&mut self, place: Identifier, said: &Said, now: Instant) -> bool {
-        let recent = self.recent.entry(place).or_insert_with(|| Recent {
+impl EventHistory {
+    /// Returns whether to log the event.
+    fn admit(&mut self, callsite: Identifier, text: &EventText, now: Instant) -> bool {
+        let recent = self.recent.entry(callsite).or_insert_with(|| CallsiteWindow {
             until: now + WINDOW,
             logged: HashSet::new(),
-            left_out: 0,
-            message: said.message.clone(),
+            suppressed: 0,
+            message: text.message.clone(),
         });
-        if recent.until <= now && recent.left_out == 0 {
+        if recent.until <= now && recent.suppressed == 0 {
             recent.until = now + WINDOW;
             recent.logged.clear();
         }
-        let is_new = recent.logged.len() < DIFFERENT_MAX && recent.logged.insert(said.digest());
-        recent.left_out += u64::from(!is_new);
+        let is_new = recent.logged.len() < DISTINCT_MAX && recent.logged.insert(text.digest());
+        recent.suppressed += u64::from(!is_new);
         is_new
     }
 
-    /// When the next count of repetitions is due.
+    /// Returns when the next summary is due.
     fn next(&self) -> Option<Instant> {
-        self.recent.values().filter(|it| it.left_out > 0).map(|it| it.until).min()
+        self.recent.values().filter(|it| it.suppressed > 0).map(|it| it.until).min()
     }
 
-    /// What was left out until now, and is to be logged.
-    fn take(&mut self, now: Instant) -> Vec<Repeated> {
-        let ended = self.recent.extract_if(|_, it| it.until <= now && it.left_out > 0);
-        ended.map(|(_, it)| Repeated { times: it.left_out, what: it.message }).collect()
+    /// Removes and returns the summaries that are due.
+    fn take(&mut self, now: Instant) -> Vec<RepeatSummary> {
+        let ended = self.recent.extract_if(|_, it| it.until <= now && it.suppressed > 0);
+        ended.map(|(_, it)| RepeatSummary { times: it.suppressed, what: it.message }).collect()
     }
 }
 
 /// The text of an event.
 #[derive(Debug, Default)]
-struct Said {
+struct EventText {
     message: String,
     fields: String,
 }
 
-impl Said {
+impl EventText {
     fn digest(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         (&self.message, &self.fields).hash(&mut hasher);
@@ -141,10 +141,10 @@ impl Said {
     }
 }
 
-impl Visit for Said {
+impl Visit for EventText {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
         let text = if field.name() == "message" { &mut self.message } else { &mut self.fields };
-        // A string takes whatever is written to it.
+        // Writing to a `String` cannot fail.
         let _ = write!(text, "{value:?} ");
     }
 }
@@ -157,7 +157,7 @@ mod tests {
 
     use super::*;
 
-    /// What a log is written to.
+    /// An in-memory log sink.
     #[derive(Clone, Default)]
     struct Lines(Arc<Mutex<Vec<u8>>>);
 
@@ -171,23 +171,23 @@ mod tests {
         }
     }
 
-    fn logged(complain: impl FnOnce()) -> (Vec<String>, Arc<Mutex<Complaints>>) {
+    fn logged(emit: impl FnOnce()) -> (Vec<String>, Arc<Mutex<EventHistory>>) {
         let lines = Lines::default();
         let writer = lines.clone();
-        let repeats = Repeats::default();
-        // No thread: the test asks by itself.
-        repeats.complaints.lock().unwrap().is_watched = true;
-        let complaints = Arc::clone(&repeats.complaints);
+        let repeats = RepeatFilter::default();
+        // Prevent the summary thread from starting. The test takes the summaries itself.
+        repeats.history.lock().unwrap().is_watched = true;
+        let history = Arc::clone(&repeats.history);
         let format = tracing_subscriber::fmt::layer().with_writer(move || writer.clone());
         let subscriber = tracing_subscriber::registry().with(repeats).with(format);
-        tracing::subscriber::with_default(subscriber, complain);
+        tracing::subscriber::with_default(subscriber, emit);
         let text = String::from_utf8(lines.0.lock().unwrap().clone()).unwrap();
-        (text.lines().map(str::to_owned).collect(), complaints)
+        (text.lines().map(str::to_owned).collect(), history)
     }
 
     #[test]
-    fn the_same_is_logged_once_and_counted() {
-        let (lines, complaints) = logged(|| {
+    fn logs_duplicate_once_and_counts_repeats() {
+        let (lines, history) = logged(|| {
             for _ in 0..1_000 {
                 tracing::error!(dir = "/data", "the disk fails");
                 tracing::info!("nothing is wrong");
@@ -195,37 +195,37 @@ mod tests {
         });
         let errors = lines.iter().filter(|line| line.contains("the disk fails")).count();
         assert_eq!((errors, lines.len()), (1, 1_001));
-        let mut complaints = complaints.lock().unwrap();
-        assert_eq!(complaints.take(Instant::now()), []);
-        let later = complaints.next().unwrap();
-        let repeated = complaints.take(later);
+        let mut history = history.lock().unwrap();
+        assert_eq!(history.take(Instant::now()), []);
+        let later = history.next().unwrap();
+        let repeated = history.take(later);
         assert_eq!((repeated.len(), repeated[0].times), (1, 999));
         assert!(repeated[0].what.contains("the disk fails"));
-        assert_eq!(complaints.next(), None);
+        assert_eq!(history.next(), None);
     }
 
     #[test]
-    fn the_same_of_many_things_is_logged_of_some() {
-        let (lines, complaints) = logged(|| {
+    fn limits_distinct_events_per_callsite() {
+        let (lines, history) = logged(|| {
             for partition in 0..10_000 {
                 tracing::warn!(partition, "it is offline");
             }
             tracing::warn!("something else");
         });
-        assert_eq!(lines.len(), DIFFERENT_MAX + 1);
-        let mut complaints = complaints.lock().unwrap();
-        let later = complaints.next().unwrap();
-        assert_eq!(complaints.take(later)[0].times, 10_000 - DIFFERENT_MAX as u64);
+        assert_eq!(lines.len(), DISTINCT_MAX + 1);
+        let mut history = history.lock().unwrap();
+        let later = history.next().unwrap();
+        assert_eq!(history.take(later)[0].times, 10_000 - DISTINCT_MAX as u64);
     }
 
     #[test]
-    fn what_is_said_again_after_a_while_is_news() {
-        let (_, complaints) = logged(|| tracing::warn!("again"));
-        let mut complaints = complaints.lock().unwrap();
-        let place = complaints.recent.keys().next().unwrap().clone();
-        let until = complaints.recent[&place].until;
-        let said = Said { message: "again ".to_owned(), fields: String::new() };
-        assert!(complaints.admit(place.clone(), &said, until));
-        assert!(!complaints.admit(place, &said, until));
+    fn logs_event_again_after_window() {
+        let (_, history) = logged(|| tracing::warn!("again"));
+        let mut history = history.lock().unwrap();
+        let callsite = history.recent.keys().next().unwrap().clone();
+        let until = history.recent[&callsite].until;
+        let text = EventText { message: "again ".to_owned(), fields: String::new() };
+        assert!(history.admit(callsite.clone(), &text, until));
+        assert!(!history.admit(callsite, &text, until));
     }
 }

@@ -1,4 +1,4 @@
-//! The life of the process: read, start, wait, stop.
+//! Process lifecycle: configuration, startup, signal handling and shutdown.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -36,14 +36,14 @@ pub(crate) fn command(
     execute(&machine, &config, cluster_id, &voters, &Bootstrap::default(), async |_| {})
 }
 
-/// The properties that somebody writes down for this broker; `None` when the process is asked to
-/// stop before they are known.
+/// Waits for `--rack-file` and `--advertised-file` and returns their overrides. Returns `None` if a
+/// shutdown signal arrives first.
 fn wait_for_properties(arguments: &RunArguments) -> Result<Option<Vec<String>>, StartError> {
     let runtime =
         Builder::new_current_thread().enable_all().build().map_err(StartError::Runtime)?;
     let addresses: Vec<PathBuf> = arguments.advertised_file.iter().cloned().collect();
     runtime.block_on(async {
-        let mut stop = Stop::new().map_err(StartError::Runtime)?;
+        let mut stop = ShutdownSignals::new().map_err(StartError::Runtime)?;
         let files = async {
             tokio::join!(
                 written::wait("rack", &arguments.rack_files),
@@ -52,7 +52,7 @@ fn wait_for_properties(arguments: &RunArguments) -> Result<Option<Vec<String>>, 
         };
         Ok(tokio::select! {
             biased;
-            () = stop.asked() => None,
+            () = stop.recv() => None,
             (rack, addresses) = files => {
                 let rack = rack.map(|rack| format!("broker.rack={rack}"));
                 let addresses = addresses.map(|text| format!("advertised.listeners={text}"));
@@ -89,7 +89,7 @@ pub(crate) fn dev(
     })
 }
 
-/// `barnabas-broker container`. Data that is there already keeps its cluster, as in `apache/kafka`.
+/// `barnabas-broker container`. Existing data keeps its cluster ID, as in `apache/kafka`.
 pub(crate) fn container(
     arguments: &ContainerArguments,
     log_arguments: &LogArguments,
@@ -101,18 +101,18 @@ pub(crate) fn container(
     execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |_| {})
 }
 
-/// Serves the page. Says where it is, or why there is none: the broker does without it.
+/// Starts the developer page and returns a status line. A failure is not fatal.
 async fn page(service: &mut Service, config: &BrokerConfig, port: Option<u16>) -> String {
     if !preset::is_open(config) {
-        return "No page of topics and records: this broker has logins, TLS or ACLs.".to_owned();
+        return "Web page disabled: this broker uses SASL, TLS or ACLs.".to_owned();
     }
-    match service.show_page(port).await {
+    match service.serve_page(port).await {
         Ok(address) => format!("Topics, records and groups: http://{address}/"),
-        Err(error) => format!("No page of topics and records: {error}. See --page-port."),
+        Err(error) => format!("Failed to start the web page: {error}. See --page-port."),
     }
 }
 
-/// For the person at the terminal, who may have closed it.
+/// Prints to standard output, ignoring errors because the terminal may be closed.
 fn print_line(line: &str) {
     let _ = writeln!(io::stdout(), "{line}");
 }
@@ -129,7 +129,7 @@ fn execute(
         tracing::warn!(name, reason, "a setting has no effect");
     }
     for (name, items) in config.settings().repeated() {
-        tracing::warn!(name, ?items, "a list names items more than once, each counts once");
+        tracing::warn!(name, ?items, "ignoring duplicate items in a list setting");
     }
     for name in config.settings().read_differently_by_java() {
         tracing::warn!(
@@ -142,29 +142,29 @@ fn execute(
     let dirs = format::prepare_with(machine.disk.as_ref(), config, cluster_id, voters, bootstrap)?;
     let runtime = runtime().map_err(StartError::Runtime)?;
     let result = runtime.block_on(async {
-        let mut stop = Stop::new().map_err(StartError::Runtime)?;
-        let started = Service::start(config, dirs, machine, stop.asked()).await?;
+        let mut stop = ShutdownSignals::new().map_err(StartError::Runtime)?;
+        let started = Service::start(config, dirs, machine, stop.recv()).await?;
         let Some(mut service) = started else { return Ok(()) };
         ready(&mut service).await;
         let failed = tokio::select! {
-            () = stop.asked() => Ok(()),
+            () = stop.recv() => Ok(()),
             failure = service.failed() => Err(failure),
         };
         service.stop().await?;
         failed
     });
-    // What still waits on a disk has nothing to add.
+    // Do not wait for tasks that are blocked on disk I/O.
     runtime.shutdown_background();
     result
 }
 
-/// A log that is written to keeps three files open, a connection one: the customary soft limit of
-/// 1024 is soon reached, the hard one is what the administrator meant.
+/// Raises the soft open-file limit to the hard limit. Each active log uses three descriptors and
+/// each connection one, so the usual 1024 is too low.
 fn raise_open_files() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        tracing::warn!(%error, "cannot raise the limit on open files");
+        tracing::warn!(%error, "failed to raise the open file limit");
     }
 }
 
@@ -172,14 +172,14 @@ fn runtime() -> io::Result<Runtime> {
     Builder::new_multi_thread().enable_all().thread_name("worker").build()
 }
 
-/// The signals that ask a process to end. Each would end it at once if nobody listened, without
-/// handing over what it leads.
-struct Stop {
+/// Handles termination signals, which would otherwise kill the process without transferring
+/// leadership.
+struct ShutdownSignals {
     signals: Vec<Signal>,
 }
 
-impl Stop {
-    /// A terminal that closes sends SIGHUP, which `nohup` keeps from the process.
+impl ShutdownSignals {
+    /// Includes SIGHUP (terminal closed) unless it is ignored, as under `nohup`.
     fn new() -> io::Result<Self> {
         let mut kinds = vec![SignalKind::terminate(), SignalKind::interrupt(), SignalKind::quit()];
         if !is_ignored(SignalKind::hangup()) {
@@ -188,11 +188,11 @@ impl Stop {
         Ok(Self { signals: kinds.into_iter().map(signal).collect::<Result<_, _>>()? })
     }
 
-    async fn asked(&mut self) {
+    async fn recv(&mut self) {
         std::future::poll_fn(|context| {
             let mut signals = self.signals.iter_mut();
-            let is_asked = signals.any(|signal| signal.poll_recv(context).is_ready());
-            if is_asked { Poll::Ready(()) } else { Poll::Pending }
+            let is_received = signals.any(|signal| signal.poll_recv(context).is_ready());
+            if is_received { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }

@@ -1,4 +1,4 @@
-//! `--add-scram`: users who exist from the first moment of a cluster, in the notation of
+//! Parses `--add-scram`, which defines a cluster's initial users in the syntax of
 //! `kafka-storage.sh` (`ScramParser`).
 
 use std::collections::BTreeMap;
@@ -13,48 +13,49 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use thiserror::Error;
 
-/// A credential that cannot be made; no message shows a password.
+/// An invalid `--add-scram` value. Messages never include the password.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum AddScramError {
-    /// It does not begin with a mechanism.
+    /// The syntax or mechanism is invalid.
     #[error(
         "expected SCRAM-SHA-256=[name=alice,password=…] or SCRAM-SHA-512=[name=alice,password=…]"
     )]
-    Form,
-    /// Something is missing.
+    Syntax,
+    /// A required field is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
-    /// There is nothing of that name.
+    /// A field is unknown.
     #[error("{0} is unknown: expected name, password, iterations, salt, saltedpassword")]
     Unknown(String),
-    /// No number that is allowed.
+    /// The iteration count is invalid or out of range.
     #[error("iterations must be a number from {ITERATIONS_MIN} to {ITERATIONS_MAX}")]
     Iterations,
-    /// No base64.
+    /// A field is not valid base64.
     #[error("{0} must be base64")]
     Base64(&'static str),
 }
 
-/// The record of a credential.
+/// Parses a credential into its metadata record.
 pub(crate) fn record(argument: &Secret) -> Result<MetadataRecord, AddScramError> {
-    let (mechanism, body) = argument.reveal().trim().split_once('=').ok_or(AddScramError::Form)?;
+    let (mechanism, body) =
+        argument.reveal().trim().split_once('=').ok_or(AddScramError::Syntax)?;
     let mechanism = ScramMechanism::ALL.into_iter().find(|known| known.name() == mechanism);
-    let mechanism = mechanism.ok_or(AddScramError::Form)?;
+    let mechanism = mechanism.ok_or(AddScramError::Syntax)?;
     let body = body.strip_prefix('[').and_then(|body| body.strip_suffix(']'));
-    let mut parts = parts(body.ok_or(AddScramError::Form)?)?;
+    let mut parts = parts(body.ok_or(AddScramError::Syntax)?)?;
     let name = parts.remove("name").ok_or(AddScramError::Missing("name"))?.to_owned();
     let iterations = match parts.remove("iterations") {
         None => ITERATIONS_MIN,
         Some(text) => text.parse().map_err(|_| AddScramError::Iterations)?,
     };
-    let steps = NonZeroU32::new(iterations)
+    let rounds = NonZeroU32::new(iterations)
         .filter(|_| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(&iterations))
         .ok_or(AddScramError::Iterations)?;
     let salt = parts.remove("salt").map(|text| decode("salt", text)).transpose()?;
     let salted = parts.remove("saltedpassword");
     let credential = match (parts.remove("password"), salted) {
         (Some(password), _) => {
-            ScramCredential::new(mechanism, password, &salt.unwrap_or_else(new_salt), steps)
+            ScramCredential::new(mechanism, password, &salt.unwrap_or_else(new_salt), rounds)
         }
         (None, Some(salted)) => {
             let salted = decode("saltedpassword", salted)?;
@@ -70,7 +71,11 @@ pub(crate) fn record(argument: &Secret) -> Result<MetadataRecord, AddScramError>
 }
 
 /// The record of a password, with a random salt and the default number of iterations.
-pub(crate) fn of_password(mechanism: ScramMechanism, name: &str, password: &str) -> MetadataRecord {
+pub(crate) fn password_record(
+    mechanism: ScramMechanism,
+    name: &str,
+    password: &str,
+) -> MetadataRecord {
     let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
     let credential = ScramCredential::new(mechanism, password, &new_salt(), iterations);
     credential_record(name.to_owned(), mechanism, credential)
@@ -97,10 +102,11 @@ fn new_salt() -> Vec<u8> {
     random_text(&machine::random::<[u8; 26]>()).into_bytes()
 }
 
-/// `name=value`, with commas between; a value may be in quotes.
+/// Parses comma-separated `name=value` pairs. Values may be quoted.
 fn parts(body: &str) -> Result<BTreeMap<&str, &str>, AddScramError> {
     let part = |part| {
-        let (name, value): (&str, &str) = str::split_once(part, '=').ok_or(AddScramError::Form)?;
+        let (name, value): (&str, &str) =
+            str::split_once(part, '=').ok_or(AddScramError::Syntax)?;
         let quoted = value.strip_prefix('"').and_then(|value| value.strip_suffix('"'));
         Ok((name, quoted.unwrap_or(value)))
     };
@@ -129,8 +135,8 @@ mod tests {
         assert_eq!((record.name.as_str(), record.mechanism), ("alice", 1));
         assert_eq!((record.iterations, &record.salt[..]), (8192, &b"salt"[..]));
         let mechanism = ScramMechanism::Sha256;
-        let steps = NonZeroU32::new(8192).unwrap();
-        let salted = STANDARD.encode(mechanism.salted_password("p=q", b"salt", steps));
+        let rounds = NonZeroU32::new(8192).unwrap();
+        let salted = STANDARD.encode(mechanism.salted_password("p=q", b"salt", rounds));
         let same = format!(
             "SCRAM-SHA-256=[name=alice,saltedpassword={salted},salt=c2FsdA==,iterations=8192]"
         );
@@ -140,11 +146,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn rejects_invalid_credentials() {
         let error = |text: &str| credential(text).unwrap_err();
-        assert_eq!(error("alice:secret"), AddScramError::Form);
-        assert_eq!(error("SCRAM-SHA-1=[name=a,password=b]"), AddScramError::Form);
-        assert_eq!(error("SCRAM-SHA-256=name=a"), AddScramError::Form);
+        assert_eq!(error("alice:secret"), AddScramError::Syntax);
+        assert_eq!(error("SCRAM-SHA-1=[name=a,password=b]"), AddScramError::Syntax);
+        assert_eq!(error("SCRAM-SHA-256=name=a"), AddScramError::Syntax);
         assert_eq!(error("SCRAM-SHA-256=[password=b]"), AddScramError::Missing("name"));
         assert_eq!(error("SCRAM-SHA-256=[name=a]"), AddScramError::Missing("password"));
         let few = "SCRAM-SHA-256=[name=a,password=b,iterations=1]";

@@ -1,4 +1,4 @@
-//! A running node: its parts in the order in which they start and stop.
+//! Starts and stops a node's components in order.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -32,27 +32,27 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::error::StartError;
-use crate::format::{Formatted, do_without};
+use crate::format::{Formatted, skip_failed_dir};
 use crate::{host, options};
 
-/// Time that open requests get to be answered when the node stops.
-const DRAIN: Duration = Duration::from_secs(10);
-/// Pause between two looks whether all connections have ended.
-const DRAIN_STEP: Duration = Duration::from_millis(5);
+/// Time allowed for in-flight requests to complete at shutdown.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Poll interval while waiting for connections to close.
+const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A node that serves.
+/// A running node.
 #[derive(Debug)]
 pub struct Service {
     node: Arc<Node>,
     lifecycle: Lifecycle,
     clients: Vec<SocketAddr>,
     http: Option<SocketAddr>,
-    /// Followers' fetches and leaders' changes of the ISR.
+    /// Follower fetches and ISR updates.
     replication: JoinHandle<()>,
-    /// What runs as long as the process does.
-    chores: JoinSet<()>,
+    /// Background tasks that run until shutdown.
+    tasks: JoinSet<()>,
     stop: watch::Sender<bool>,
-    /// The last to stop: probes are answered until then.
+    /// Signalled last, so that probes work throughout shutdown.
     stop_http: watch::Sender<bool>,
     metadata_dir: PathBuf,
     /// `log.dir.failure.timeout.ms`.
@@ -60,10 +60,12 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts a node on formatted directories; it serves on return. `None` if `stop` ended before.
+    /// Starts a node on formatted directories and waits until it is serving. Returns `None` if
+    /// `stop` completes first.
     ///
     /// # Errors
-    /// Why it does not serve.
+    ///
+    /// Fails if a component cannot start or the node cannot join the cluster.
     pub async fn start(
         config: &BrokerConfig,
         dirs: Vec<Formatted>,
@@ -81,12 +83,12 @@ impl Service {
             () = stop => Ok(None),
         };
         if !matches!(started, Ok(Some(_))) {
-            abandon(&node).await;
+            abort_startup(&node).await;
         }
         started
     }
 
-    /// Brings the node into the cluster and serves its listeners.
+    /// Joins the cluster and starts the listeners.
     async fn join(
         config: &BrokerConfig,
         dirs: &[Formatted],
@@ -100,18 +102,18 @@ impl Service {
         let intervals = options::intervals(config)?;
         let dir_failure_timeout = options::dir_failure_timeout(config)?;
         node.monitoring.health.set(BrokerState::Starting);
-        let mut chores = JoinSet::new();
-        chores.spawn(inherit(Arc::clone(&node.security.tls).watch()));
+        let mut tasks = JoinSet::new();
+        tasks.spawn(inherit(Arc::clone(&node.security.tls).watch()));
         let mut http_address = None;
         if let Some(address) = config.http {
-            let shown: Arc<dyn HttpServer> = Arc::clone(node) as _;
-            let served = http::serve(address, shown, http_stopped).await;
+            let server: Arc<dyn HttpServer> = Arc::clone(node) as _;
+            let served = http::serve(address, server, http_stopped).await;
             let (bound, served) = served.map_err(|source| StartError::Http { address, source })?;
             http_address = Some(bound);
-            chores.spawn(served);
-            chores.spawn(inherit(measure_lag(Arc::clone(node))));
+            tasks.spawn(served);
+            tasks.spawn(inherit(measure_lag(Arc::clone(node))));
         }
-        begin_tokens(&mut chores, tokens).await;
+        start_oauth(&mut tasks, tokens).await;
         let controllers = controller_endpoints(config, &bound);
         let mut options = options::metadata(config, dirs, machine, &controllers)?;
         options.metrics = Some(node.monitoring.metrics.controller.clone());
@@ -123,23 +125,23 @@ impl Service {
         let health = Arc::clone(&node.monitoring.health);
         let registered = controllers.iter().map(|it| controller_listener(config, it)).collect();
         let options = options::lifecycle(config, registration, registered, health)?;
-        // The quorum has to be able to talk before this node can be part of the cluster.
+        // Joining the cluster requires the quorum, so start the controller listeners first.
         for (listener, _) in controller_listeners {
             let listening = listen(listener)?;
-            chores.spawn(serve(listening, node, &stopped));
+            tasks.spawn(serve(listening, node, &stopped));
         }
         let joining = lifecycle::start(Arc::clone(node), metadata, options).await?;
-        // Refused until now: clients go elsewhere, and whoever watches the broker sees that its
-        // earlier process has ended.
+        // Connections were refused until now, so that clients fail over and failure detectors see
+        // that the previous process has exited.
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
         let lifecycle = joining.enter().await?;
-        // Nothing fails from here on: records may come.
+        // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
-        start_chores(&mut chores, node, intervals);
+        spawn_background_tasks(&mut tasks, node, intervals);
         for listening in listening {
-            chores.spawn(serve(listening, node, &stopped));
+            tasks.spawn(serve(listening, node, &stopped));
         }
         tracing::info!(
             node_id = config.node_id,
@@ -154,7 +156,7 @@ impl Service {
             replication,
             clients,
             http: http_address,
-            chores,
+            tasks,
             stop,
             stop_http,
             metadata_dir: config.metadata_log_dir.clone(),
@@ -162,7 +164,7 @@ impl Service {
         })
     }
 
-    /// What the handlers share.
+    /// Returns the state shared by request handlers.
     #[must_use]
     pub fn node(&self) -> &Arc<Node> {
         &self.node
@@ -178,16 +180,16 @@ impl Service {
         self.http
     }
 
-    /// Serves the page for developers until the node stops; returns its address.
-    pub(crate) async fn show_page(&mut self, port: Option<u16>) -> io::Result<SocketAddr> {
+    /// Serves the developer page until the node stops. Returns its address.
+    pub(crate) async fn serve_page(&mut self, port: Option<u16>) -> io::Result<SocketAddr> {
         let stopped = self.stop.subscribe();
         let (address, served) =
             barnabas_dev_page::serve(port, Arc::clone(&self.node) as _, stopped).await?;
-        self.chores.spawn(served);
+        self.tasks.spawn(served);
         Ok(address)
     }
 
-    /// Waits for what makes it impossible to go on.
+    /// Waits for a fatal error.
     pub async fn failed(&self) -> StartError {
         let partitions = &self.node.replicas.partitions;
         tokio::select! {
@@ -197,11 +199,11 @@ impl Service {
         }
     }
 
-    /// Stops so that nothing has to be recovered: leaders move away, requests are answered, logs
-    /// are closed.
+    /// Shuts down cleanly: transfers leadership, drains requests and closes the logs.
     ///
     /// # Errors
-    /// If a log cannot be closed: the next start recovers it.
+    ///
+    /// Fails if a log cannot be closed. The next start then recovers it.
     pub async fn stop(mut self) -> Result<(), StartError> {
         tracing::info!("stopping");
         self.lifecycle.leave().await;
@@ -211,16 +213,16 @@ impl Service {
         self.node.coordinators.groups.stop();
         self.node.coordinators.transactions.stop();
         self.node.coordinators.share_states.stop();
-        // Nobody listens once all listeners have ended.
+        // Fails only if all listeners have already stopped.
         let _ = self.stop.send(true);
         self.drain().await;
         self.replication.abort();
-        // Nothing is appended once it has ended.
+        // Wait for replication to stop appending before closing the logs.
         let _ = (&mut self.replication).await;
         let closed = self.node.replicas.partitions.close(epoch).await;
         self.node.monitoring.health.set(BrokerState::NotRunning);
         let _ = self.stop_http.send(true);
-        self.chores.abort_all();
+        self.tasks.abort_all();
         closed.map_err(StartError::Close)?;
         tracing::info!("stopped");
         Ok(())
@@ -229,34 +231,34 @@ impl Service {
     async fn drain(&self) {
         let drained = async {
             while self.node.connections.admission.connections() > 0 {
-                tokio::time::sleep(DRAIN_STEP).await;
+                tokio::time::sleep(DRAIN_POLL_INTERVAL).await;
             }
         };
-        if tokio::time::timeout(DRAIN, drained).await.is_err() {
+        if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
             let connections = self.node.connections.admission.connections();
-            tracing::warn!(connections, "stopping with requests that are not answered");
+            tracing::warn!(connections, "drain timed out; stopping with requests in flight");
         }
     }
 }
 
-/// Gets the keys for tokens of clients, and the tokens of this node; keeps both up to date.
-async fn begin_tokens(chores: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTokens)) {
+/// Fetches the JWKS and this node's OAuth tokens, and spawns their refresh tasks.
+async fn start_oauth(tasks: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTokens)) {
     let (mut keys, mut own) = tokens;
     tokio::join!(keys.begin(), own.begin());
-    chores.spawn(inherit(keys.run()));
-    chores.spawn(inherit(own.run()));
+    tasks.spawn(inherit(keys.run()));
+    tasks.spawn(inherit(own.run()));
 }
 
-/// Closes the logs of a node that does not get to serve: the next start need not recover them.
-async fn abandon(node: &Arc<Node>) {
+/// Closes the logs after a failed or cancelled startup, to avoid recovery at the next start.
+async fn abort_startup(node: &Arc<Node>) {
     node.coordinators.groups.stop();
     let epoch = node.cluster.registered_epoch.load(Ordering::Acquire);
     if let Err(error) = node.replicas.partitions.close(epoch).await {
-        tracing::error!(%error, "cannot close the logs: the next start recovers them");
+        tracing::error!(%error, "failed to close the logs; the next start will recover them");
     }
 }
 
-/// Answers connections until the node stops.
+/// Serves connections until the node stops.
 fn serve(
     listening: Listening,
     node: &Arc<Node>,
@@ -265,23 +267,23 @@ fn serve(
     inherit(listening.run(Arc::clone(&node.connections), api::service(node), stopped.clone()))
 }
 
-/// Starts what a broker does by itself, beside replication.
-fn start_chores(chores: &mut JoinSet<()>, node: &Arc<Node>, intervals: Intervals) {
+/// Spawns the broker's background tasks, except replication.
+fn spawn_background_tasks(tasks: &mut JoinSet<()>, node: &Arc<Node>, intervals: Intervals) {
     for dir in node.replicas.partitions.dirs() {
         let partitions = Arc::clone(&node.replicas.partitions);
-        chores.spawn(inherit(maintain(partitions, Arc::clone(dir), intervals)));
+        tasks.spawn(inherit(maintain(partitions, Arc::clone(dir), intervals)));
     }
-    chores.spawn(inherit(clean_logs(Arc::clone(&node.replicas.partitions))));
+    tasks.spawn(inherit(clean_logs(Arc::clone(&node.replicas.partitions))));
     let waiters = Arc::clone(&node.replicas.partitions.waiters);
-    chores.spawn(inherit(expire_waiters(waiters, Arc::clone(&node.clock))));
-    chores.spawn(inherit(Arc::clone(&node.coordinators.groups).run_timers()));
+    tasks.spawn(inherit(expire_waiters(waiters, Arc::clone(&node.clock))));
+    tasks.spawn(inherit(Arc::clone(&node.coordinators.groups).run_timers()));
     if let Some(collector) = &node.monitoring.telemetry.collector {
-        chores.spawn(inherit(Arc::clone(collector).run()));
+        tasks.spawn(inherit(Arc::clone(collector).run()));
     }
-    let (transactions, of) = (Arc::clone(&node.coordinators.transactions), Arc::clone(node));
-    chores.spawn(inherit(transactions.run(move || of.cluster.image.load_full())));
-    chores.spawn(inherit(Arc::clone(&node.coordinators.share_states).run()));
-    chores.spawn(inherit(Arc::clone(&node.coordinators.share_partitions).run()));
+    let (transactions, shared) = (Arc::clone(&node.coordinators.transactions), Arc::clone(node));
+    tasks.spawn(inherit(transactions.run(move || shared.cluster.image.load_full())));
+    tasks.spawn(inherit(Arc::clone(&node.coordinators.share_states).run()));
+    tasks.spawn(inherit(Arc::clone(&node.coordinators.share_partitions).run()));
 }
 
 fn node(
@@ -302,7 +304,7 @@ fn node(
                 open.push(Arc::new(dir));
             }
             Err(OpenDirError::Disk(error) | OpenDirError::Lock(LockError::Disk(error))) => {
-                do_without(config, path, error)?;
+                skip_failed_dir(config, path, error)?;
             }
             Err(error) => return Err(error.into()),
         }
@@ -312,7 +314,7 @@ fn node(
     }
     let cluster_id = dirs.first().map(|dir| dir.meta.cluster_id.as_str()).unwrap_or_default();
     let tcp = LoggingDialer::over(Arc::clone(&machine.dialer));
-    // SASL is spoken inside of TLS.
+    // SASL runs over TLS.
     let dialer = |listener: &str, login| {
         let dialer = SaslDialer::over(tls.dialer(listener, &tcp), login);
         ConfiguredDialer::over(dialer, &config.file())
@@ -343,7 +345,7 @@ fn node(
     Ok(node)
 }
 
-/// The way to the collector of clients' metrics, if there is one.
+/// Creates the exporter for client metrics, if a collector is configured.
 fn collector(
     config: &BrokerConfig,
     machine: &Machine,
@@ -392,12 +394,12 @@ fn bind_one(
         bind(network, ListenerConfig { name, address, role, is_internal, buffers })
     };
     if listener.host.is_empty() {
-        let every = SocketAddr::from((Ipv6Addr::UNSPECIFIED, listener.port));
-        return bind_to(every).or_else(|error| {
+        let wildcard = SocketAddr::from((Ipv6Addr::UNSPECIFIED, listener.port));
+        return bind_to(wildcard).or_else(|error| {
             if error.kind() == io::ErrorKind::AddrInUse {
                 return Err(error);
             }
-            // A machine without IPv6.
+            // Fall back to IPv4 if IPv6 is unavailable.
             bind_to(SocketAddr::from((Ipv4Addr::UNSPECIFIED, listener.port)))
         });
     }
@@ -415,7 +417,7 @@ fn registration(
     bound: &[(Bound, ListenerRole)],
 ) -> Registration {
     let dirs = node.replicas.partitions.dirs();
-    // The epoch counts only if every directory was closed by the same process (KIP-966).
+    // The epoch is valid only if the same process closed every directory (KIP-966).
     let complete = node.replicas.partitions.absent_dirs().is_empty();
     let mut epochs = dirs.iter().map(|dir| dir.clean_shutdown()?.broker_epoch);
     let first = epochs.next().flatten();
@@ -440,7 +442,7 @@ fn registered(
     RegisteredListener { name, host, port, security_protocol }
 }
 
-/// Where other nodes reach this controller.
+/// Returns this controller's advertised endpoints.
 fn controller_endpoints(
     config: &BrokerConfig,
     bound: &[(Bound, ListenerRole)],
@@ -457,7 +459,7 @@ fn controller_listener(config: &BrokerConfig, endpoint: &AdvertisedListener) -> 
     }
 }
 
-/// With the port that was taken, and a host.
+/// Replaces port 0 with the bound port, and an empty host with this machine's name.
 fn resolved(
     advertised: &AdvertisedListener,
     bound: &[(Bound, ListenerRole)],
@@ -476,7 +478,7 @@ fn resolved(
     AdvertisedListener { name: advertised.name.clone(), host, port }
 }
 
-/// An address of this machine for a listener on all of them.
+/// Replaces a wildcard address with loopback.
 fn reachable(address: SocketAddr) -> SocketAddr {
     if address.ip().is_unspecified() {
         return SocketAddr::from((IpAddr::V4(Ipv4Addr::LOCALHOST), address.port()));

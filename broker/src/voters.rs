@@ -1,4 +1,4 @@
-//! The first voters of a dynamic quorum (KIP-853).
+//! The initial voters of a dynamic quorum (KIP-853).
 
 use barnabas_quorum::{Endpoint, KRAFT_VERSION_MAX, NodeId, ReplicaKey, Voter, VoterSet};
 use barnabas_server::config::BrokerConfig;
@@ -7,45 +7,49 @@ use barnabas_wire::Uuid;
 use crate::cli::VoterArguments;
 use crate::error::StartError;
 
-/// Who votes before the log says so.
+/// The voters to format an empty metadata directory with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum FirstVoters {
-    /// Those of `controller.quorum.voters`, or of the running quorum that the bootstrap servers
-    /// lead to.
+    /// The voters come from `controller.quorum.voters`, or from an existing quorum found through
+    /// the bootstrap servers.
     #[default]
     Known,
-    /// Nobody said: an empty metadata directory needs an answer, others do not.
-    Unsaid,
+    /// No option was given. This is an error only if the metadata directory is empty.
+    Unspecified,
     /// This node only.
     Standalone,
-    /// Those of `--initial-controllers`.
+    /// The voters from `--initial-controllers`.
     Initial(VoterSet),
 }
 
 impl FirstVoters {
-    /// What the command line says, checked against the configuration.
+    /// Validates the command-line options against the configuration.
     pub(crate) fn new(
         arguments: &VoterArguments,
         config: &BrokerConfig,
     ) -> Result<Self, StartError> {
-        let refused = |reason: &str| Err(StartError::Voters(reason.to_owned()));
+        let invalid = |reason: &str| Err(StartError::Voters(reason.to_owned()));
         let VoterArguments { standalone, initial_controllers, no_initial_controllers } = arguments;
-        // An empty list is none: whoever starts nodes empties it once the quorum was formed.
+        // An empty list means no initial voters. Orchestrators clear it once the quorum has formed.
         let initial = initial_controllers.iter().any(|text| !text.trim().is_empty());
         if !config.quorum.voters.is_empty() && (*standalone || initial || *no_initial_controllers) {
-            return refused("controller.quorum.voters names static voters already");
+            return invalid("controller.quorum.voters already defines static voters");
         }
         if *standalone {
             if !config.roles.controller {
-                return refused("--standalone is for a controller");
+                return invalid("--standalone requires the controller role");
             }
             return Ok(Self::Standalone);
         }
         if !initial {
-            let said = *no_initial_controllers || !initial_controllers.is_empty();
+            let is_explicit = *no_initial_controllers || !initial_controllers.is_empty();
             let known = !config.quorum.voters.is_empty();
-            let votes = config.roles.controller;
-            return Ok(if said || known || !votes { Self::Known } else { Self::Unsaid });
+            let is_controller = config.roles.controller;
+            return Ok(if is_explicit || known || !is_controller {
+                Self::Known
+            } else {
+                Self::Unspecified
+            });
         }
         let listener = listener(config);
         let mut voters: Vec<Voter> = Vec::new();
@@ -54,23 +58,23 @@ impl FirstVoters {
                 StartError::Voters(format!("{text}: expected ID@HOST:PORT:DIRECTORY-ID"))
             })?;
             if voters.iter().any(|known| known.key.id == voter.key.id) {
-                return refused(&format!("{} is given twice", voter.key.id));
+                return invalid(&format!("{} is given twice", voter.key.id));
             }
             voters.push(voter);
         }
         Ok(Self::Initial(VoterSet::new(voters)))
     }
 
-    /// The directory id that the node's metadata directory is given, if one is.
+    /// Returns the metadata directory ID that `--initial-controllers` assigns to the node.
     pub(crate) fn directory(&self, node_id: i32) -> Option<Uuid> {
         let Self::Initial(voters) = self else { return None };
         voters.by_id(NodeId(node_id)).and_then(|voter| voter.key.directory)
     }
 
-    /// What the bootstrap snapshot holds, if there is one to be written.
+    /// Returns the voters to write to the bootstrap snapshot, if any.
     pub(crate) fn set(&self, config: &BrokerConfig, directory_id: Uuid) -> Option<VoterSet> {
         match self {
-            Self::Known | Self::Unsaid => None,
+            Self::Known | Self::Unspecified => None,
             Self::Standalone => Some(standalone(config, directory_id)),
             Self::Initial(voters) => Some(voters.clone()),
         }
@@ -86,7 +90,7 @@ fn standalone(config: &BrokerConfig, directory_id: Uuid) -> VoterSet {
     let own = config.controller_endpoints.iter().find(|endpoint| endpoint.name == listener);
     let own = own.filter(|endpoint| !endpoint.host.is_empty() && endpoint.port != 0);
     let own = own.map(|endpoint| (endpoint.host.clone(), endpoint.port));
-    // With several addresses, one is as good as another: all lead to this node.
+    // Any bootstrap server works, because this node is the only controller.
     let address = own.or_else(|| config.quorum.bootstrap_servers.first().cloned());
     let endpoints = address.map(|(host, port)| Endpoint { listener, host, port });
     VoterSet::new([voter(config.node_id, directory_id, endpoints)])
@@ -121,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_voter_is_written_as_for_kafka() {
+    fn parses_kafka_voter_syntax() {
         let voter = parse("3@[::1]:9093:J8aAPcfLQt2bqs1JT_rMgQ", "CONTROLLER").expect("valid");
         assert_eq!(voter.key.id, NodeId(3));
         assert_eq!(voter.endpoint("CONTROLLER").map(|at| at.host.as_str()), Some("::1"));

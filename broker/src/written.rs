@@ -1,6 +1,7 @@
-//! What somebody else knows about a broker: whoever placed it writes its rack and its addresses
-//! into files. In Kubernetes a pod may not ask which node it runs on, nor who forwards connections
-//! to it; the operator writes that on the pod, which shows as files.
+//! Waits for files in which an orchestrator supplies a broker's rack and advertised listeners.
+//!
+//! In Kubernetes, the pod has no permission to look these up. The operator sets them on the pod,
+//! which exposes them as files.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,32 +9,31 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-/// How long the start waits. A broker without a rack serves; one that waits does not.
+/// Maximum startup delay. Starting without a rack is better than staying unavailable.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// How often the files are looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// What the file holds when there is nothing to know.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// File content that means there is no value.
 const NONE: &str = "-";
 
-/// The text of the first file that has any, as soon as there is one. `what` it is, for the log.
+/// Waits for the first non-empty file and returns its content. `what` names the value in logs.
 pub(crate) async fn wait(what: &str, files: &[PathBuf]) -> Option<String> {
     if files.is_empty() {
         return None;
     }
-    let give_up = Instant::now() + WAIT_MAX;
+    let deadline = Instant::now() + WAIT_MAX;
     loop {
-        if let Some(text) = written(files) {
+        if let Some(text) = first_non_empty(files) {
             return (text != NONE).then_some(text);
         }
-        if Instant::now() >= give_up {
-            tracing::warn!(?files, "nobody wrote the {what} of this broker, starting without");
+        if Instant::now() >= deadline {
+            tracing::warn!(?files, "timed out waiting for the broker's {what}; starting anyway");
             return None;
         }
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-fn written(files: &[PathBuf]) -> Option<String> {
+fn first_non_empty(files: &[PathBuf]) -> Option<String> {
     let texts = files.iter().filter_map(|file| fs::read_to_string(file).ok());
     texts.map(|text| text.trim().to_owned()).find(|text| !text.is_empty())
 }
@@ -44,9 +44,9 @@ mod tests {
 
     use super::*;
 
-    /// A file for each text, in a folder that goes with the first value.
+    /// Writes each string to a file in a temporary directory.
     fn files(contents: &[&str]) -> (TempDir, Vec<PathBuf>) {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a directory");
         let write = |(index, text): (usize, &&str)| {
             let file = dir.path().join(index.to_string());
             fs::write(&file, text).expect("a file");
@@ -62,14 +62,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_first_file_with_text_counts() {
+    async fn uses_first_non_empty_file() {
         assert_eq!(rack_of(&["", "zone-b\n"]).await.as_deref(), Some("zone-b"));
         assert_eq!(rack_of(&["zone-a", "zone-b"]).await.as_deref(), Some("zone-a"));
         assert_eq!(rack_of(&["-"]).await, None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_rack_that_comes_late_is_waited_for() {
+    async fn waits_for_late_file() {
         let (_dir, files) = files(&[""]);
         let late = files[0].clone();
         tokio::spawn(async move {
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_rack_that_never_comes_keeps_no_broker_away() {
+    async fn times_out_on_empty_file() {
         let before = Instant::now();
         assert_eq!(rack_of(&[""]).await, None);
         assert!(before.elapsed() >= WAIT_MAX);

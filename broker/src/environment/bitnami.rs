@@ -1,6 +1,6 @@
-//! The environment variables of the image `bitnami/kafka`.
+//! Supports the environment variables of the `bitnami/kafka` image.
 //!
-//! They fill in what the mounted file and the plain `KAFKA_` variables leave unset.
+//! The mounted file and the plain `KAFKA_` variables take precedence.
 
 mod sasl;
 mod tls;
@@ -33,7 +33,7 @@ const CREDENTIALS: [&str; 7] = [
 ];
 /// Variables for formatting.
 const STORAGE: [&str; 2] = ["KAFKA_INITIAL_CONTROLLERS", "KAFKA_KRAFT_CLUSTER_ID"];
-/// Parts of the names of configs that control access.
+/// Substrings that identify security-related config names.
 const SECURITY: [&str; 6] = ["acl", "authorizer", "listener", "sasl", "ssl", "super.users"];
 /// Configs that name listeners or their protocols.
 const LISTENERS: [&str; 5] = [
@@ -168,13 +168,13 @@ impl<'a> Bitnami<'a> {
         for name in SINGLE_REPLICA {
             set_default(settings, name, "1")?;
         }
-        // The default node is open to everyone, so a request for security must not end there.
-        let asks_for_security = self.variables.keys().any(|name| is_security_variable(name))
+        // The default node is unsecured, so never fall back to it if security is configured.
+        let has_security = self.variables.keys().any(|name| is_security_variable(name))
             || settings.values().keys().any(|name| is_security_config(name));
         if settings.values().contains_key("process.roles") {
             return Ok(());
         }
-        if has_others || asks_for_security {
+        if has_others || has_security {
             let reason = "is not set: set KAFKA_CFG_PROCESS_ROLES, with the node id, listeners and \
                           voters of a KRaft node";
             return Err(SettingsError::Invalid { name: "process.roles", reason: reason.into() });
@@ -202,7 +202,7 @@ fn is_security_variable(variable: &str) -> bool {
     CREDENTIALS.contains(&name) || is_tls
 }
 
-/// Whether ignoring a setting could leave the node more open than the setting asks for.
+/// Whether ignoring the setting could weaken security.
 fn restricts_access(name: &str, value: &str) -> bool {
     if LISTENERS.contains(&name) {
         let value = value.to_ascii_uppercase();

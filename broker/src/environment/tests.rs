@@ -20,9 +20,11 @@ const BITNAMI_SASL: &str = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1,INTERNAL://:
     KAFKA_INTER_BROKER_USER=node KAFKA_INTER_BROKER_PASSWORD=hunter2 \
     KAFKA_CONTROLLER_PASSWORD=hunter2";
 
-/// Parses `NAME=value` words. The last value of a name counts.
+/// Parses `NAME=value` words. The last value wins.
 fn words(text: &str) -> Variables {
-    of(&text.split_whitespace().filter_map(|word| word.split_once('=')).collect::<Vec<_>>())
+    variables_from(
+        &text.split_whitespace().filter_map(|word| word.split_once('=')).collect::<Vec<_>>(),
+    )
 }
 
 fn bitnami_node(extra: &str) -> Variables {
@@ -59,13 +61,16 @@ fn scram_users(container: &Container) -> Vec<(&str, i8)> {
     users.collect()
 }
 
-fn of(variables: &[(&str, &str)]) -> Variables {
+fn variables_from(variables: &[(&str, &str)]) -> Variables {
     variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
 fn find(variables: &[(&str, &str)], name: &str) -> Option<Value> {
-    // As in a file, the last counts.
-    named(&of(variables)).into_iter().rfind(|found| found.name == name).map(|it| it.value)
+    // The last value wins, as in a file.
+    variable_settings(&variables_from(variables))
+        .into_iter()
+        .rfind(|found| found.name == name)
+        .map(|it| it.value)
 }
 
 fn text(value: &str) -> Option<Value> {
@@ -73,7 +78,7 @@ fn text(value: &str) -> Option<Value> {
 }
 
 #[test]
-fn underscores_say_what_separates_the_words_of_a_config() {
+fn maps_underscores_to_separators() {
     for (variable, name) in [
         ("NODE_ID", "node.id"),
         ("ABC__DEF", "abc_def"),
@@ -88,25 +93,25 @@ fn underscores_say_what_separates_the_words_of_a_config() {
 }
 
 #[test]
-fn what_is_for_the_jvm_is_no_config() {
+fn ignores_jvm_variables() {
     let others = [("KAFKA_HEAP_OPTS", "-Xmx1g"), ("KAFKA_OPTS", ""), ("PATH", "/bin")];
-    assert!(named(&of(&others)).is_empty());
+    assert!(variable_settings(&variables_from(&others)).is_empty());
 }
 
 #[test]
-fn a_broker_listens_where_its_advertised_ports_are() {
+fn derives_listeners_from_advertised_listeners() {
     let advertised = ("KAFKA_ADVERTISED_LISTENERS", "A://broker:19092,B://[::1]:9092");
     let everywhere = text("A://0.0.0.0:19092,B://0.0.0.0:9092");
     assert_eq!(find(&[advertised], "listeners"), everywhere);
     assert_eq!(find(&[advertised, ("KAFKA_LISTENERS", "")], "listeners"), everywhere);
-    let said = ("KAFKA_LISTENERS", "A://:1");
-    assert_eq!(find(&[advertised, said], "listeners"), text("A://:1"));
+    let explicit = ("KAFKA_LISTENERS", "A://:1");
+    assert_eq!(find(&[advertised, explicit], "listeners"), text("A://:1"));
     let controller = ("KAFKA_PROCESS_ROLES", "controller");
     assert_eq!(find(&[advertised, controller], "listeners"), None);
 }
 
 #[test]
-fn stores_and_passwords_are_files_among_the_secrets() {
+fn reads_stores_and_passwords_from_secrets_dir() {
     let root = mount(&[("etc/kafka/secrets/a.jks", ""), ("etc/kafka/secrets/a", "\u{feff}pw\r\n")]);
     let files = "KAFKA_SSL_KEYSTORE_FILENAME=a.jks KAFKA_SSL_KEYSTORE_CREDENTIALS=a";
     let location = root.path().join(SECRETS).join("a.jks").display().to_string();
@@ -125,9 +130,11 @@ fn stores_and_passwords_are_files_among_the_secrets() {
 }
 
 #[test]
-fn containers_that_nobody_configures_start() {
+fn unconfigured_container_uses_defaults() {
     let service = ("KAFKA_PORT", "tcp://10.0.0.1:9092");
-    for variables in [of(&[]), of(&[service, ("KAFKA_HEAP_OPTS", "-Xmx1g")])] {
+    for variables in
+        [variables_from(&[]), variables_from(&[service, ("KAFKA_HEAP_OPTS", "-Xmx1g")])]
+    {
         let config = config(&variables).expect("valid");
         assert_eq!(config.advertised[0].host, "127.0.0.1");
         assert_eq!(start(&variables).unwrap().cluster_id, CLUSTER_ID);
@@ -135,21 +142,21 @@ fn containers_that_nobody_configures_start() {
 }
 
 #[test]
-fn the_example_for_docker_compose_is_valid_and_stays_on_its_host() {
+fn compose_example_is_valid_and_binds_to_loopback() {
     let example = fs::read_to_string("../compose.yaml").unwrap();
     let image = format!("image: localhost/barnabas/broker:{}\n", env!("CARGO_PKG_VERSION"));
     assert!(example.contains(&image) && example.contains("- 127.0.0.1:9092:9092\n"));
     let lines = example.lines().filter_map(|line| line.trim().split_once(": "));
     let variables: Vec<_> = lines.filter(|(name, _)| name.starts_with(PREFIX)).collect();
-    let config = config(&of(&variables)).expect("valid");
+    let config = config(&variables_from(&variables)).expect("valid");
     assert_eq!(config.settings().inert().next(), None);
     let advertised = config.advertised.iter().map(|it| (it.host.as_str(), it.port));
     assert_eq!(advertised.collect::<Vec<_>>(), [("127.0.0.1", 9092), ("kafka", 19092)]);
 }
 
 #[test]
-fn a_mistake_is_answered_with_the_variable() {
-    let variables = of(&[("KAFKA_NUM_PARTITIONS", "many")]);
+fn error_names_the_invalid_variable() {
+    let variables = variables_from(&[("KAFKA_NUM_PARTITIONS", "many")]);
     let error = config(&variables).expect_err("no number").to_string();
     assert!(error.starts_with("KAFKA_NUM_PARTITIONS: "), "{error}");
 }
@@ -177,7 +184,7 @@ fn storage_format_args_apply_to_empty_directories() {
         variables.insert("STORAGE_FORMAT_ARGS".to_owned(), options.to_owned());
         start(&variables)
     };
-    assert_eq!(with("").unwrap().voters, FirstVoters::Unsaid);
+    assert_eq!(with("").unwrap().voters, FirstVoters::Unspecified);
     let initial = with("--initial-controllers 1@a:1:J8aAPcfLQt2bqs1JT_rMgQ").unwrap();
     assert!(matches!(initial.voters, FirstVoters::Initial(_)));
     let all = with("-s -g --release-version=4.1 -S 'SCRAM-SHA-256=[name=a,password=b]'").unwrap();
@@ -217,7 +224,7 @@ fn bitnami_credentials_become_login_modules_and_scram_users() {
 }
 
 #[test]
-fn bitnami_variables_that_ask_for_security_never_give_an_open_broker() {
+fn incomplete_bitnami_security_settings_fail_closed() {
     let sasl = |extra: &str| bitnami_node(&format!("{BITNAMI_SASL} {extra}"));
     let map = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP";
     let protocol = "SECURITY_INTER_BROKER_PROTOCOL";

@@ -1,4 +1,4 @@
-//! Access control in a cluster: its nodes are super users, and every broker knows every ACL.
+//! ACLs in a cluster: nodes are super users, and ACLs propagate to every broker.
 
 use std::path::Path;
 
@@ -7,9 +7,9 @@ use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use tempfile::TempDir;
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{TestCluster, eventually};
 use crate::tls::write_certificates;
 
 const SETTINGS: &str = "\
@@ -19,8 +19,8 @@ const SETTINGS: &str = "\
 /// `Create` in an ACL.
 const CREATE: i8 = 5;
 
-/// Nodes are the user `node` by their certificate at controllers, and by their password at brokers.
-/// Nobody else is a super user. The password of each user is its name.
+/// Nodes authenticate as `node`, the only super user: with mTLS to controllers and with a password
+/// to brokers. Each user's password is its name.
 fn settings_with_users(certificates: &Path) -> String {
     format!(
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL\n\
@@ -38,7 +38,7 @@ fn settings_with_users(certificates: &Path) -> String {
     )
 }
 
-/// Everything on topics that begin with a name, for a user.
+/// Allows `User:app` all operations on topics with a prefix.
 fn grant(topics: &str) -> AclCreation {
     AclCreation {
         resource_type: 2,
@@ -51,7 +51,7 @@ fn grant(topics: &str) -> AclCreation {
     }
 }
 
-/// The beginnings of names for which there are ACLs.
+/// Returns the topic prefixes that have ACLs.
 fn granted(client: &mut Client) -> Vec<String> {
     let request = DescribeAclsRequest {
         resource_type_filter: 2,
@@ -62,43 +62,43 @@ fn granted(client: &mut Client) -> Vec<String> {
         operation: 1,
         permission_type: 1,
     };
-    client.ask(3, &request).resources.into_iter().map(|found| found.resource_name).collect()
+    client.call(3, &request).resources.into_iter().map(|found| found.resource_name).collect()
 }
 
 #[test]
-fn acls_are_created_through_any_broker_and_known_by_all() {
-    let nodes = Nodes::start(SETTINGS);
+fn acls_propagate_to_all_brokers() {
+    let nodes = TestCluster::start(SETTINGS);
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
     for id in 0..3 {
         let mut client = nodes.client(id);
         let request = CreateAclsRequest { creations: vec![grant(&format!("through-{id}"))] };
-        let result = client.ask(3, &request).results.remove(0);
+        let result = client.call(3, &request).results.remove(0);
         assert_eq!(result.error_code, ErrorCode::NONE, "{:?}", result.error_message);
         assert!(granted(&mut client).contains(&format!("through-{id}")));
     }
     for id in 0..3 {
         let mut client = nodes.client(id);
-        eventually(PATIENCE, || granted(&mut client).len() == 3);
+        eventually(TIMEOUT, || granted(&mut client).len() == 3);
     }
 }
 
 #[test]
-fn a_request_that_a_broker_forwards_has_the_rights_of_its_user_and_not_of_the_node() {
+fn forwarded_request_is_authorized_as_original_user() {
     let dir = TempDir::new().expect("a directory");
     write_certificates(dir.path());
-    let nodes = Nodes::with_user("node", &settings_with_users(dir.path()));
+    let nodes = TestCluster::with_user("node", &settings_with_users(dir.path()));
     let creation = AclCreation { operation: CREATE, ..grant("app-") };
     let request = CreateAclsRequest { creations: vec![creation] };
-    let result = nodes.client(0).ask(3, &request).results.remove(0);
+    let result = nodes.client(0).call(3, &request).results.remove(0);
     assert_eq!(result.error_code, ErrorCode::NONE, "{:?}", result.error_message);
     // One of the brokers is the active controller. The two others forward.
     for id in 0..3 {
         let topic = format!("app-{id}");
-        let refused = nodes.client_of("guest", id).create(&topic);
-        assert_eq!(refused, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "broker {id}");
+        let denied = nodes.client_of("guest", id).create(&topic);
+        assert_eq!(denied, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "broker {id}");
         let mut app = nodes.client_of("app", id);
-        eventually(PATIENCE, || app.create(&topic) == ErrorCode::NONE);
-        let refused = app.create(&format!("other-{id}"));
-        assert_eq!(refused, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "broker {id}");
+        eventually(TIMEOUT, || app.create(&topic) == ErrorCode::NONE);
+        let denied = app.create(&format!("other-{id}"));
+        assert_eq!(denied, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "broker {id}");
     }
 }

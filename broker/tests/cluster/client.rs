@@ -1,4 +1,4 @@
-//! A client that asks one node.
+//! A blocking client for one node.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -14,8 +14,8 @@ use barnabas_wire::{
     Decoder, ErrorCode, Message, Request, ResponseHeader, SecretBytes, encode_request,
 };
 
-/// Longer than a broker tries to reach a controller.
-const PATIENCE: Duration = Duration::from_secs(40);
+/// Longer than a broker's timeout for reaching the controller.
+const TIMEOUT: Duration = Duration::from_secs(40);
 
 pub(crate) struct Client {
     stream: TcpStream,
@@ -24,25 +24,25 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn connect(port: u16) -> io::Result<Self> {
         let stream = TcpStream::connect(("127.0.0.1", port))?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(Self { stream })
     }
 
-    /// Logs in with the mechanism PLAIN.
-    pub(crate) fn log_in(&mut self, user: &str, password: &str) {
-        let chosen = self.ask(1, &SaslHandshakeRequest { mechanism: "PLAIN".to_owned() });
+    /// Authenticates with SASL/PLAIN.
+    pub(crate) fn authenticate(&mut self, user: &str, password: &str) {
+        let chosen = self.call(1, &SaslHandshakeRequest { mechanism: "PLAIN".to_owned() });
         assert_eq!(chosen.error_code, ErrorCode::NONE);
         let auth_bytes = SecretBytes(format!("\0{user}\0{password}").into());
-        let answer = self.ask(2, &SaslAuthenticateRequest { auth_bytes });
-        assert_eq!(answer.error_code, ErrorCode::NONE, "{:?}", answer.error_message);
+        let response = self.call(2, &SaslAuthenticateRequest { auth_bytes });
+        assert_eq!(response.error_code, ErrorCode::NONE, "{:?}", response.error_message);
     }
 
-    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        self.try_ask(version, request).expect("answers")
+    pub(crate) fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+        self.try_call(version, request).expect("a response")
     }
 
-    /// Fails when the node ends.
-    pub(crate) fn try_ask<R: Request>(
+    /// Fails if the node exits.
+    pub(crate) fn try_call<R: Request>(
         &mut self,
         version: i16,
         request: &R,
@@ -51,15 +51,15 @@ impl Client {
         self.receive::<R>(version)
     }
 
-    /// Sends all requests before it reads an answer.
-    pub(crate) fn ask_all<R: Request, const N: usize>(
+    /// Pipelines all requests, then reads the responses.
+    pub(crate) fn call_all<R: Request, const N: usize>(
         &mut self,
         version: i16,
         all: &[R; N],
     ) -> [R::Response; N] {
         let frames = all.each_ref().map(|request| encode(version, request));
         self.stream.write_all(&frames.concat()).expect("sends");
-        [(); N].map(|()| self.receive::<R>(version).expect("answers"))
+        [(); N].map(|()| self.receive::<R>(version).expect("a response"))
     }
 
     fn receive<R: Request>(&mut self, version: i16) -> io::Result<R::Response> {
@@ -85,7 +85,7 @@ impl Client {
         };
         let topics = vec![topic];
         let request = CreateTopicsRequest { topics, timeout_ms: 30_000, validate_only: false };
-        let outcome = self.ask(7, &request).topics.remove(0);
+        let outcome = self.call(7, &request).topics.remove(0);
         if let Some(message) = outcome.error_message {
             println!("topic {}: {message}", outcome.name);
         }
@@ -94,14 +94,14 @@ impl Client {
 
     fn metadata(&mut self) -> MetadataResponse {
         let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-        self.ask(9, &request)
+        self.call(9, &request)
     }
 
     pub(crate) fn topics(&mut self) -> Vec<String> {
         self.metadata().topics.into_iter().filter_map(|topic| topic.name).collect()
     }
 
-    /// The brokers that are not fenced, as far as this one knows.
+    /// Returns the number of unfenced brokers in this node's metadata.
     pub(crate) fn brokers(&mut self) -> usize {
         self.metadata().brokers.len()
     }
@@ -119,9 +119,9 @@ impl Client {
             topic_name: "__cluster_metadata".to_owned(),
             partitions: vec![RequestPartitionData { partition_index: 0 }],
         };
-        let answer = self.ask(2, &DescribeQuorumRequest { topics: vec![topic] });
-        assert_eq!(answer.error_code, ErrorCode::NONE);
-        answer.topics[0].partitions[0].clone()
+        let response = self.call(2, &DescribeQuorumRequest { topics: vec![topic] });
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        response.topics[0].partitions[0].clone()
     }
 }
 

@@ -1,4 +1,4 @@
-//! A group whose coordinator is killed finds what it committed at the next one.
+//! Committed offsets survive coordinator failover.
 
 use std::io;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -14,17 +14,17 @@ use barnabas_wire::api::offset_fetch::{
 };
 
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{TestCluster, eventually};
 
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
-/// What may take its time on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Commits before the coordinator is killed in the middle of them.
+/// Generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// The number of commits before the coordinator is killed.
 const COMMITS: i64 = 30;
 
-/// Commits one offset after the other, from `first` on, until the coordinator ends. Returns the
-/// last one that it has acknowledged.
+/// Commits increasing offsets from `first` until the coordinator stops. Returns the last
+/// acknowledged offset.
 fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
     for offset in first.. {
         let partition = OffsetCommitRequestPartition {
@@ -40,8 +40,8 @@ fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
             }],
             ..OffsetCommitRequest::default()
         };
-        let Ok(answer) = coordinator.try_ask(9, &request) else { break };
-        let code = answer.topics[0].partitions[0].error_code;
+        let Ok(response) = coordinator.try_call(9, &request) else { break };
+        let code = response.topics[0].partitions[0].error_code;
         if code != ErrorCode::NONE {
             assert!(code.is_retriable(), "{code:?}");
             break;
@@ -51,13 +51,13 @@ fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
     acked.load(Ordering::SeqCst)
 }
 
-/// The coordinator, as a node sees it; none while there is none.
+/// Looks up the group's coordinator, if available.
 fn coordinator(node: &mut Client) -> Option<i32> {
     let request = FindCoordinatorRequest {
         coordinator_keys: vec![GROUP.into()],
         ..FindCoordinatorRequest::default()
     };
-    let found = node.ask(4, &request).coordinators.remove(0);
+    let found = node.call(4, &request).coordinators.remove(0);
     (found.error_code == ErrorCode::NONE).then_some(found.node_id)
 }
 
@@ -75,7 +75,7 @@ fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
         }],
         ..OffsetFetchRequest::default()
     };
-    let group = coordinator.try_ask(8, &request)?.groups.remove(0);
+    let group = coordinator.try_call(8, &request)?.groups.remove(0);
     let partition = group.topics.first().map(|topic| topic.partitions[0].clone());
     let codes = [Some(group.error_code), partition.as_ref().map(|found| found.error_code)];
     assert!(codes.iter().flatten().all(|code| *code == ErrorCode::NONE || code.is_retriable()));
@@ -85,12 +85,12 @@ fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
 
 #[test]
 fn committed_offsets_survive_each_coordinator_that_is_killed() {
-    let mut nodes = Nodes::start("min.insync.replicas=2\noffsets.topic.num.partitions=1\n");
+    let mut nodes = TestCluster::start("min.insync.replicas=2\noffsets.topic.num.partitions=1\n");
     assert_eq!(nodes.client(0).create(TOPIC), ErrorCode::NONE);
     let mut known = -1;
     for _ in 0..3 {
         let mut victim = None;
-        eventually(PATIENCE, || {
+        eventually(TIMEOUT, || {
             victim = coordinator(&mut nodes.client(0));
             victim.is_some_and(|id| committed(&mut nodes.client(id)).is_ok_and(|at| at.is_some()))
         });
@@ -98,14 +98,14 @@ fn committed_offsets_survive_each_coordinator_that_is_killed() {
         let (client, acked) = (nodes.client(victim), AtomicI64::new(known));
         let last = std::thread::scope(|scope| {
             let committer = scope.spawn(|| commit(client, known + 1, &acked));
-            eventually(PATIENCE, || acked.load(Ordering::SeqCst) >= known + COMMITS);
+            eventually(TIMEOUT, || acked.load(Ordering::SeqCst) >= known + COMMITS);
             nodes.kill(victim);
             committer.join().expect("commits")
         });
         let start = Instant::now();
         let mut survivor = nodes.client((victim + 1) % 3);
         let mut found = None;
-        eventually(PATIENCE, || {
+        eventually(TIMEOUT, || {
             let next = coordinator(&mut survivor).filter(|next| *next != victim);
             found = next.and_then(|next| committed(&mut nodes.client(next)).ok()?);
             found.is_some()
@@ -117,6 +117,6 @@ fn committed_offsets_survive_each_coordinator_that_is_killed() {
         assert!(known == last || known == last + 1, "committed {last}, found {known}");
         nodes.run(victim);
         let mut back = nodes.client(victim);
-        eventually(PATIENCE, || back.brokers() == 3);
+        eventually(TIMEOUT, || back.brokers() == 3);
     }
 }

@@ -1,5 +1,4 @@
-//! Three nodes as processes on this machine, each broker and controller: they elect, decide through
-//! any of them, and go on without one.
+//! Tests with three local broker and controller processes: elections, forwarding and failover.
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -22,21 +21,21 @@ use std::time::{Duration, Instant};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_quorum::ResponsePartitionData;
 
-use nodes::Nodes;
+use nodes::TestCluster;
 
-/// What a decision may take on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Whoever waits for the end of a session waits for longer than [`PATIENCE`].
+/// Generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Makes sessions outlast [`TIMEOUT`], so that a test fails if it depends on session expiry.
 const LONG_SESSIONS: &str = "broker.session.timeout.ms=120000\n";
 
 #[test]
-fn a_cluster_decides_through_any_node_and_goes_on_without_its_controller() {
-    let mut nodes = Nodes::start("");
+fn forwards_through_any_node_and_survives_controller_failure() {
+    let mut nodes = TestCluster::start("");
     for id in 0..3 {
         let topic = format!("through-{id}");
         let mut client = nodes.client(id);
         assert_eq!(client.create(&topic), ErrorCode::NONE);
-        // The broker that answered knows the topic: its effect was waited for.
+        // The broker responds only after it has applied the change.
         assert!(client.topics().contains(&topic), "{topic}");
         assert_eq!(client.create(&topic), ErrorCode::TOPIC_ALREADY_EXISTS);
     }
@@ -53,8 +52,8 @@ fn a_cluster_decides_through_any_node_and_goes_on_without_its_controller() {
 
     nodes.run(leader);
     let mut back = nodes.client(leader);
-    nodes::eventually(PATIENCE, || back.topics().contains(&"after".to_owned()));
-    nodes::eventually(PATIENCE, || {
+    nodes::eventually(TIMEOUT, || back.topics().contains(&"after".to_owned()));
+    nodes::eventually(TIMEOUT, || {
         let quorum = nodes.client(survivor).quorum();
         let end = quorum.high_watermark;
         quorum.current_voters.iter().all(|voter| voter.log_end_offset >= end - 5)
@@ -66,68 +65,68 @@ fn a_cluster_decides_through_any_node_and_goes_on_without_its_controller() {
 
 #[test]
 fn a_killed_leader_of_partitions_is_replaced_before_its_session_ends() {
-    let mut nodes = Nodes::start(LONG_SESSIONS);
+    let mut nodes = TestCluster::start(LONG_SESSIONS);
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
     let mut victim = None;
-    nodes::eventually(PATIENCE, || {
+    nodes::eventually(TIMEOUT, || {
         victim = nodes.client(0).leader("t");
         victim.is_some()
     });
     let victim = victim.expect("found");
     nodes.kill(victim);
     let mut survivor = nodes.client((victim + 1) % 3);
-    nodes::eventually(PATIENCE, || survivor.leader("t").is_some_and(|leader| leader != victim));
+    nodes::eventually(TIMEOUT, || survivor.leader("t").is_some_and(|leader| leader != victim));
 }
 
 #[test]
 fn a_broker_that_is_killed_and_started_at_once_does_not_wait_for_its_session() {
-    let mut nodes = Nodes::start(LONG_SESSIONS);
+    let mut nodes = TestCluster::start(LONG_SESSIONS);
     let victim = (nodes.client(0).quorum().leader_id + 1) % 3;
     for _ in 0..3 {
         nodes.kill(victim);
         nodes.run(victim);
         let mut back = nodes.client(victim);
-        nodes::eventually(PATIENCE, || back.brokers() == 3);
+        nodes::eventually(TIMEOUT, || back.brokers() == 3);
     }
 }
 
 #[test]
-fn a_whole_cluster_stops_at_once() {
-    let mut nodes = Nodes::start("");
+fn all_nodes_stop_concurrently() {
+    let mut nodes = TestCluster::start("");
     for name in ["a", "b", "c", "d"] {
         assert_eq!(nodes.client(0).create(name), ErrorCode::NONE);
     }
     let start = Instant::now();
     assert_eq!(nodes.terminate_all(), [Some(0); 3]);
     let took = start.elapsed();
-    // A broker asks for 20 s to be allowed to stop, if nobody answers.
+    // Controlled shutdown takes 20 s to time out if no controller responds.
     assert!(took < Duration::from_secs(12), "it took {took:?}");
     for id in 0..3 {
         nodes.run(id);
     }
-    nodes::eventually(PATIENCE, || nodes.client(0).leader("a").is_some());
+    nodes::eventually(TIMEOUT, || nodes.client(0).leader("a").is_some());
 }
 
 #[test]
 fn a_node_with_an_empty_disk_gets_a_snapshot() {
-    let mut nodes = Nodes::start("metadata.log.max.record.bytes.between.snapshots=4000\n");
+    let mut nodes = TestCluster::start("metadata.log.max.record.bytes.between.snapshots=4000\n");
     let leader = nodes.client(0).quorum().leader_id;
     let lost = (leader + 1) % 3;
     nodes.kill(lost);
     for number in 0..40 {
         assert_eq!(nodes.client(leader).create(&format!("t{number}")), ErrorCode::NONE);
     }
-    nodes::eventually(PATIENCE, || nodes.has_snapshot(leader));
+    nodes::eventually(TIMEOUT, || nodes.has_snapshot(leader));
     nodes.wipe(lost);
     nodes.run(lost);
     let mut back = nodes.client(lost);
-    nodes::eventually(PATIENCE, || back.topics().len() == 40);
+    nodes::eventually(TIMEOUT, || back.topics().len() == 40);
     assert!(nodes.has_snapshot(lost));
 }
 
 #[test]
-fn a_controller_with_another_disk_takes_the_place_of_its_former_self() {
-    let mut nodes = Nodes::start("");
+fn controller_with_new_directory_replaces_its_old_voter() {
+    let mut nodes = TestCluster::start("");
     let before = nodes.client(0).quorum();
     let lost = (before.leader_id + 1) % 3;
     let directory = |quorum: &ResponsePartitionData| {
@@ -138,7 +137,7 @@ fn a_controller_with_another_disk_takes_the_place_of_its_former_self() {
     nodes.wipe(lost);
     nodes.run_joining(lost);
     let mut other = nodes.client(before.leader_id);
-    nodes::eventually(PATIENCE, || {
+    nodes::eventually(TIMEOUT, || {
         let now = directory(&other.quorum());
         now.is_some() && now != directory(&before)
     });
@@ -146,17 +145,17 @@ fn a_controller_with_another_disk_takes_the_place_of_its_former_self() {
 }
 
 #[test]
-fn brokers_without_a_vote_follow_a_controller_without_partitions() {
-    let mut nodes = Nodes::with_roles(["controller", "broker", "broker"], "");
+fn runs_with_dedicated_brokers_and_controller() {
+    let mut nodes = TestCluster::with_roles(["controller", "broker", "broker"], "");
     let mut client = nodes.client(1);
     assert_eq!(client.create_with("t", 2), ErrorCode::NONE);
     assert_eq!(client.quorum().leader_id, 0);
     nodes.kill(0);
     nodes.run(0);
-    // Asked of the other broker, answered by the controller that came back.
+    // The other broker forwards to the restarted controller.
     assert_eq!(nodes.client(2).create_with("u", 2), ErrorCode::NONE);
-    // The controller knows those that have fetched from it since it came back.
-    nodes::eventually(PATIENCE, || client.quorum().observers.len() == 2);
+    // The controller lists only observers that have fetched since its restart.
+    nodes::eventually(TIMEOUT, || client.quorum().observers.len() == 2);
     for id in [1, 2, 0] {
         assert_eq!(nodes.terminate(id), Some(0), "node {id}");
     }

@@ -1,4 +1,4 @@
-//! A broker that is asked for partitions that it does not have answers with their leader.
+//! A broker that does not host a partition returns its current leader.
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -6,16 +6,16 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponseTopic};
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{TestCluster, eventually};
 
-/// The only topic, once this broker knows its leader.
+/// Waits until the only topic has a leader, and returns its metadata.
 fn topic(client: &mut Client) -> MetadataResponseTopic {
     let mut known = None;
-    eventually(PATIENCE, || {
+    eventually(TIMEOUT, || {
         let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-        known = client.ask(12, &request).topics.pop();
+        known = client.call(12, &request).topics.pop();
         known.as_ref().is_some_and(|topic| topic.partitions[0].leader_id >= 0)
     });
     known.expect("found")
@@ -38,27 +38,27 @@ fn produce(name: &str) -> ProduceRequest {
 }
 
 #[test]
-fn a_refusal_names_the_leader_and_its_address() {
-    let nodes = Nodes::start("");
+fn not_leader_error_includes_leader_endpoint() {
+    let nodes = TestCluster::start("");
     assert_eq!(nodes.client(0).create_with("t", 2), ErrorCode::NONE);
     let topic = topic(&mut nodes.client(0));
     let leader = topic.partitions[0].leader_id;
     let replicas = &topic.partitions[0].replica_nodes;
-    let stranger = (0..3).find(|id| !replicas.contains(id)).expect("two of three have it");
-    let mut client = nodes.client(stranger);
+    let non_replica = (0..3).find(|id| !replicas.contains(id)).expect("two of three have it");
+    let mut client = nodes.client(non_replica);
     self::topic(&mut client);
 
-    let answer = client.ask(16, &fetch(topic.topic_id));
-    let refused = &answer.responses[0].partitions[0];
-    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
-    assert_eq!(refused.current_leader.leader_id, leader);
-    let at = &answer.node_endpoints[0];
+    let response = client.call(16, &fetch(topic.topic_id));
+    let rejected = &response.responses[0].partitions[0];
+    assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    assert_eq!(rejected.current_leader.leader_id, leader);
+    let at = &response.node_endpoints[0];
     assert_eq!((at.node_id, at.port), (leader, i32::from(nodes.port(leader))));
 
-    let answer = client.ask(12, &produce("t"));
-    let refused = &answer.responses[0].partition_responses[0];
-    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
-    assert_eq!(refused.current_leader.leader_id, leader);
-    let at = &answer.node_endpoints[0];
+    let response = client.call(12, &produce("t"));
+    let rejected = &response.responses[0].partition_responses[0];
+    assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    assert_eq!(rejected.current_leader.leader_id, leader);
+    let at = &response.node_endpoints[0];
     assert_eq!((at.node_id, at.port), (leader, i32::from(nodes.port(leader))));
 }

@@ -1,4 +1,4 @@
-//! The processes.
+//! A test cluster of three local processes.
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,37 +15,37 @@ pub(crate) const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 /// Ids of the metadata directories, by node.
 const DIRECTORIES: [&str; 3] =
     ["J8aAPcfLQt2bqs1JT_rMgQ", "K8aAPcfLQt2bqs1JT_rMgQ", "L8aAPcfLQt2bqs1JT_rMgQ"];
-/// What the start of a node may take on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Startup timeout, generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(crate) struct Nodes {
+pub(crate) struct TestCluster {
     dir: TempDir,
     clients: [u16; 3],
     controllers: [u16; 3],
-    /// Those of `--initial-controllers`; empty when the settings name them.
+    /// The value of `--initial-controllers`. Empty for static voters.
     voters: String,
-    /// Who [`Nodes::client`] logs in as; none where clients need no login.
+    /// The user that [`Self::client`] authenticates as, if any.
     user: Option<&'static str>,
     children: [Option<Child>; 3],
 }
 
-impl Nodes {
-    /// Three nodes that serve, each broker and controller.
+impl TestCluster {
+    /// Starts three combined broker and controller nodes.
     pub(crate) fn start(extra: &str) -> Self {
         Self::with_roles(["broker,controller"; 3], extra)
     }
 
-    /// Three nodes that serve, with the given roles.
+    /// Starts three nodes with the given roles.
     pub(crate) fn with_roles(roles: [&str; 3], extra: &str) -> Self {
         Self::with_voters(roles, extra, false, None)
     }
 
-    /// Three nodes that serve, each broker and controller, and [`Nodes::client`] logs in as `user`.
+    /// Starts three combined nodes. [`Self::client`] authenticates as `user`.
     pub(crate) fn with_user(user: &'static str, extra: &str) -> Self {
         Self::with_voters(["broker,controller"; 3], extra, false, Some(user))
     }
 
-    /// Three nodes that serve, each broker and controller, with `controller.quorum.voters`.
+    /// Starts three combined nodes with `controller.quorum.voters`.
     pub(crate) fn with_static_voters() -> Self {
         Self::with_voters(["broker,controller"; 3], "", true, None)
     }
@@ -96,12 +96,11 @@ impl Nodes {
         for id in 0..3 {
             nodes.run(id);
         }
-        // A broker answers once it is registered itself: the others may not be, and topics are
-        // placed on those that are.
+        // Wait for all brokers, because replicas are only assigned to registered brokers.
         let brokers: Vec<i32> = (0..3).filter(|id| is(index(*id), "broker")).collect();
         for id in &brokers {
             let mut client = nodes.client(*id);
-            eventually(PATIENCE, || client.brokers() == brokers.len());
+            eventually(TIMEOUT, || client.brokers() == brokers.len());
         }
         nodes
     }
@@ -113,7 +112,7 @@ impl Nodes {
         self.run_with(id, if voters.is_empty() { &[] } else { &initial });
     }
 
-    /// Starts a node with settings that win over its file.
+    /// Starts a node with config overrides.
     pub(crate) fn run_overriding(&mut self, id: i32, settings: &[&str]) {
         let voters = self.voters.clone();
         let mut arguments = vec!["--initial-controllers", &voters];
@@ -131,7 +130,7 @@ impl Nodes {
         self.controllers[index(id)]
     }
 
-    /// Starts a controller that finds its voters by itself and becomes one of them.
+    /// Starts a controller that joins the voter set automatically.
     pub(crate) fn run_joining(&mut self, id: i32) {
         let joining = "controller.quorum.auto.join.enable=true";
         self.run_with(id, &["--no-initial-controllers", "--override", joining]);
@@ -152,7 +151,7 @@ impl Nodes {
         self.children[index(id)] = Some(child);
     }
 
-    /// A connection to a node that serves.
+    /// Connects to a node.
     pub(crate) fn client(&self, id: i32) -> Client {
         match self.user {
             Some(user) => self.client_of(user, id),
@@ -160,18 +159,18 @@ impl Nodes {
         }
     }
 
-    /// A connection to a node that serves, for a user whose password is its name.
+    /// Connects to a node as a user whose password is its name.
     pub(crate) fn client_of(&self, user: &str, id: i32) -> Client {
         let mut client = self.connect(id);
-        client.log_in(user, user);
+        client.authenticate(user, user);
         client
     }
 
     fn connect(&self, id: i32) -> Client {
         let port = self.clients[index(id)];
         let mut connected = None;
-        eventually(PATIENCE, || {
-            // Its listener is bound early, and answers when the node has joined.
+        eventually(TIMEOUT, || {
+            // The listener is bound early, but serves only after the node has joined.
             connected = Client::connect(port).ok();
             connected.is_some()
         });
@@ -185,21 +184,21 @@ impl Nodes {
         }
     }
 
-    /// SIGTERM; the exit code.
+    /// Sends SIGTERM and returns the exit code.
     pub(crate) fn terminate(&mut self, id: i32) -> Option<i32> {
-        self.ask_to_stop(id);
+        self.send_sigterm(id);
         self.wait(id)
     }
 
-    /// SIGTERM to all at once; the exit codes.
+    /// Sends SIGTERM to all nodes and returns the exit codes.
     pub(crate) fn terminate_all(&mut self) -> [Option<i32>; 3] {
         for id in 0..3 {
-            self.ask_to_stop(id);
+            self.send_sigterm(id);
         }
         [0, 1, 2].map(|id| self.wait(id))
     }
 
-    fn ask_to_stop(&self, id: i32) {
+    fn send_sigterm(&self, id: i32) {
         let child = self.children[index(id)].as_ref().expect("runs");
         kill_process(Pid::from_child(child), Signal::TERM).expect("runs");
     }
@@ -209,12 +208,12 @@ impl Nodes {
         child.wait().expect("ends").code()
     }
 
-    /// Takes the disk of a node that does not run.
+    /// Deletes the data of a stopped node.
     pub(crate) fn wipe(&self, id: i32) {
         fs::remove_dir_all(self.data(id)).expect("there was data");
     }
 
-    /// Whether the node has a snapshot of the metadata besides the one it was formatted with.
+    /// Whether the node has a metadata snapshot other than the bootstrap snapshot.
     pub(crate) fn has_snapshot(&self, id: i32) -> bool {
         let Ok(entries) = fs::read_dir(self.data(id).join("__cluster_metadata-0")) else {
             return false;
@@ -225,7 +224,7 @@ impl Nodes {
         snapshots.any(|name| name != "00000000000000000000-0000000000.checkpoint")
     }
 
-    /// Whether the node keeps the log of a partition, as `topic-0`.
+    /// Whether the node has a partition directory, such as `topic-0`.
     pub(crate) fn has_log(&self, id: i32, partition: &str) -> bool {
         self.data(id).join(partition).exists()
     }
@@ -244,7 +243,7 @@ impl Nodes {
     }
 }
 
-impl Drop for Nodes {
+impl Drop for TestCluster {
     fn drop(&mut self) {
         for id in 0..3 {
             self.kill(id);
@@ -256,11 +255,11 @@ fn index(id: i32) -> usize {
     usize::try_from(id).expect("an id of a node")
 }
 
-/// Waits until it is so.
-pub(crate) fn eventually(patience: Duration, mut is_so: impl FnMut() -> bool) {
+/// Polls until the condition holds.
+pub(crate) fn eventually(timeout: Duration, mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < patience, "not within {patience:?}");
+    while !condition() {
+        assert!(start.elapsed() < timeout, "not within {timeout:?}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -1,4 +1,4 @@
-//! Quotas in a cluster: set through one broker, they hold on all.
+//! Quotas set through one broker apply to all brokers.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_client_quotas::{
@@ -6,12 +6,12 @@ use barnabas_wire::api::alter_client_quotas::{
 };
 use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{TestCluster, eventually};
 
 const KEY: &str = "controller_mutation_rate";
-/// Partitions a second: after the first one, it takes more than a minute until the next.
+/// Partitions per second. One mutation exhausts the quota for more than a minute.
 const RATE: f64 = 0.01;
 
 fn set(client: &mut Client) -> ErrorCode {
@@ -19,26 +19,26 @@ fn set(client: &mut Client) -> ErrorCode {
     let op = OpData { key: KEY.to_owned(), value: RATE, remove: false };
     let entry = EntryData { entity: vec![all], ops: vec![op] };
     let request = AlterClientQuotasRequest { entries: vec![entry], validate_only: false };
-    client.ask(1, &request).entries.remove(0).error_code
+    client.call(1, &request).entries.remove(0).error_code
 }
 
 fn is_set(client: &mut Client) -> bool {
     let entity_type = "client-id".to_owned();
     let component = ComponentData { entity_type, match_type: 1, r#match: None };
     let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-    let entries = client.ask(1, &request).entries.expect("no refusal");
+    let entries = client.call(1, &request).entries.expect("no error");
     let values = entries.iter().flat_map(|entry| &entry.values);
     values.map(|value| (value.key.as_str(), value.value)).eq([(KEY, RATE)])
 }
 
 #[test]
-fn a_quota_that_is_set_through_one_broker_holds_on_all() {
-    let nodes = Nodes::start("");
+fn quota_applies_to_all_brokers() {
+    let nodes = TestCluster::start("");
     assert_eq!(set(&mut nodes.client(0)), ErrorCode::NONE);
     for id in 0..3 {
-        eventually(PATIENCE, || is_set(&mut nodes.client(id)));
+        eventually(TIMEOUT, || is_set(&mut nodes.client(id)));
     }
-    // The active controller counts what all brokers forward.
+    // The active controller enforces the quota across all forwarding brokers.
     assert_eq!(nodes.client(0).create("first"), ErrorCode::NONE);
     for id in 0..3 {
         let more = nodes.client(id).create(&format!("more-{id}"));

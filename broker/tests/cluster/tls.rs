@@ -1,4 +1,4 @@
-//! Nodes that talk over TLS and know each other by certificates.
+//! TLS and mTLS between nodes.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -11,30 +11,30 @@ use barnabas_wire::api::{alter_configs, incremental_alter_configs};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{Nodes, eventually};
+use crate::nodes::{TestCluster, eventually};
 
-/// Writes an authority, and a key that it vouches for: that of `CN=node`.
+/// Writes a CA certificate, and a key and certificate for `CN=node` signed by that CA.
 pub(crate) fn write_certificates(dir: &Path) {
     let mut params = CertificateParams::new(Vec::new()).expect("no names");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let key = KeyPair::generate().expect("a key");
-    let authority = CertifiedIssuer::self_signed(params, key).expect("signed");
-    fs::write(dir.join("ca.pem"), authority.pem()).expect("writable");
+    let ca = CertifiedIssuer::self_signed(params, key).expect("signed");
+    fs::write(dir.join("ca.pem"), ca.pem()).expect("writable");
     let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("an address");
     params.distinguished_name.push(DnType::CommonName, "node");
     let key = KeyPair::generate().expect("a key");
-    let certificate = params.signed_by(&key, &authority).expect("signed");
+    let certificate = params.signed_by(&key, &ca).expect("signed");
     let text = key.serialize_pem() + &certificate.pem();
     fs::write(dir.join("node.pem"), text).expect("writable");
 }
 
 #[test]
-fn controllers_decide_over_tls_and_answer_nobody_without() {
+fn controllers_use_tls_and_reject_plaintext() {
     let dir = TempDir::new().expect("a directory");
     write_certificates(dir.path());
-    let nodes = Nodes::start(&format!(
+    let nodes = TestCluster::start(&format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
          ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n\
          listener.name.controller.ssl.client.auth=required\n",
@@ -47,24 +47,24 @@ fn controllers_decide_over_tls_and_answer_nobody_without() {
     plain.set_read_timeout(Some(Duration::from_secs(30))).expect("a time");
     // ApiVersions in version 0.
     plain.write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xFF, 0xFF]).expect("connected");
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     // The connection may end in any way, after a TLS alert (21) at most.
-    let _ = plain.read_to_end(&mut answer);
-    assert!(answer.first().is_none_or(|first| *first == 21), "{answer:?}");
+    let _ = plain.read_to_end(&mut response);
+    assert!(response.first().is_none_or(|first| *first == 21), "{response:?}");
 }
 
 #[test]
-fn a_running_cluster_turns_tls_on_one_node_after_the_other() {
+fn enables_tls_with_rolling_restarts() {
     const PLAIN: &str = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
     const TLS: &str = "PLAINTEXT:SSL,CONTROLLER:SSL";
     let dir = TempDir::new().expect("a directory");
     write_certificates(dir.path());
-    let mut nodes = Nodes::start(&format!(
+    let mut nodes = TestCluster::start(&format!(
         "ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n",
         dir.path().display()
     ));
-    // Everybody understands TLS, then everybody speaks it, then controllers take nothing else. The
-    // clients of this test never speak it.
+    // Nodes first accept TLS, then use it, and finally controllers require it. The test's clients
+    // always use plaintext.
     for (step, (first, second)) in
         [(PLAIN, TLS), (TLS, PLAIN), (TLS, "PLAINTEXT:PLAINTEXT")].into_iter().enumerate()
     {
@@ -74,7 +74,7 @@ fn a_running_cluster_turns_tls_on_one_node_after_the_other() {
             assert_eq!(nodes.terminate(id), Some(0), "node {id} in step {step}");
             nodes.run_overriding(id, &[&first, &second]);
             let mut client = nodes.client(id);
-            eventually(PATIENCE, || client.brokers() == 3);
+            eventually(TIMEOUT, || client.brokers() == 3);
             let topic = format!("step-{step}-{id}");
             assert_eq!(client.create(&topic), ErrorCode::NONE);
         }
@@ -87,7 +87,7 @@ fn a_node_rejects_tls_configs_that_it_cannot_use() {
     write_certificates(dir.path());
     let [keys, ca, missing] = ["node.pem", "ca.pem", "missing.pem"]
         .map(|name| dir.path().join(name).display().to_string());
-    let nodes = Nodes::start(&format!(
+    let nodes = TestCluster::start(&format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
          ssl.keystore.location={keys}\nssl.truststore.location={ca}\n"
     ));
@@ -138,13 +138,13 @@ fn set_by_both_apis(
         resources,
         validate_only: false,
     };
-    let incremental = client.ask(1, &request).responses.remove(0);
+    let incremental = client.call(1, &request).responses.remove(0);
     let resources = vec![alter_configs::AlterConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string(),
         configs: vec![alter_configs::AlterableConfig { name, value }],
     }];
     let request = alter_configs::AlterConfigsRequest { resources, validate_only: false };
-    let legacy = client.ask(2, &request).responses.remove(0);
+    let legacy = client.call(2, &request).responses.remove(0);
     [(incremental.error_code, incremental.error_message), (legacy.error_code, legacy.error_message)]
 }

@@ -1,4 +1,4 @@
-//! Nodes that know each other by tokens, which an issuer signs.
+//! OAUTHBEARER authentication between nodes.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -15,20 +15,20 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rcgen::{KeyPair, PKCS_ED25519, SigningKey};
 use tempfile::TempDir;
 
-use crate::PATIENCE;
-use crate::nodes::{Nodes, eventually};
+use crate::TIMEOUT;
+use crate::nodes::{TestCluster, eventually};
 
-/// How long a token in a file is valid, s.
-const LIFE_S: u64 = 6;
-/// What a node asks for its token with.
+/// The lifetime of a file-based token, in seconds.
+const LIFETIME_S: u64 = 6;
+/// The body of a token request.
 const FORM: &[u8] = b"\r\n\r\ngrant_type=client_credentials";
 
-/// Somebody who signs tokens and publishes the key on this machine.
+/// A local issuer that signs tokens and serves its JWKS.
 struct Issuer {
     key: KeyPair,
-    /// The key set as nodes get it.
+    /// The JWKS response.
     published: Arc<Mutex<String>>,
-    /// The answer to nodes that ask for a token.
+    /// The token response.
     granted: Arc<Mutex<String>>,
     port: u16,
 }
@@ -40,23 +40,23 @@ impl Issuer {
         let published: Arc<Mutex<String>> = Arc::default();
         let granted: Arc<Mutex<String>> = Arc::default();
         let (keys, token) = (Arc::clone(&published), Arc::clone(&granted));
-        // It ends with the process.
+        // The thread runs until the process exits.
         thread::spawn(move || {
             for stream in socket.incoming() {
                 let Ok(mut stream) = stream else { return };
                 let mut request = Vec::new();
                 let mut byte = [0];
-                let (mut end, mut answer) = (b"\r\n\r\n".as_slice(), &keys);
+                let (mut end, mut response) = (b"\r\n\r\n".as_slice(), &keys);
                 while !request.ends_with(end) && stream.read_exact(&mut byte).is_ok() {
                     request.push(byte[0]);
                     if request == b"POST /token " {
-                        (end, answer) = (FORM, &token);
+                        (end, response) = (FORM, &token);
                     }
                 }
-                let answer = answer.lock().expect("no panic before").clone();
-                let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", answer.len());
-                // A node may have ended meanwhile.
-                let _ = stream.write_all((head + &answer).as_bytes());
+                let response = response.lock().expect("lock not poisoned").clone();
+                let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", response.len());
+                // The node may have exited.
+                let _ = stream.write_all((head + &response).as_bytes());
             }
         });
         let mut issuer = Self { key: new_key(), published, granted, port };
@@ -64,7 +64,7 @@ impl Issuer {
         issuer
     }
 
-    /// Signs with another key from now on. The old one is still published, for its tokens.
+    /// Rotates the signing key. The previous key stays published, so its tokens remain valid.
     fn replace_key(&mut self) {
         let old = std::mem::replace(&mut self.key, new_key());
         let keys = [&old, &self.key].map(|key| {
@@ -72,22 +72,22 @@ impl Issuer {
             format!(r#"{{"kty": "OKP", "crv": "Ed25519", "kid": "{}", "x": "{x}"}}"#, id(key))
         });
         let keys = format!(r#"{{"keys": [{}]}}"#, keys.join(", "));
-        *self.published.lock().expect("no panic before") = keys;
+        *self.published.lock().expect("lock not poisoned") = keys;
     }
 
-    /// Puts a new token in the place of the old one, as Kubernetes does.
+    /// Replaces the token file atomically, as Kubernetes does.
     fn write_token(&self, file: &Path) {
         let new = file.with_extension("new");
-        fs::write(&new, self.token(LIFE_S) + "\n").expect("writable");
+        fs::write(&new, self.token(LIFETIME_S) + "\n").expect("writable");
         fs::rename(new, file).expect("replaced");
     }
 
-    fn token(&self, life_s: u64) -> String {
+    fn token(&self, lifetime_s: u64) -> String {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
         let header = format!(r#"{{"alg": "EdDSA", "kid": "{}"}}"#, id(&self.key));
         let claims = format!(
             r#"{{"sub": "node", "aud": ["kafka"], "iat": {now}, "exp": {}}}"#,
-            now + life_s
+            now + lifetime_s
         );
         let signed =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(header), URL_SAFE_NO_PAD.encode(claims));
@@ -95,7 +95,8 @@ impl Issuer {
         format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))
     }
 
-    /// A cluster of nodes that show each other tokens of this issuer, from the address `token`.
+    /// Settings for nodes that authenticate with this issuer's tokens, obtained from the URL
+    /// `token`.
     fn settings(&self, token: &str) -> String {
         let url = format!("http://127.0.0.1:{}/keys", self.port);
         format!(
@@ -120,7 +121,7 @@ fn new_key() -> KeyPair {
 }
 
 #[test]
-fn nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced() {
+fn cluster_survives_token_and_key_rotation() {
     let dir = TempDir::new().expect("a directory");
     let file = dir.path().join("token");
     let mut issuer = Issuer::new();
@@ -140,11 +141,11 @@ fn nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced() {
                 issuer.write_token(token);
             }
         });
-        let nodes = Nodes::start(&settings);
+        let nodes = TestCluster::start(&settings);
         for phase in ["before", "after"] {
-            let begun = Instant::now();
+            let started = Instant::now();
             let mut number = 0;
-            while begun.elapsed() < Duration::from_secs(LIFE_S + 2) {
+            while started.elapsed() < Duration::from_secs(LIFETIME_S + 2) {
                 let name = format!("{phase}-{number}");
                 assert_eq!(nodes.client(number % 3).create(&name), ErrorCode::NONE, "{name}");
                 number += 1;
@@ -153,21 +154,21 @@ fn nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced() {
             replace_key.send(()).expect("the issuer works");
         }
         let mut client = nodes.client(0);
-        eventually(PATIENCE, || client.brokers() == 3);
+        eventually(TIMEOUT, || client.brokers() == 3);
     });
 }
 
 #[test]
 fn nodes_get_their_tokens_from_an_oauth_server_that_starts_after_them() {
     let issuer = Issuer::new();
-    let answer = format!(r#"{{"access_token": "{}"}}"#, issuer.token(600));
+    let response = format!(r#"{{"access_token": "{}"}}"#, issuer.token(600));
     let granted = Arc::clone(&issuer.granted);
     thread::spawn(move || {
         // Longer than a node that has a token may take to register.
         thread::sleep(Duration::from_secs(6));
-        *granted.lock().expect("no panic before") = answer;
+        *granted.lock().expect("lock not poisoned") = response;
     });
-    let nodes = Nodes::start(&format!(
+    let nodes = TestCluster::start(&format!(
         "{}initial.broker.registration.timeout.ms=5000\n\
          sasl.login.retry.backoff.max.ms=200\n\
          sasl.oauthbearer.client.credentials.client.id=node\n\
@@ -176,5 +177,5 @@ fn nodes_get_their_tokens_from_an_oauth_server_that_starts_after_them() {
     ));
     let mut client = nodes.client(0);
     assert_eq!(client.create("a"), ErrorCode::NONE);
-    eventually(PATIENCE, || client.brokers() == 3);
+    eventually(TIMEOUT, || client.brokers() == 3);
 }

@@ -1,4 +1,4 @@
-//! Static voters move into the log: kraft.version is raised, then they come and go.
+//! Upgrades a static quorum to kraft.version 1, then removes and adds a voter.
 
 use barnabas_wire::api::add_raft_voter::{AddRaftVoterRequest, Listener};
 use barnabas_wire::api::api_versions::ApiVersionsRequest;
@@ -8,9 +8,9 @@ use barnabas_wire::api::update_features::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::PATIENCE;
+use crate::TIMEOUT;
 use crate::client::Client;
-use crate::nodes::{CLUSTER, Nodes, eventually};
+use crate::nodes::{CLUSTER, TestCluster, eventually};
 
 const KRAFT_VERSION: &str = "kraft.version";
 const UPGRADE: i8 = 1;
@@ -28,16 +28,16 @@ fn update(
         ..FeatureUpdateKey::default()
     };
     let feature_updates = vec![update];
-    client.ask(2, &UpdateFeaturesRequest { timeout_ms: 30_000, feature_updates, validate_only })
+    client.call(2, &UpdateFeaturesRequest { timeout_ms: 30_000, feature_updates, validate_only })
 }
 
-/// The level that a node reports to its clients; 0 when it names none, as in Kafka.
+/// Returns the finalized level. An absent feature means 0, as in Kafka.
 fn level(client: &mut Client) -> i16 {
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),
         client_software_version: "1".to_owned(),
     };
-    let finalized = client.ask(4, &request).finalized_features;
+    let finalized = client.call(4, &request).finalized_features;
     let known = finalized.iter().find(|feature| feature.name == KRAFT_VERSION);
     known.map_or(0, |feature| feature.max_version_level)
 }
@@ -49,44 +49,44 @@ fn voters(client: &mut Client) -> Vec<(i32, Uuid)> {
 }
 
 #[test]
-fn static_voters_become_voters_of_the_log() {
-    let mut nodes = Nodes::with_static_voters();
+fn upgrades_static_quorum_to_dynamic() {
+    let mut nodes = TestCluster::with_static_voters();
     let leader = nodes.client(0).quorum().leader_id;
     let (silent, other) = ((leader + 1) % 3, (leader + 2) % 3);
     nodes.kill(silent);
     nodes.kill(leader);
     nodes.run(leader);
-    // Whoever leads now has never heard of the voter that is down.
+    // The new leader has had no contact with the stopped voter.
     let mut client = nodes.client(other);
-    eventually(PATIENCE, || {
-        let refused = update(&mut client, (1, UPGRADE), false);
-        assert_eq!(refused.error_code, ErrorCode::INVALID_UPDATE_VERSION);
-        let reason = refused.error_message.unwrap_or_default();
+    eventually(TIMEOUT, || {
+        let rejected = update(&mut client, (1, UPGRADE), false);
+        assert_eq!(rejected.error_code, ErrorCode::INVALID_UPDATE_VERSION);
+        let reason = rejected.error_message.unwrap_or_default();
         reason.contains(&format!("the directory ids of voters {silent} are not known"))
     });
 
     nodes.run(silent);
-    eventually(PATIENCE, || update(&mut client, (1, UPGRADE), true).error_code == ErrorCode::NONE);
+    eventually(TIMEOUT, || update(&mut client, (1, UPGRADE), true).error_code == ErrorCode::NONE);
     assert_eq!(level(&mut client), 0, "only validated");
     assert_eq!(update(&mut client, (1, UPGRADE), false).error_code, ErrorCode::NONE);
     for id in 0..3 {
         let mut client = nodes.client(id);
-        eventually(PATIENCE, || level(&mut client) == 1);
+        eventually(TIMEOUT, || level(&mut client) == 1);
     }
-    let refused = update(&mut client, (0, UNSAFE_DOWNGRADE), false);
-    assert_eq!(refused.error_code, ErrorCode::INVALID_UPDATE_VERSION);
+    let rejected = update(&mut client, (0, UNSAFE_DOWNGRADE), false);
+    assert_eq!(rejected.error_code, ErrorCode::INVALID_UPDATE_VERSION);
     let known = voters(&mut client);
     assert_eq!(known.len(), 3);
     assert!(known.iter().all(|(_, directory)| !directory.is_zero()));
 
-    come_and_go(&mut nodes, silent);
+    remove_and_add_voter(&mut nodes, silent);
     for id in 0..3 {
         assert_eq!(nodes.terminate(id), Some(0), "node {id}");
     }
 }
 
-/// A voter is removed, what the settings say does not bring it back, and it is added again.
-fn come_and_go(nodes: &mut Nodes, id: i32) {
+/// Removes a voter, checks that the static config does not restore it, and adds it again.
+fn remove_and_add_voter(nodes: &mut TestCluster, id: i32) {
     let other = (id + 1) % 3;
     let mut client = nodes.client(other);
     let before = voters(&mut client);
@@ -96,7 +96,7 @@ fn come_and_go(nodes: &mut Nodes, id: i32) {
         voter_id: id,
         voter_directory_id: directory,
     };
-    eventually(PATIENCE, || client.ask(0, &remove).error_code == ErrorCode::NONE);
+    eventually(TIMEOUT, || client.call(0, &remove).error_code == ErrorCode::NONE);
     for id in 0..3 {
         nodes.kill(id);
     }
@@ -105,7 +105,7 @@ fn come_and_go(nodes: &mut Nodes, id: i32) {
     }
     let mut client = nodes.client(other);
     assert_eq!(client.create_with("after", 1), ErrorCode::NONE);
-    assert!(voters(&mut client).iter().all(|known| known.0 != id), "the log decides who votes");
+    assert!(voters(&mut client).iter().all(|known| known.0 != id), "the log defines the voters");
     assert_eq!(level(&mut client), 1);
     let add = AddRaftVoterRequest {
         cluster_id: Some(CLUSTER.to_owned()),
@@ -119,6 +119,6 @@ fn come_and_go(nodes: &mut Nodes, id: i32) {
         }],
         ack_when_committed: true,
     };
-    eventually(PATIENCE, || client.ask(1, &add).error_code == ErrorCode::NONE);
+    eventually(TIMEOUT, || client.call(1, &add).error_code == ErrorCode::NONE);
     assert_eq!(voters(&mut client), before);
 }

@@ -1,5 +1,5 @@
-//! A whole broker over TCP. Its groups: the offsets topic is made when it is needed, and a member
-//! does not notice that the broker was killed.
+//! Group tests against a `dev` broker process: on-demand creation of the offsets topic, and
+//! membership across restarts.
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -29,8 +29,8 @@ use rustix::process::{Pid, Signal, kill_process};
 
 const GROUP: &str = "g";
 const TOPIC: &str = "t";
-/// Longer than anything here takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The latest version of a request that the broker accepts.
 fn version<R: Request>() -> i16 {
@@ -50,16 +50,16 @@ impl Connection {
 
     fn receive<R: Request>(&self) -> R::Response {
         let mut size = [0; 4];
-        (&self.0).read_exact(&mut size).expect("an answer");
+        (&self.0).read_exact(&mut size).expect("a response");
         let mut body = vec![0; u32::from_be_bytes(size) as usize];
-        (&self.0).read_exact(&mut body).expect("a whole answer");
+        (&self.0).read_exact(&mut body).expect("a complete response");
         let version = version::<R>();
         let mut decoder = Decoder::new(Bytes::from(body));
         ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-        R::Response::decode(&mut decoder, version).expect("an answer of that version")
+        R::Response::decode(&mut decoder, version).expect("a valid response")
     }
 
-    fn ask<R: Request>(&self, request: &R) -> R::Response {
+    fn call<R: Request>(&self, request: &R) -> R::Response {
         self.send(request);
         self.receive::<R>()
     }
@@ -68,7 +68,7 @@ impl Connection {
 struct Broker {
     child: Child,
     client: Connection,
-    /// Kept open: the broker goes on to write to it.
+    /// Kept open, because the broker continues to write to it.
     _stdout: Lines<BufReader<ChildStdout>>,
 }
 
@@ -92,29 +92,29 @@ impl Broker {
                 let rest = line.strip_prefix("Barnabas serves Kafka clients on ")?;
                 Some(rest.split(',').next()?.to_owned())
             })
-            .expect("the broker says where it serves");
+            .expect("the broker prints its address");
         let client = TcpStream::connect(address).expect("the broker accepts");
-        client.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        client.set_read_timeout(Some(TIMEOUT)).expect("a socket");
         Self { child, client: Connection(client), _stdout: lines }
     }
 
-    fn ask<R: Request>(&self, request: &R) -> R::Response {
-        self.client.ask(request)
+    fn call<R: Request>(&self, request: &R) -> R::Response {
+        self.client.call(request)
     }
 
-    /// Asks until the answer is not a retriable error.
-    fn ask_until<R: Request>(
+    /// Retries while the response has a retriable error.
+    fn call_with_retry<R: Request>(
         &self,
         request: &R,
         error: impl Fn(&R::Response) -> ErrorCode,
     ) -> R::Response {
         let start = Instant::now();
         loop {
-            let response = self.ask(request);
+            let response = self.call(request);
             if !error(&response).is_retriable() {
                 return response;
             }
-            assert!(start.elapsed() < PATIENCE, "still refused: {:?}", error(&response));
+            assert!(start.elapsed() < TIMEOUT, "still failing: {:?}", error(&response));
             std::thread::sleep(Duration::from_millis(10));
         }
     }
@@ -124,11 +124,11 @@ impl Broker {
             coordinator_keys: vec![GROUP.into()],
             ..FindCoordinatorRequest::default()
         };
-        let found = self.ask_until(&find, |found| found.coordinators[0].error_code);
+        let found = self.call_with_retry(&find, |found| found.coordinators[0].error_code);
         assert_eq!(found.coordinators[0].error_code, ErrorCode::NONE);
-        let first = self.ask_until(&join_request(""), |response| response.error_code);
+        let first = self.call_with_retry(&join_request(""), |response| response.error_code);
         assert_eq!(first.error_code, ErrorCode::MEMBER_ID_REQUIRED);
-        self.ask(&join_request(&first.member_id))
+        self.call(&join_request(&first.member_id))
     }
 
     fn committed(&self) -> i64 {
@@ -140,11 +140,11 @@ impl Broker {
             }],
             ..OffsetFetchRequest::default()
         };
-        let found = self.ask_until(&request, |found| found.groups[0].error_code);
+        let found = self.call_with_retry(&request, |found| found.groups[0].error_code);
         found.groups[0].topics[0].partitions[0].committed_offset
     }
 
-    /// SIGTERM; the exit code.
+    /// Sends SIGTERM and returns the exit code.
     fn terminate(&mut self) -> Option<i32> {
         self.signal(Signal::TERM);
         self.child.wait().expect("it ends").code()
@@ -158,7 +158,7 @@ impl Broker {
 
 impl Drop for Broker {
     fn drop(&mut self) {
-        // It has ended already when the test let it.
+        // The process may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -203,19 +203,19 @@ fn create_topic(broker: &Broker) -> barnabas_wire::Uuid {
         timeout_ms: 30_000,
         ..CreateTopicsRequest::default()
     };
-    let created = broker.ask(&request);
+    let created = broker.call(&request);
     assert_eq!(created.topics[0].error_code, ErrorCode::NONE);
     created.topics[0].topic_id
 }
 
 #[test]
-fn a_member_does_not_notice_that_the_broker_was_killed() {
+fn membership_survives_broker_crash() {
     let dir = tempfile::tempdir().expect("a directory");
     let broker = Broker::start(dir.path());
     let topic_id = create_topic(&broker);
     let joined = broker.join();
     assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
-    assert_eq!(broker.ask(&sync_request(&joined)).error_code, ErrorCode::NONE);
+    assert_eq!(broker.call(&sync_request(&joined)).error_code, ErrorCode::NONE);
     let commit = OffsetCommitRequest {
         group_id: GROUP.into(),
         generation_id_or_member_epoch: joined.generation_id,
@@ -230,7 +230,7 @@ fn a_member_does_not_notice_that_the_broker_was_killed() {
         }],
         ..OffsetCommitRequest::default()
     };
-    let committed = broker.ask(&commit);
+    let committed = broker.call(&commit);
     assert_eq!(committed.topics[0].partitions[0].error_code, ErrorCode::NONE);
     broker.signal(Signal::KILL);
     drop(broker);
@@ -243,11 +243,11 @@ fn a_member_does_not_notice_that_the_broker_was_killed() {
         member_id: joined.member_id.clone(),
         ..HeartbeatRequest::default()
     };
-    assert_eq!(broker.ask(&heartbeat).error_code, ErrorCode::NONE);
-    assert_eq!(broker.ask(&sync_request(&joined)).assignment, b"all".as_slice());
+    assert_eq!(broker.call(&heartbeat).error_code, ErrorCode::NONE);
+    assert_eq!(broker.call(&sync_request(&joined)).assignment, b"all".as_slice());
 }
 
-/// Looks from another connection until the first member has to join again.
+/// Heartbeats on another connection until a rebalance starts.
 fn await_rebalance(broker: &Broker, joined: &JoinGroupResponse) {
     let address = broker.client.0.peer_addr().expect("connected");
     let heartbeat = HeartbeatRequest {
@@ -258,24 +258,24 @@ fn await_rebalance(broker: &Broker, joined: &JoinGroupResponse) {
     };
     let other = Connection(TcpStream::connect(address).expect("the broker accepts"));
     let start = Instant::now();
-    while other.ask(&heartbeat).error_code != ErrorCode::REBALANCE_IN_PROGRESS {
-        assert!(start.elapsed() < PATIENCE, "no rebalance began");
+    while other.call(&heartbeat).error_code != ErrorCode::REBALANCE_IN_PROGRESS {
+        assert!(start.elapsed() < TIMEOUT, "no rebalance began");
     }
 }
 
 #[test]
-fn a_member_that_waits_for_others_does_not_keep_the_broker_from_stopping() {
+fn pending_join_does_not_block_shutdown() {
     let dir = tempfile::tempdir().expect("a directory");
     let mut broker = Broker::start(dir.path());
     let joined = broker.join();
-    assert_eq!(broker.ask(&sync_request(&joined)).error_code, ErrorCode::NONE);
-    let second = broker.ask(&join_request(""));
-    // It waits for the first, which never joins again.
+    assert_eq!(broker.call(&sync_request(&joined)).error_code, ErrorCode::NONE);
+    let second = broker.call(&join_request(""));
+    // This join waits for the first member, which never rejoins.
     broker.client.send(&join_request(&second.member_id));
     await_rebalance(&broker, &joined);
     broker.signal(Signal::TERM);
-    let answer = broker.client.receive::<JoinGroupRequest>();
-    assert_eq!(answer.error_code, ErrorCode::NOT_COORDINATOR);
+    let response = broker.client.receive::<JoinGroupRequest>();
+    assert_eq!(response.error_code, ErrorCode::NOT_COORDINATOR);
     let start = Instant::now();
     assert!(broker.child.wait().expect("it ends").success());
     assert!(start.elapsed() < Duration::from_secs(9), "it waited for the drain to time out");
@@ -286,17 +286,17 @@ fn a_member_can_leave_while_it_waits_for_others() {
     let dir = tempfile::tempdir().expect("a directory");
     let broker = Broker::start(dir.path());
     let joined = broker.join();
-    assert_eq!(broker.ask(&sync_request(&joined)).error_code, ErrorCode::NONE);
-    let second = broker.ask(&join_request(""));
+    assert_eq!(broker.call(&sync_request(&joined)).error_code, ErrorCode::NONE);
+    let second = broker.call(&join_request(""));
     broker.client.send(&join_request(&second.member_id));
     await_rebalance(&broker, &joined);
     let members = vec![MemberIdentity { member_id: second.member_id, ..Default::default() }];
     let leave =
         LeaveGroupRequest { group_id: GROUP.into(), members, ..LeaveGroupRequest::default() };
     broker.client.send(&leave);
-    // The first member never joins again: only the other request can end the wait in time.
-    let answer = broker.client.receive::<JoinGroupRequest>();
-    assert_eq!(answer.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
+    // The first member never rejoins, so only LeaveGroup can complete the join in time.
+    let response = broker.client.receive::<JoinGroupRequest>();
+    assert_eq!(response.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
     let left = broker.client.receive::<LeaveGroupRequest>();
     assert_eq!((left.error_code, left.members[0].error_code), (ErrorCode::NONE, ErrorCode::NONE));
 }

@@ -1,8 +1,8 @@
 //! This release opens the data directories of earlier releases.
 //!
-//! To add the data of another release, run its `barnabas-broker dev --dir data`. Write with any
-//! client what the test looks for, end the broker with SIGTERM, and pack the folder:
-//! `tar czf release-COMMIT.tar.gz data`.
+//! To add a release, run its `barnabas-broker dev --dir data`, write the expected data with any
+//! client, stop the broker with SIGTERM, and archive the directory: `tar czf release-COMMIT.tar.gz
+//! data`.
 
 mod v0_2_0;
 
@@ -15,7 +15,7 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataResponseTopic};
 use barnabas_wire::api::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 use barnabas_wire::{ErrorCode, Records};
 
-use crate::{Broker, PATIENCE};
+use crate::{Broker, TIMEOUT};
 
 /// A directory of `barnabas-broker dev` at c054489, the first release, after SIGTERM: topic
 /// `orders` with two partitions, a config, records with and without compression, and groups that
@@ -23,10 +23,10 @@ use crate::{Broker, PATIENCE};
 const FIRST: &[u8] = include_bytes!("release-c054489.tar.gz");
 const TOPIC: &str = "orders";
 const TOPIC_ID: &str = "hpShhBpgSQSjqaP_2R8Ccg";
-/// Their names have hashes of both signs.
+/// Group IDs with both positive and negative hashes.
 const GROUPS: [&str; 4] = ["simple", "exactly-once", "console-consumer-1", "billing"];
 const TOPIC_RESOURCE: i8 = 2;
-/// The offsets are as old as the release.
+/// Keeps the archived offsets from expiring.
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
 fn unpack(archive: &[u8], dir: &Path) {
@@ -35,9 +35,9 @@ fn unpack(archive: &[u8], dir: &Path) {
 
 fn topic(broker: &Broker, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-    let topics = broker.ask(&request).topics.into_iter();
-    let is_it = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(name);
-    topics.into_iter().find(is_it).expect("the topic is there")
+    let topics = broker.call(&request).topics.into_iter();
+    let has_name = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(name);
+    topics.into_iter().find(has_name).expect("the topic is there")
 }
 
 /// One `read_committed` Fetch from `offset`.
@@ -50,13 +50,13 @@ fn fetch(broker: &Broker, name: &str, partition: i32, offset: i64) -> PartitionD
     }];
     let topic_id = topic(broker, name).topic_id;
     let request = FetchRequest {
-        max_wait_ms: i32::try_from(PATIENCE.as_millis()).expect("small"),
+        max_wait_ms: i32::try_from(TIMEOUT.as_millis()).expect("small"),
         min_bytes: 1,
         isolation_level: 1,
         topics: vec![FetchTopic { topic_id, partitions, ..FetchTopic::default() }],
         ..FetchRequest::default()
     };
-    let fetched = broker.ask(&request).responses.remove(0).partitions.remove(0);
+    let fetched = broker.call(&request).responses.remove(0).partitions.remove(0);
     assert_eq!(fetched.error_code, ErrorCode::NONE);
     fetched
 }
@@ -92,7 +92,7 @@ fn retention(broker: &Broker) -> Option<String> {
     };
     let request =
         DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
-    broker.ask(&request).results.remove(0).configs.remove(0).value
+    broker.call(&request).results.remove(0).configs.remove(0).value
 }
 
 fn committed(broker: &Broker, group: &str) -> Vec<i64> {
@@ -104,7 +104,7 @@ fn committed(broker: &Broker, group: &str) -> Vec<i64> {
         }],
         ..OffsetFetchRequest::default()
     };
-    let found = broker.ask_until(&request, |found| found.groups[0].error_code);
+    let found = broker.call_with_retry(&request, |found| found.groups[0].error_code);
     let topics = found.groups[0].topics.iter();
     topics.flat_map(|topic| &topic.partitions).map(|it| it.committed_offset).collect()
 }
@@ -122,10 +122,10 @@ fn assert_orders_and_offsets(broker: &Broker, topic_id: &str) {
 }
 
 #[test]
-fn the_data_of_the_first_release_is_whole() {
+fn reads_data_of_first_release() {
     let dir = tempfile::tempdir().expect("a directory");
     unpack(FIRST, dir.path());
-    // The second start reads what this release made of it.
+    // The second start reads what this release wrote.
     for _ in 0..2 {
         let mut broker =
             Broker::start_with(&dir.path().join("data"), &["--override", KEEP_OFFSETS]);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 pub(crate) struct Broker {
     process: Child,
     pub address: SocketAddr,
-    /// From the start of the process until it said that it serves.
+    /// The time from spawning the process until it was serving.
     pub started_in: Duration,
 }
 
@@ -31,11 +31,11 @@ impl Broker {
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
-        let line = lines.next().expect("the broker says where it serves").unwrap();
+        let line = lines.next().expect("the broker prints its address").unwrap();
         let started_in = begin.elapsed();
         let address = line.split_once(" on ").expect(&line).1;
         let address = address.split(',').next().unwrap().parse().expect(&line);
-        // Keeps the pipe open for what else it prints.
+        // Drain the remaining output to keep the pipe open.
         std::thread::spawn(move || lines.for_each(drop));
         Self { process, address, started_in }
     }
@@ -44,13 +44,13 @@ impl Broker {
         self.process.id()
     }
 
-    /// As `kill -9` does.
+    /// Sends SIGKILL.
     pub(crate) fn kill(mut self) {
         self.process.kill().unwrap();
         self.process.wait().unwrap();
     }
 
-    /// Asks it to stop and waits until it has.
+    /// Sends SIGTERM and waits for a clean exit.
     pub(crate) fn stop(mut self) {
         let pid = rustix::process::Pid::from_child(&self.process);
         rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();

@@ -1,4 +1,4 @@
-//! A client that sends only the requests that the test asks for.
+//! A minimal client that sends no implicit requests.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -19,8 +19,8 @@ use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicPro
 use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 use bytes::Bytes;
 
-const PATIENCE: Duration = Duration::from_secs(30);
-/// What a value is filled up to, so that segments roll in a short test.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Values are padded to this size, so that segments roll in a short test.
 const VALUE_BYTES: usize = 1_500;
 
 pub(crate) struct Client {
@@ -31,11 +31,15 @@ impl Client {
     pub(crate) fn connect(address: SocketAddr) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_nodelay(true).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Self { stream }
     }
 
-    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> io::Result<R::Response> {
+    pub(crate) fn call<R: Request>(
+        &mut self,
+        version: i16,
+        request: &R,
+    ) -> io::Result<R::Response> {
         let frame = encode_request(version, 1, Some("kill"), request).unwrap();
         self.stream.write_all(&frame.bytes)?;
         let mut size = [0; 4];
@@ -59,7 +63,7 @@ impl Client {
             timeout_ms: 30_000,
             ..CreateTopicsRequest::default()
         };
-        let response = self.ask(5, &request).unwrap();
+        let response = self.call(5, &request).unwrap();
         assert!(response.topics.iter().all(|topic| topic.error_code == ErrorCode::NONE));
     }
 
@@ -70,12 +74,11 @@ impl Client {
             timeout_ms: 30_000,
             ..DeleteTopicsRequest::default()
         };
-        let response = self.ask(6, &request).unwrap();
+        let response = self.call(6, &request).unwrap();
         assert_eq!(response.responses[0].error_code, ErrorCode::NONE);
     }
 
-    /// Produces a record with acks=all; its offset once it is acknowledged, an error if the
-    /// connection broke before.
+    /// Produces a record with acks=all and returns its offset. Fails if the connection breaks.
     pub(crate) fn produce(
         &mut self,
         topic: &str,
@@ -98,18 +101,18 @@ impl Client {
             }],
             ..ProduceRequest::default()
         };
-        let response = self.ask(9, &request)?;
-        let answer = &response.responses[0].partition_responses[0];
-        Ok(if answer.error_code == ErrorCode::NONE {
-            Ok(answer.base_offset)
+        let response = self.call(9, &request)?;
+        let result = &response.responses[0].partition_responses[0];
+        Ok(if result.error_code == ErrorCode::NONE {
+            Ok(result.base_offset)
         } else {
-            Err(answer.error_code)
+            Err(result.error_code)
         })
     }
 
     /// Every record of a partition, by offset.
     pub(crate) fn read_all(&mut self, topic: &str, partition: i32) -> Vec<(i64, String)> {
-        let begin = Instant::now();
+        let started = Instant::now();
         let mut found = Vec::new();
         let mut offset = 0;
         loop {
@@ -131,10 +134,10 @@ impl Client {
                 }],
                 ..FetchRequest::default()
             };
-            let response = self.ask(11, &request).unwrap();
+            let response = self.call(11, &request).unwrap();
             let data = &response.responses[0].partitions[0];
             if data.error_code != ErrorCode::NONE {
-                assert!(begin.elapsed() < PATIENCE, "{topic}-{partition}: {:?}", data.error_code);
+                assert!(started.elapsed() < TIMEOUT, "{topic}-{partition}: {:?}", data.error_code);
                 std::thread::sleep(Duration::from_millis(20));
                 continue;
             }
@@ -146,16 +149,16 @@ impl Client {
         }
     }
 
-    /// Waits until groups have a coordinator: asking for it makes their topic.
+    /// Waits for the group's coordinator. The lookup creates the offsets topic.
     pub(crate) fn find_coordinator(&mut self, group: &str) {
-        let begin = Instant::now();
+        let started = Instant::now();
         let request = FindCoordinatorRequest { key: group.into(), ..Default::default() };
         loop {
-            let response = self.ask(3, &request).unwrap();
+            let response = self.call(3, &request).unwrap();
             if response.error_code == ErrorCode::NONE {
                 return;
             }
-            assert!(begin.elapsed() < PATIENCE, "coordinator: {:?}", response.error_code);
+            assert!(started.elapsed() < TIMEOUT, "coordinator: {:?}", response.error_code);
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -179,12 +182,12 @@ impl Client {
             }],
             ..OffsetCommitRequest::default()
         };
-        Ok(self.ask(8, &request)?.topics[0].partitions[0].error_code)
+        Ok(self.call(8, &request)?.topics[0].partitions[0].error_code)
     }
 
     /// The committed offset, once the groups are loaded.
     pub(crate) fn committed(&mut self, group: &str, topic: &str) -> i64 {
-        let begin = Instant::now();
+        let started = Instant::now();
         loop {
             let request = OffsetFetchRequest {
                 groups: vec![OffsetFetchRequestGroup {
@@ -198,12 +201,12 @@ impl Client {
                 }],
                 ..OffsetFetchRequest::default()
             };
-            let response = self.ask(8, &request).unwrap();
+            let response = self.call(8, &request).unwrap();
             let group = &response.groups[0];
             if group.error_code == ErrorCode::NONE {
                 return group.topics[0].partitions[0].committed_offset;
             }
-            assert!(begin.elapsed() < PATIENCE, "groups: {:?}", group.error_code);
+            assert!(started.elapsed() < TIMEOUT, "groups: {:?}", group.error_code);
             std::thread::sleep(Duration::from_millis(20));
         }
     }

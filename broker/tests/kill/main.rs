@@ -1,4 +1,4 @@
-//! `kill -9` of the broker: what was acknowledged is there afterwards.
+//! Acknowledged data survives `kill -9`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -19,12 +19,12 @@ use client::Client;
 const TOPIC: &str = "kept";
 const ROUNDS: u64 = 4;
 const PARTITIONS: i32 = 3;
-/// Records that are acknowledged before the first kill; more before each other.
+/// Records acknowledged before the first kill. Each round adds this many more.
 const RECORDS: u64 = 100;
 /// Offsets that are committed before a kill.
 const OFFSETS: u64 = 10;
-/// Longer than that takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Generous enough for a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A record that the broker acknowledged.
 struct Acked {
@@ -49,7 +49,7 @@ fn acknowledged_records_and_offsets_survive() {
             let found = admin.committed("readers", TOPIC);
             assert!(found >= committed, "round {round}: offset {found}, not {committed}");
         }
-        // A topic that comes and goes under the same name must not inherit anything.
+        // A recreated topic must not inherit any state.
         admin.create(&["fleeting".to_owned()], 1);
         write_until_killed(broker, round, &mut acked, &mut committed);
     }
@@ -60,7 +60,7 @@ fn acknowledged_records_and_offsets_survive() {
     check(&mut Client::connect(broker.address), &acked);
 }
 
-/// Producers on every partition and a committer, busy when the broker is killed.
+/// Kills the broker while producing to every partition and committing offsets.
 fn write_until_killed(broker: Broker, round: u64, acked: &mut Vec<Acked>, committed: &mut i64) {
     let address = broker.address;
     let (records, offsets) = &(AtomicU64::new(0), AtomicU64::new(0));
@@ -71,7 +71,7 @@ fn write_until_killed(broker: Broker, round: u64, acked: &mut Vec<Acked>, commit
         let committer = scope.spawn(move || commit(address, from, offsets));
         let begin = Instant::now();
         while records.load(Relaxed) < RECORDS * (round + 1) || offsets.load(Relaxed) < OFFSETS {
-            assert!(begin.elapsed() < PATIENCE, "{records:?} records, {offsets:?} offsets");
+            assert!(begin.elapsed() < TIMEOUT, "{records:?} records, {offsets:?} offsets");
             std::thread::sleep(Duration::from_millis(1));
         }
         Client::connect(address).delete("fleeting");
@@ -140,8 +140,8 @@ fn check(client: &mut Client, acked: &[Acked]) {
     }
 }
 
-/// Restart with 1,000 partitions after a kill, and what idle partitions cost in memory. The
-/// bounds are loose, for a debug build on a busy machine; the figures are printed.
+/// Measures crash recovery time and idle memory with 1,000 partitions. The bounds allow for a debug
+/// build on a busy machine. Prints the measurements.
 #[test]
 fn a_thousand_partitions_restart_quickly() {
     let dir = tempfile::tempdir().unwrap();

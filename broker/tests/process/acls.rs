@@ -1,4 +1,4 @@
-//! ACLs as clients make them, and that they count at once and after a restart.
+//! ACL changes take effect immediately and survive a restart.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
@@ -8,7 +8,7 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::Dev;
+use crate::dev::DevBroker;
 
 const ANY: i8 = 1;
 const TOPIC: i8 = 2;
@@ -72,8 +72,8 @@ impl Client {
         acls.map(|acl| acl.principal).collect()
     }
 
-    /// The error code that a client gets when it asks for a topic by its name.
-    fn look(&mut self, topic: &str) -> ErrorCode {
+    /// Returns the topic's error code in a Metadata response.
+    fn metadata_error(&mut self, topic: &str) -> ErrorCode {
         let topic = MetadataRequestTopic { name: Some(topic.to_owned()), ..Default::default() };
         let request = MetadataRequest {
             topics: Some(vec![topic]),
@@ -85,41 +85,41 @@ impl Client {
 }
 
 #[test]
-fn acls_count_from_their_creation_to_their_deletion() {
+fn enforces_acls_from_creation_to_deletion() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    let mut dev = Dev::start_with(&data, &SETTINGS);
+    let mut dev = DevBroker::start_with(&data, &SETTINGS);
     let mut client = Client::new(&dev);
-    let (unknown, refused) =
+    let (unknown, denied) =
         (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-    assert_eq!(client.look("t"), unknown);
+    assert_eq!(client.metadata_error("t"), unknown);
     assert_eq!(client.grant("User:app", "t"), ErrorCode::NONE);
-    assert_eq!(client.look("t"), refused, "it is for the app now");
-    assert_eq!(client.look("u"), unknown);
+    assert_eq!(client.metadata_error("t"), denied, "only the app has access now");
+    assert_eq!(client.metadata_error("u"), unknown);
     assert_eq!(client.grant("User:ANONYMOUS", "t"), ErrorCode::NONE);
-    assert_eq!(client.look("t"), unknown, "who may read may look");
+    assert_eq!(client.metadata_error("t"), unknown, "Read implies Describe");
     assert_eq!(client.granted("t"), ["User:ANONYMOUS", "User:app"]);
     assert_eq!(client.revoke("User:ANONYMOUS"), 1);
-    assert_eq!(client.look("t"), refused);
+    assert_eq!(client.metadata_error("t"), denied);
     assert_eq!(dev.terminate(), Some(0));
 
-    let mut dev = Dev::start_with(&data, &SETTINGS);
+    let mut dev = DevBroker::start_with(&data, &SETTINGS);
     let mut client = Client::new(&dev);
-    assert_eq!(client.look("t"), refused);
+    assert_eq!(client.metadata_error("t"), denied);
     assert_eq!(client.revoke("User:app"), 1);
-    assert_eq!(client.look("t"), unknown);
+    assert_eq!(client.metadata_error("t"), unknown);
     assert_eq!(dev.terminate(), Some(0));
 }
 
 #[test]
-fn refusals_and_changes_are_logged() {
+fn audits_denials_and_changes() {
     let dir = TempDir::new().expect("a directory");
     let log = dir.path().join("log");
     let file = std::fs::File::create(&log).expect("a file");
-    let mut dev = Dev::start_logging(&dir.path().join("data"), &SETTINGS, file.into());
+    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &SETTINGS, file.into());
     let mut client = Client::new(&dev);
     assert_eq!(client.grant("User:app", "t"), ErrorCode::NONE);
-    assert_eq!(client.look("t"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    assert_eq!(client.metadata_error("t"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     assert_eq!(dev.terminate(), Some(0));
     let log = std::fs::read_to_string(log).expect("text");
     let has = |parts: &[&str]| log.lines().any(|line| parts.iter().all(|part| line.contains(part)));
@@ -128,18 +128,18 @@ fn refusals_and_changes_are_logged() {
     assert!(has(&["refused", "User:ANONYMOUS", "127.0.0.1", "Metadata", "Describe"]), "{log}");
 }
 
-/// So it is with a directory of Apache Kafka whose authorizer was left out.
+/// Covers a migration from Apache Kafka that omits the authorizer config.
 #[test]
-fn acls_that_do_not_count_are_named_before_the_broker_is_ready() {
+fn warns_about_unenforced_acls_at_startup() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    let mut dev = Dev::start_with(&data, &SETTINGS);
+    let mut dev = DevBroker::start_with(&data, &SETTINGS);
     assert_eq!(Client::new(&dev).grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(dev.terminate(), Some(0));
 
     let log = dir.path().join("log");
     let file = std::fs::File::create(&log).expect("a file");
-    let mut dev = Dev::start_logging(&data, &[], file.into());
+    let mut dev = DevBroker::start_logging(&data, &[], file.into());
     let logged = std::fs::read_to_string(log).expect("text");
     assert!(logged.contains("1 ACLs in the metadata are kept, but not enforced"), "{logged}");
     assert_eq!(dev.terminate(), Some(0));

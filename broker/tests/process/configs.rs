@@ -1,4 +1,4 @@
-//! Configs as clients see and change them, and that they have their effect at once.
+//! Dynamic configs: describing, altering and immediate effect.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -15,7 +15,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
 use tempfile::TempDir;
 
-use crate::dev::Dev;
+use crate::dev::DevBroker;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -26,7 +26,7 @@ const DELETE: i8 = 1;
 pub(crate) struct Client(TcpStream);
 
 impl Client {
-    pub(crate) fn new(dev: &Dev) -> Self {
+    pub(crate) fn new(dev: &DevBroker) -> Self {
         Self(TcpStream::connect(dev.kafka).expect("connects"))
     }
 
@@ -35,10 +35,10 @@ impl Client {
         let frame = encode_request(version, 7, Some("test"), request).expect("encodes");
         self.0.write_all(&frame.bytes).expect("sends");
         let mut size = [0; 4];
-        self.0.read_exact(&mut size).expect("answers");
-        let mut answer = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("small")];
-        self.0.read_exact(&mut answer).expect("answers");
-        let mut decoder = Decoder::new(answer.into());
+        self.0.read_exact(&mut size).expect("a response");
+        let mut response = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("small")];
+        self.0.read_exact(&mut response).expect("a response");
+        let mut decoder = Decoder::new(response.into());
         ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
         R::Response::decode(&mut decoder, version).expect("a response")
     }
@@ -103,9 +103,9 @@ impl Client {
 }
 
 #[test]
-fn configs_are_changed_refused_and_described_as_in_kafka() {
+fn alters_validates_and_describes_configs() {
     let dir = TempDir::new().expect("a directory");
-    let mut dev = Dev::start(&dir.path().join("data"));
+    let mut dev = DevBroker::start(&dir.path().join("data"));
     let mut client = Client::new(&dev);
     let (code, message) = client.create("t", ("retention.msec", "1"));
     assert_eq!(code, ErrorCode::INVALID_CONFIG);
@@ -141,7 +141,7 @@ fn log_levels_change_while_the_broker_runs() {
     let dir = TempDir::new().expect("a directory");
     let log = dir.path().join("log");
     let file = std::fs::File::create(&log).expect("a file");
-    let mut dev = Dev::start_logging(&dir.path().join("data"), &[], file.into());
+    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &[], file.into());
     let mut client = Client::new(&dev);
     let (own, net) = ((BROKER_LOGGER, "1"), "barnabas_server::net");
     assert_eq!(client.describe_one(own, net).value.as_deref(), Some("WARN"));
@@ -166,17 +166,17 @@ fn log_levels_change_while_the_broker_runs() {
 }
 
 #[test]
-fn a_limit_on_connections_holds_from_the_moment_it_is_set() {
+fn connection_limit_applies_immediately() {
     let dir = TempDir::new().expect("a directory");
-    let mut dev = Dev::start(&dir.path().join("data"));
+    let mut dev = DevBroker::start(&dir.path().join("data"));
     let mut client = Client::new(&dev);
     let own = format!("{}:1", dev.kafka.ip());
     let limits =
         [("max.connections.per.ip", "1"), ("max.connections.per.ip.overrides", own.as_str())];
     for limit in limits {
         assert_eq!(client.alter((BROKER, ""), SET, limit).0, ErrorCode::NONE);
-        let mut refused = TcpStream::connect(dev.kafka).expect("the kernel accepts");
-        assert_eq!(refused.read(&mut [0; 1]).expect("closed at once"), 0);
+        let mut rejected = TcpStream::connect(dev.kafka).expect("the kernel accepts");
+        assert_eq!(rejected.read(&mut [0; 1]).expect("closed at once"), 0);
         assert_eq!(client.alter((BROKER, ""), DELETE, limit).0, ErrorCode::NONE);
     }
     let host = ("max.connections.per.ip.overrides", "localhost:1");

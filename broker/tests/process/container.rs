@@ -1,11 +1,11 @@
-//! The broker as the image starts it: configured by environment variables.
+//! The `container` command, configured by environment variables.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::dev::Dev;
+use crate::dev::DevBroker;
 use crate::{CLUSTER, broker};
 
 fn container(variables: &[(&str, &str)]) -> Command {
@@ -20,11 +20,11 @@ fn a_container_is_configured_by_its_environment() {
 }
 
 #[test]
-fn the_id_of_a_cluster_may_have_the_padding_of_base64() {
+fn accepts_padded_base64_cluster_id() {
     runs_in(&format!("{CLUSTER}=="), &format!("{CLUSTER}\\=\\="));
 }
 
-/// `stored` is the id as Java writes it into a file of properties.
+/// `stored` is the ID as escaped in a Java properties file.
 fn runs_in(cluster: &str, stored: &str) {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
@@ -41,7 +41,8 @@ fn runs_in(cluster: &str, stored: &str) {
     .stderr(Stdio::piped())
     .spawn()
     .expect("starts");
-    let mut node = Dev { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
+    let mut node =
+        DevBroker { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
     let stderr = node.child.stderr.take().expect("piped");
     let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.contains("serving")));
@@ -52,7 +53,7 @@ fn runs_in(cluster: &str, stored: &str) {
 }
 
 #[test]
-fn a_variable_that_is_wrong_is_named() {
+fn error_names_the_invalid_variable() {
     let output = container(&[("KAFKA_NUM_PARTITIONS", "many")]).output().expect("it can be run");
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(message.contains("KAFKA_NUM_PARTITIONS: Invalid value many"), "{message}");

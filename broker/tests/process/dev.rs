@@ -10,15 +10,15 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::broker;
 
 /// A `dev` broker, ready, with the addresses that it printed.
-pub(crate) struct Dev {
+pub(crate) struct DevBroker {
     pub(crate) child: Child,
     pub(crate) kafka: SocketAddr,
     pub(crate) http: SocketAddr,
-    /// Of the page with topics, records and groups.
+    /// The address of the developer page.
     pub(crate) page: Option<SocketAddr>,
 }
 
-impl Dev {
+impl DevBroker {
     pub(crate) fn start(dir: &Path) -> Self {
         Self::start_with(dir, &[])
     }
@@ -31,7 +31,7 @@ impl Dev {
         Self::start_as(broker(&[]), dir, overrides, log)
     }
 
-    /// `command` gets the arguments of the broker.
+    /// Appends the broker's arguments to `command` and runs it.
     pub(crate) fn start_as(
         mut command: Command,
         dir: &Path,
@@ -68,12 +68,12 @@ impl Dev {
         get(self.http, path)
     }
 
-    /// SIGTERM; the exit code.
+    /// Sends SIGTERM and returns the exit code.
     pub(crate) fn terminate(&mut self) -> Option<i32> {
         self.end(Signal::TERM)
     }
 
-    /// The exit code after a signal.
+    /// Sends a signal and returns the exit code.
     pub(crate) fn end(&mut self, signal: Signal) -> Option<i32> {
         self.send(signal);
         self.child.wait().expect("ends").code()
@@ -84,17 +84,17 @@ impl Dev {
     }
 }
 
-/// What a browser gets.
+/// Sends a GET request and returns the raw response.
 pub(crate) fn get(address: SocketAddr, path: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("connects");
     let request = format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).expect("sends");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("answers");
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("a response");
+    response
 }
 
-impl Drop for Dev {
+impl Drop for DevBroker {
     fn drop(&mut self) {
         // Already gone unless the test failed.
         let _ = self.child.kill();

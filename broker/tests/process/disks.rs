@@ -12,15 +12,15 @@ use barnabas_wire::api::describe_log_dirs::DescribeLogDirsRequest;
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::Dev;
+use crate::dev::DevBroker;
 
 const TOPIC: &str = "spread";
 
 /// A broker with the metadata log in `a`, and replicas in `a` and `b`.
-fn start(dir: &Path) -> Dev {
+fn start(dir: &Path) -> DevBroker {
     let (a, b) = (dir.join("a"), dir.join("b"));
     let dirs = format!("log.dirs={},{}", a.display(), b.display());
-    Dev::start_with(&a, &[&dirs])
+    DevBroker::start_with(&a, &[&dirs])
 }
 
 fn create(client: &mut Client, num_partitions: i32) {
@@ -35,8 +35,8 @@ fn create(client: &mut Client, num_partitions: i32) {
     assert_eq!(client.call(&request).topics[0].error_code, ErrorCode::NONE);
 }
 
-/// Partitions of the topic in each directory, those on their way left out; `None` for one that
-/// failed.
+/// Returns the topic's partitions per directory, excluding future replicas. `None` marks a failed
+/// directory.
 fn partitions(client: &mut Client) -> Vec<Option<Vec<i32>>> {
     let response = client.call(&DescribeLogDirsRequest { topics: None });
     let mut dirs = response.results;
@@ -52,7 +52,7 @@ fn partitions(client: &mut Client) -> Vec<Option<Vec<i32>>> {
 }
 
 #[test]
-fn replicas_are_spread_move_and_come_back() {
+fn replica_moves_survive_restart() {
     let dir = TempDir::new().expect("a directory");
     let mut dev = start(dir.path());
     let mut client = Client::new(&dev);
@@ -64,8 +64,8 @@ fn replicas_are_spread_move_and_come_back() {
     let topics =
         vec![AlterReplicaLogDirTopic { name: TOPIC.to_owned(), partitions: vec![0, 1, 2, 3, 9] }];
     let request = AlterReplicaLogDirsRequest { dirs: vec![AlterReplicaLogDir { path, topics }] };
-    let answer = client.call(&request).results.remove(0);
-    let codes: Vec<_> = answer.partitions.iter().map(|answer| answer.error_code).collect();
+    let response = client.call(&request).results.remove(0);
+    let codes: Vec<_> = response.partitions.iter().map(|response| response.error_code).collect();
     assert_eq!(codes[..4], [ErrorCode::NONE; 4]);
     assert_eq!(codes[4], ErrorCode::REPLICA_NOT_AVAILABLE);
     let moved = [Some(vec![]), Some(vec![0, 1, 2, 3])];
@@ -88,13 +88,13 @@ fn a_node_starts_without_a_directory_that_cannot_be_read() {
     create(&mut Client::new(&dev), 4);
     let spread = partitions(&mut Client::new(&dev));
     assert_eq!(dev.terminate(), Some(0));
-    // A file in the place of the directory, as when something else is mounted there.
+    // Replace the directory with a file to simulate a wrong mount.
     let (b, aside) = (dir.path().join("b"), dir.path().join("aside"));
     fs::rename(&b, &aside).expect("renamed");
     fs::write(&b, "").expect("written");
     let mut dev = start(dir.path());
     let found = partitions(&mut Client::new(&dev));
-    assert_eq!(found, [spread[0].clone(), None], "nothing is made anew elsewhere");
+    assert_eq!(found, [spread[0].clone(), None], "no replica is recreated elsewhere");
     let metrics = dev.get("/metrics");
     assert!(metrics.contains("kafka_log_logmanager_offlinelogdirectorycount 1"), "{metrics}");
     assert_eq!(dev.terminate(), Some(0));
@@ -106,12 +106,12 @@ fn a_node_starts_without_a_directory_that_cannot_be_read() {
 }
 
 #[test]
-fn the_first_directory_may_be_the_one_that_cannot_be_read() {
+fn starts_with_unreadable_first_directory() {
     let dir = TempDir::new().expect("a directory");
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let dirs = format!("log.dirs={},{}", b.display(), a.display());
     let metadata = format!("metadata.log.dir={}", a.display());
-    let start = || Dev::start_with(&a, &[&dirs, &metadata]);
+    let start = || DevBroker::start_with(&a, &[&dirs, &metadata]);
     assert_eq!(start().terminate(), Some(0));
     fs::rename(&b, dir.path().join("aside")).expect("renamed");
     fs::write(&b, "").expect("written");
@@ -130,19 +130,19 @@ fn a_node_does_not_start_without_its_metadata() {
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let dirs = format!("log.dirs={},{}", a.display(), b.display());
     let at = a.display().to_string();
-    let refusal = crate::refusal(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
-    assert!(refusal.contains("meta.properties"), "{refusal}");
+    let message = crate::expect_failure(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
+    assert!(message.contains("meta.properties"), "{message}");
 }
 
 #[test]
-fn a_node_does_not_begin_another_metadata_log_when_its_directories_change_places() {
+fn reordered_log_dirs_do_not_create_second_metadata_log() {
     let dir = TempDir::new().expect("a directory");
     let mut dev = start(dir.path());
     assert_eq!(dev.terminate(), Some(0));
     let (a, new) = (dir.path().join("a"), dir.path().join("new"));
     let dirs = format!("log.dirs={},{}", new.display(), a.display());
     let at = a.display().to_string();
-    let refusal = crate::refusal(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
-    assert!(refusal.contains("set metadata.log.dir"), "{refusal}");
+    let message = crate::expect_failure(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
+    assert!(message.contains("set metadata.log.dir"), "{message}");
     assert!(!new.join("meta.properties").exists(), "nothing is formatted");
 }

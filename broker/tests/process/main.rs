@@ -1,4 +1,4 @@
-//! The broker as a process: how it starts, refuses to start, shows itself and stops.
+//! The broker process: startup, startup errors, probes and shutdown.
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -20,7 +20,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use dev::Dev;
+use dev::DevBroker;
 
 const CLUSTER: &str = "4L6g3nShT-eMCtK--X86sw";
 
@@ -34,8 +34,8 @@ fn output(arguments: &[&str]) -> Output {
     broker(arguments).output().expect("the broker can be run")
 }
 
-/// What was said to the person who typed the command, and that it failed.
-fn refusal(arguments: &[&str]) -> String {
+/// Asserts that the command fails, and returns its standard error.
+fn expect_failure(arguments: &[&str]) -> String {
     let output = output(arguments);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
@@ -56,10 +56,10 @@ fn properties(dir: &Path, extra: &str) -> String {
 }
 
 #[test]
-fn a_broker_starts_on_nothing_shows_itself_and_stops_cleanly() {
+fn starts_empty_serves_probes_and_stops_cleanly() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    let mut dev = Dev::start(&data);
+    let mut dev = DevBroker::start(&data);
     TcpStream::connect(dev.kafka).expect("serves");
     assert!(dev.get("/livez").starts_with("HTTP/1.1 200"));
     assert!(dev.get("/readyz").starts_with("HTTP/1.1 200"));
@@ -75,23 +75,23 @@ fn a_broker_starts_on_nothing_shows_itself_and_stops_cleanly() {
     assert!(!marker.exists());
     assert_eq!(dev.terminate(), Some(0));
     assert!(marker.exists());
-    let mut again = Dev::start(&data);
+    let mut again = DevBroker::start(&data);
     assert!(!marker.exists());
     assert_eq!(again.terminate(), Some(0));
 }
 
 #[test]
-fn developers_have_a_page_unless_clients_say_who_they_are() {
+fn serves_developer_page_unless_secured() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    let dev = Dev::start(&data);
+    let dev = DevBroker::start(&data);
     let page = dev.page.expect("its address is printed");
     assert!(dev::get(page, "/").contains("<title>Barnabas</title>"));
     assert!(dev::get(page, "/api/topics").contains("\"topics\":[]"));
     drop(dev);
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let authorizer = format!("authorizer.class.name={authorizer}");
-    let secured = Dev::start_with(&data, &[&authorizer, "super.users=User:ANONYMOUS"]);
+    let secured = DevBroker::start_with(&data, &[&authorizer, "super.users=User:ANONYMOUS"]);
     assert_eq!(secured.page, None);
 }
 
@@ -99,10 +99,10 @@ fn developers_have_a_page_unless_clients_say_who_they_are() {
 fn a_broker_that_stops_while_it_waits_for_its_quorum_leaves_its_logs_clean() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    assert_eq!(Dev::start(&data).terminate(), Some(0));
+    assert_eq!(DevBroker::start(&data).terminate(), Some(0));
     let marker = data.join(".kafka_cleanshutdown");
     let before = std::fs::read(&marker).expect("written");
-    // The other voter never answers.
+    // The other voter never responds.
     let silent = TcpListener::bind("127.0.0.1:0").expect("binds");
     let other = silent.local_addr().expect("bound");
     let voters = format!("controller.quorum.voters=1@127.0.0.1:0,2@{other}");
@@ -111,7 +111,7 @@ fn a_broker_that_stops_while_it_waits_for_its_quorum_leaves_its_logs_clean() {
         .args(["--dir", &data.display().to_string(), "--override", &voters])
         .spawn()
         .expect("starts");
-    let mut waiting = Dev { child, kafka: ([0; 4], 0).into(), http, page: None };
+    let mut waiting = DevBroker { child, kafka: ([0; 4], 0).into(), http, page: None };
     while TcpStream::connect(http).is_err() {
         let ended = waiting.child.try_wait().expect("known");
         assert_eq!(ended, None, "it did not start");
@@ -122,24 +122,24 @@ fn a_broker_that_stops_while_it_waits_for_its_quorum_leaves_its_logs_clean() {
 }
 
 #[test]
-fn a_terminal_that_closes_lets_the_broker_stop_cleanly() {
+fn stops_cleanly_on_sighup_and_sigquit() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
     let marker = data.join(".kafka_cleanshutdown");
     let binary = env!("CARGO_BIN_EXE_barnabas-broker");
     for signal in [Signal::HUP, Signal::QUIT] {
-        // Whoever runs the tests may have kept SIGHUP from them, too.
+        // The test runner may itself ignore SIGHUP.
         let mut terminal = Command::new("env");
         terminal.args(["--default-signal=HUP", binary]);
-        let mut dev = Dev::start_as(terminal, &data, &[], Stdio::inherit());
+        let mut dev = DevBroker::start_as(terminal, &data, &[], Stdio::inherit());
         assert!(!marker.exists());
         assert_eq!(dev.end(signal), Some(0), "{signal:?}");
         assert!(marker.exists(), "{signal:?}");
     }
-    // As `nohup` starts it.
+    // Ignore SIGHUP, as `nohup` does.
     let mut nohup = Command::new("sh");
     nohup.args(["-c", "trap '' HUP; exec \"$0\" \"$@\"", binary]);
-    let mut dev = Dev::start_as(nohup, &data, &[], Stdio::inherit());
+    let mut dev = DevBroker::start_as(nohup, &data, &[], Stdio::inherit());
     dev.send(Signal::HUP);
     assert!(dev.get("/readyz").starts_with("HTTP/1.1 200"));
     assert_eq!(dev.terminate(), Some(0));
@@ -149,7 +149,7 @@ fn a_terminal_that_closes_lets_the_broker_stop_cleanly() {
 fn directories_are_formatted_once_and_for_one_cluster() {
     let dir = TempDir::new().expect("a directory");
     let config = properties(dir.path(), "");
-    let run = refusal(&["run", "--config", &config]);
+    let run = expect_failure(&["run", "--config", &config]);
     assert!(run.contains("is not formatted") && run.contains("--cluster-id"), "{run}");
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER];
     let first = output(&format);
@@ -158,13 +158,13 @@ fn directories_are_formatted_once_and_for_one_cluster() {
     assert!(meta.contains(&format!("cluster.id={CLUSTER}")), "{meta}");
     assert!(meta.contains("node.id=1") && meta.contains("version=1"), "{meta}");
     assert!(dir.path().join("data/bootstrap.checkpoint").exists());
-    assert!(refusal(&format).contains("is formatted already"));
+    assert!(expect_failure(&format).contains("is already formatted"));
     let again = output(&[&format[..], &["--ignore-formatted"]].concat());
     assert!(again.status.success(), "{again:?}");
 
-    let other = refusal(&["run", "--config", &config, "--cluster-id", "another"]);
+    let other = expect_failure(&["run", "--config", &config, "--cluster-id", "another"]);
     assert!(other.contains(&format!("belongs to cluster {CLUSTER}")), "{other}");
-    let node = refusal(&[
+    let node = expect_failure(&[
         "run",
         "--config",
         &config,
@@ -177,7 +177,7 @@ fn directories_are_formatted_once_and_for_one_cluster() {
 }
 
 #[test]
-fn whoever_formats_again_learns_that_users_were_not_added() {
+fn repeated_format_warns_that_users_were_not_added() {
     let dir = TempDir::new().expect("a directory");
     let config = properties(dir.path(), "");
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER, "--ignore-formatted"];
@@ -201,9 +201,9 @@ fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
     let voters = "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=localhost:1\n";
     let config = properties(dir.path(), voters);
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER];
-    let message = refusal(&format);
+    let message = expect_failure(&format);
     assert!(message.contains("--standalone") && !dir.path().join("data").exists(), "{message}");
-    assert_eq!(refusal(&["run", "--config", &config, "--cluster-id", CLUSTER]), message);
+    assert_eq!(expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]), message);
     let format = output(&[&format[..], &["--standalone"]].concat());
     assert!(format.status.success(), "{format:?}");
     let snapshot = "data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
@@ -213,7 +213,7 @@ fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
         .spawn()
         .expect("starts");
     let unknown = ([0; 4], 0).into();
-    let mut node = Dev { child, kafka: unknown, http: unknown, page: None };
+    let mut node = DevBroker { child, kafka: unknown, http: unknown, page: None };
     let stderr = node.child.stderr.take().expect("piped");
     let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.contains("serving")));
@@ -221,33 +221,33 @@ fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
 }
 
 #[test]
-fn mistakes_are_answered_with_the_place_and_the_remedy() {
+fn config_errors_report_location_and_remedy() {
     let dir = TempDir::new().expect("a directory");
     let config = properties(dir.path(), "log.dris=/x\n");
-    let message = refusal(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+    let message = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
     assert!(message.contains("server.properties:7:"), "{message}");
     assert!(message.contains("Did you mean log.dirs?"), "{message}");
-    // Accepted when asked to: what is missing next is a formatted directory.
-    let message = refusal(&["run", "--config", &config, "--ignore-unknown"]);
+    // With --ignore-unknown, startup continues until the format check.
+    let message = expect_failure(&["run", "--config", &config, "--ignore-unknown"]);
     assert!(message.contains("is not formatted"), "{message}");
 
     let config = properties(dir.path(), "");
-    let message = refusal(&["run", "--config", &config, "--override", "num.partitions=x"]);
+    let message = expect_failure(&["run", "--config", &config, "--override", "num.partitions=x"]);
     assert!(message.contains("--override: Invalid value x"), "{message}");
-    let message = refusal(&["run", "--config", &config, "--cluster-id", "no good"]);
+    let message = expect_failure(&["run", "--config", &config, "--cluster-id", "no good"]);
     assert!(message.contains("is not a cluster id"), "{message}");
-    let message = refusal(&["run", "--config", "/nowhere/server.properties"]);
+    let message = expect_failure(&["run", "--config", "/nowhere/server.properties"]);
     assert!(message.contains("cannot read /nowhere/server.properties"), "{message}");
 }
 
 #[test]
-fn a_taken_port_is_named() {
+fn reports_port_in_use() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("binds");
     let port = taken.local_addr().expect("bound").port();
     let dir = TempDir::new().expect("a directory");
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:0\n");
     let config = properties(dir.path(), &listeners);
-    let message = refusal(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+    let message = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
     assert!(
         message.contains(&format!("cannot listen on 127.0.0.1:{port} (PLAINTEXT)")),
         "{message}"
@@ -258,8 +258,8 @@ fn a_taken_port_is_named() {
 fn two_brokers_cannot_share_a_directory() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
-    let mut dev = Dev::start(&data);
-    let second = refusal(&["dev", "--port", "0", "--dir", &data.display().to_string()]);
+    let mut dev = DevBroker::start(&data);
+    let second = expect_failure(&["dev", "--port", "0", "--dir", &data.display().to_string()]);
     assert!(second.contains("another process uses the log directory"), "{second}");
     assert_eq!(dev.terminate(), Some(0));
 }

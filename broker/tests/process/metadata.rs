@@ -1,4 +1,4 @@
-//! A node whose metadata log is damaged, cannot be written, or does not advance.
+//! Nodes whose metadata log is corrupt, unwritable or stalled.
 
 use std::fs;
 use std::io::{self, Read, Write};
@@ -21,22 +21,22 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use crate::configs::Client;
-use crate::dev::Dev;
+use crate::dev::DevBroker;
 use crate::ports::reserved_address;
-use crate::{CLUSTER, broker, output, properties, refusal};
+use crate::{CLUSTER, broker, expect_failure, output, properties};
 
 const LOG: &str = "__cluster_metadata-0";
 const FIRST_SEGMENT: &str = "00000000000000000000.log";
 
-fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
-    while !is_so() {
+    while !condition() {
         assert!(start.elapsed() < Duration::from_secs(60), "timed out: {what}");
         thread::sleep(Duration::from_millis(20));
     }
 }
 
-fn create(node: &Dev, name: &str) {
+fn create(node: &DevBroker, name: &str) {
     let topic = CreatableTopic {
         name: name.to_owned(),
         num_partitions: 1,
@@ -48,12 +48,12 @@ fn create(node: &Dev, name: &str) {
     assert_eq!(Client::new(node).call(&request).topics[0].error_code, ErrorCode::NONE);
 }
 
-fn metadata(node: &Dev) -> MetadataResponse {
+fn metadata(node: &DevBroker) -> MetadataResponse {
     Client::new(node).call(&MetadataRequest { topics: None, ..MetadataRequest::default() })
 }
 
 fn start_failure(data: &Path) -> String {
-    refusal(&["dev", "--port", "0", "--dir", &data.display().to_string()])
+    expect_failure(&["dev", "--port", "0", "--dir", &data.display().to_string()])
 }
 
 /// The data directory of a node of [`CLUSTER`].
@@ -67,7 +67,7 @@ fn formatted(dir: &TempDir, node: u8) -> PathBuf {
 }
 
 /// Node 1, the only controller, which others reach at `advertised`. No session expires.
-fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> Dev {
+fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> DevBroker {
     let overrides = [
         &format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{listener}"),
         &format!("advertised.listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{advertised}"),
@@ -75,11 +75,11 @@ fn controller(dir: &TempDir, listener: SocketAddr, advertised: SocketAddr) -> De
         "broker.session.timeout.ms=600000",
         "barnabas.broker.silence.timeout.ms=60000",
     ];
-    Dev::start_with(&formatted(dir, 1), &overrides)
+    DevBroker::start_with(&formatted(dir, 1), &overrides)
 }
 
 /// Node 2, a broker only. Its log is in `child.stderr`.
-fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> Dev {
+fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> DevBroker {
     let overrides = [
         "process.roles=broker",
         "node.id=2",
@@ -90,15 +90,15 @@ fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> Dev
         "controller.quorum.request.timeout.ms=1000",
         "controller.quorum.fetch.timeout.ms=1000",
     ];
-    Dev::start_as(command, &formatted(dir, 2), &overrides, Stdio::piped())
+    DevBroker::start_as(command, &formatted(dir, 2), &overrides, Stdio::piped())
 }
 
-fn log_of(node: &mut Dev) -> String {
+fn log_of(node: &mut DevBroker) -> String {
     io::read_to_string(node.child.stderr.take().expect("piped")).expect("text")
 }
 
 #[test]
-fn a_node_without_the_snapshot_that_its_log_continues_does_not_start() {
+fn missing_snapshot_prevents_startup() {
     let dir = TempDir::new().expect("a directory");
     let data = dir.path().join("data");
     let short = [
@@ -106,7 +106,7 @@ fn a_node_without_the_snapshot_that_its_log_continues_does_not_start() {
         "metadata.log.max.record.bytes.between.snapshots=1",
         "metadata.max.retention.bytes=1",
     ];
-    let mut node = Dev::start_with(&data, &short);
+    let mut node = DevBroker::start_with(&data, &short);
     create(&node, "kept");
     eventually("retention", || !data.join(LOG).join(FIRST_SEGMENT).exists());
     assert_eq!(node.terminate(), Some(0));
@@ -123,11 +123,11 @@ fn a_node_without_the_snapshot_that_its_log_continues_does_not_start() {
 }
 
 #[test]
-fn damage_in_the_metadata_log_stops_the_start_and_a_torn_tail_does_not() {
+fn corruption_prevents_startup_but_torn_tail_does_not() {
     for signal in [Signal::TERM, Signal::KILL] {
         let dir = TempDir::new().expect("a directory");
         let data = dir.path().join("data");
-        let mut node = Dev::start(&data);
+        let mut node = DevBroker::start(&data);
         create(&node, "first");
         create(&node, "second");
         node.end(signal);
@@ -137,13 +137,13 @@ fn damage_in_the_metadata_log_stops_the_start_and_a_torn_tail_does_not() {
         bytes[name] ^= 1;
         fs::write(&segment, &bytes).expect("writable");
         let message = start_failure(&data);
-        assert!(message.contains(&format!("{} is damaged", segment.display())), "{message}");
+        assert!(message.contains(&format!("{} is corrupt", segment.display())), "{message}");
         assert_eq!(fs::read(&segment).expect("exists"), bytes);
 
         bytes[name] ^= 1;
         bytes.extend_from_within(..40);
         fs::write(&segment, &bytes).expect("writable");
-        assert_eq!(metadata(&Dev::start(&data)).topics.len(), 2);
+        assert_eq!(metadata(&DevBroker::start(&data)).topics.len(), 2);
     }
 }
 
@@ -155,12 +155,12 @@ fn a_static_voter_starts_from_bootstrap_records_in_the_bootstrap_snapshot() {
     let format =
         output(&["format", "--config", &config, "--cluster-id", CLUSTER, "--add-scram", user]);
     assert!(format.status.success(), "{format:?}");
-    // As Apache Kafka 4.4 formats.
+    // Reproduce the layout of Apache Kafka 4.4.
     let data = dir.path().join("data");
     fs::create_dir(data.join(LOG)).expect("writable");
     let snapshot = data.join(LOG).join("00000000000000000000-0000000000.checkpoint");
     fs::rename(data.join("bootstrap.checkpoint"), snapshot).expect("movable");
-    assert_eq!(Dev::start(&data).terminate(), Some(0));
+    assert_eq!(DevBroker::start(&data).terminate(), Some(0));
     let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("exists");
     assert!(log.windows(5).any(|window| window == b"alice"));
 }
@@ -206,7 +206,7 @@ fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
     let levels = ["--release-version", "4.0", "--feature", "transaction.version=1"];
     let format = output(&[&["format", "-c", &config, "-t", CLUSTER][..], &levels].concat());
     assert!(String::from_utf8_lossy(&format.stdout).contains("4.0-IV3"), "{format:?}");
-    let node = Dev::start(&dir.path().join("data"));
+    let node = DevBroker::start(&dir.path().join("data"));
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),
         client_software_version: "1".to_owned(),
@@ -235,7 +235,7 @@ fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
     });
     let log = log_of(&mut second);
     assert_eq!(second.child.wait().expect("ends").code(), Some(1));
-    assert!(log.contains("cannot append to the metadata log"), "{log}");
+    assert!(log.contains("failed to append to the metadata log"), "{log}");
     assert!(log.contains(FIRST_SEGMENT), "{log}");
 }
 
@@ -261,7 +261,7 @@ fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up
 }
 
 #[test]
-fn a_controller_with_nobody_to_ask_says_so() {
+fn readiness_reports_missing_quorum_peers() {
     let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
     let http = reserved_address();
     let alone = format!(
@@ -271,7 +271,7 @@ fn a_controller_with_nobody_to_ask_says_so() {
     let config = properties(dir.path(), &alone);
     let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--no-initial-controllers"];
     let child = broker(&run).spawn().expect("starts");
-    let node = Dev { child, kafka: address, http, page: None };
+    let node = DevBroker { child, kafka: address, http, page: None };
     eventually("the HTTP listener", || TcpStream::connect(http).is_ok());
     eventually("the cause", || node.get("/readyz").contains("no controller to fetch"));
     assert!(node.get("/readyz").starts_with("HTTP/1.1 503"));

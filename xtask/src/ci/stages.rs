@@ -36,8 +36,8 @@ const LONG_TESTS: &[&str] = &[
     "targets_survive_mutated_inputs",
     "tests::crash::",
     "log::tests::clean_crash::",
-    "nodes_go_on_while_their_tokens_and_the_key_behind_them_are_replaced",
-    "static_voters_become_voters_of_the_log",
+    "cluster_survives_token_and_key_rotation",
+    "upgrades_static_quorum_to_dynamic",
 ];
 /// Shell scripts that predate the ShellCheck stage.
 const UNCHECKED_SCRIPTS: &[&str] =

@@ -119,7 +119,8 @@ impl Bitnami<'_> {
         for (config, users) in groups {
             for mechanism in mechanisms(settings, config) {
                 let Mechanism::Scram(mechanism) = mechanism else { continue };
-                let record = |it: &User<'_>| scram::of_password(mechanism, it.name, it.password);
+                let record =
+                    |it: &User<'_>| scram::password_record(mechanism, it.name, it.password);
                 records.extend(users.iter().map(record));
             }
         }

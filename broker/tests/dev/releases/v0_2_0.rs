@@ -38,16 +38,16 @@ const ALLOW: i8 = 3;
 const SCRAM_SHA_512: i8 = 2;
 
 #[test]
-fn a_cleanly_stopped_directory_is_whole() {
-    assert_whole("stopped");
+fn reads_cleanly_stopped_directory() {
+    assert_intact("stopped");
 }
 
 #[test]
-fn the_directory_of_a_killed_broker_is_whole() {
-    assert_whole("killed");
+fn reads_directory_of_killed_broker() {
+    assert_intact("killed");
 }
 
-fn assert_whole(name: &str) {
+fn assert_intact(name: &str) {
     let dir = tempfile::tempdir().expect("a directory");
     unpack(ARCHIVE, dir.path());
     let arguments = SETTINGS.map(|setting| ["--override", setting]).concat();
@@ -74,7 +74,7 @@ fn assert_transactions(broker: &Broker) {
         ErrorCode::CONCURRENT_TRANSACTIONS => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
         other => other,
     };
-    assert_eq!(broker.ask_until(&request, error).error_code, ErrorCode::NONE);
+    assert_eq!(broker.call_with_retry(&request, error).error_code, ErrorCode::NONE);
     assert_eq!(values(broker, "ledger", 0), ["committed", "aborted", "open"]);
     // Each record is followed by its marker.
     for offset in [2, 4] {
@@ -90,7 +90,8 @@ fn assert_groups(broker: &Broker) {
         group_ids: vec!["billing".into()],
         ..ConsumerGroupDescribeRequest::default()
     };
-    let group = broker.ask_until(&request, |found| found.groups[0].error_code).groups.remove(0);
+    let group =
+        broker.call_with_retry(&request, |found| found.groups[0].error_code).groups.remove(0);
     assert_eq!((group.error_code, group.group_state.as_str()), (ErrorCode::NONE, "Empty"));
 
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: "workers".into(), topics: None };
@@ -100,7 +101,7 @@ fn assert_groups(broker: &Broker) {
         let mut errors = partitions.map(|partition| partition.error_code);
         errors.find(|error| *error != ErrorCode::NONE).unwrap_or(found.groups[0].error_code)
     };
-    let topic = broker.ask_until(&request, error).groups.remove(0).topics.remove(0);
+    let topic = broker.call_with_retry(&request, error).groups.remove(0).topics.remove(0);
     assert_eq!((topic.topic_name.as_str(), topic.partitions.len()), ("orders", 2));
     // All records were acknowledged; the start offset had not been advanced yet.
     for partition in &topic.partitions {
@@ -109,7 +110,7 @@ fn assert_groups(broker: &Broker) {
 }
 
 fn assert_user(broker: &Broker) {
-    let user = broker.ask(&DescribeUserScramCredentialsRequest { users: None }).results.remove(0);
+    let user = broker.call(&DescribeUserScramCredentialsRequest { users: None }).results.remove(0);
     let credential = &user.credential_infos[0];
     assert_eq!(user.user, "alice");
     assert_eq!((credential.mechanism, credential.iterations), (SCRAM_SHA_512, 8192));
@@ -123,12 +124,12 @@ fn assert_user(broker: &Broker) {
         operation: ANY,
         permission_type: ANY,
     };
-    let resource = broker.ask(&all).resources.remove(0);
+    let resource = broker.call(&all).resources.remove(0);
     let acl = &resource.acls[0];
     assert_eq!((resource.resource_name.as_str(), acl.principal.as_str()), ("orders", "User:alice"));
     assert_eq!((acl.operation, acl.permission_type), (READ, ALLOW));
 
-    let quotas = broker.ask(&DescribeClientQuotasRequest::default()).entries.expect("entries");
+    let quotas = broker.call(&DescribeClientQuotasRequest::default()).entries.expect("entries");
     assert_eq!(quotas[0].entity[0].entity_name.as_deref(), Some("alice"));
     let quota = &quotas[0].values[0];
     assert_eq!(format!("{}={}", quota.key, quota.value), "producer_byte_rate=1024");

@@ -1,5 +1,4 @@
-//! Log levels of this process, which can change while it runs (KIP-412). They last as long as it
-//! does.
+//! Log levels that can be changed at runtime (KIP-412). Changes do not survive a restart.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
@@ -7,11 +6,11 @@ use std::sync::Mutex;
 
 use crate::Unpoisoned;
 
-/// The logger whose level counts where no other one is set, as Kafka calls it.
+/// Kafka's name for the logger that supplies the default level.
 pub const ROOT: &str = "root";
 
-/// Parts of the program whose level can be set: a crate or module, with everything below it.
-const PARTS: &[&str] = &[
+/// Configurable loggers. Each is a crate or module, including its submodules.
+const LOGGERS: &[&str] = &[
     "barnabas_broker",
     "barnabas_client",
     "barnabas_coordinators",
@@ -39,9 +38,8 @@ const PARTS: &[&str] = &[
     "barnabas_tls",
 ];
 
-/// Parts with the names that they had before: these can still be set, and count for what they stood
-/// for.
-const FORMER: &[(&str, &str)] = &[
+/// Pairs of current and former logger names. Former names remain valid as aliases.
+const FORMER_NAMES: &[(&str, &str)] = &[
     ("barnabas_client", "barnabas_server::peer"),
     ("barnabas_coordinators", "barnabas_server::coordinator"),
     ("barnabas_metrics", "barnabas_server::metrics"),
@@ -59,22 +57,22 @@ const FORMER: &[(&str, &str)] = &[
 /// Kafka's log levels, the quietest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogLevel {
-    /// Nothing: what is fatal is said when the process ends.
+    /// Disables logging. Fatal errors are printed when the process exits.
     Fatal,
-    /// What failed.
+    /// Failures.
     Error,
-    /// What an administrator should look at.
+    /// Conditions that need an administrator's attention.
     Warn,
-    /// What happens rarely.
+    /// Infrequent events.
     Info,
-    /// What happens often.
+    /// Frequent events.
     Debug,
     /// Everything.
     Trace,
 }
 
 impl LogLevel {
-    /// All, by name.
+    /// All levels, sorted by name.
     pub const NAMES: [(&str, Self); 6] = [
         ("DEBUG", Self::Debug),
         ("ERROR", Self::Error),
@@ -84,7 +82,7 @@ impl LogLevel {
         ("WARN", Self::Warn),
     ];
 
-    /// The level of a name, which is in upper case.
+    /// Parses an upper-case level name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::NAMES.iter().find(|(known, _)| *known == name).map(|(_, level)| *level)
@@ -97,25 +95,26 @@ impl LogLevel {
     }
 }
 
-/// Levels by logger; a logger without one has that of the closest above it.
+/// Levels by logger. An unlisted logger inherits the level of its closest ancestor.
 pub type Levels = BTreeMap<String, LogLevel>;
 
 type Apply = Box<dyn Fn(&Levels) + Send + Sync>;
 
 /// The loggers of a process.
 pub struct Loggers {
-    /// What the process was started with; [`ROOT`] is always there.
-    started: Levels,
+    /// The levels at startup. Always includes [`ROOT`].
+    initial: Levels,
     changed: Mutex<Levels>,
     apply: Apply,
 }
 
 impl Loggers {
-    /// Loggers with these levels. `apply` makes levels count, all of them at once.
+    /// Creates loggers with initial levels. `apply` installs the full set of levels after each
+    /// change.
     #[must_use]
-    pub fn new(mut started: Levels, apply: impl Fn(&Levels) + Send + Sync + 'static) -> Self {
-        started.entry(ROOT.to_owned()).or_insert(LogLevel::Fatal);
-        let loggers = Self { started, changed: Mutex::default(), apply: Box::new(apply) };
+    pub fn new(mut initial: Levels, apply: impl Fn(&Levels) + Send + Sync + 'static) -> Self {
+        initial.entry(ROOT.to_owned()).or_insert(LogLevel::Fatal);
+        let loggers = Self { initial, changed: Mutex::default(), apply: Box::new(apply) };
         loggers.change([]);
         loggers
     }
@@ -123,18 +122,18 @@ impl Loggers {
     /// Whether the level of this logger can be set.
     #[must_use]
     pub fn exists(&self, name: &str) -> bool {
-        names().any(|known| known == name) || self.started.contains_key(name)
+        names().any(|known| known == name) || self.initial.contains_key(name)
     }
 
-    /// Every logger with the level that counts for it, in name order.
+    /// Returns the effective level of every logger, sorted by name.
     #[must_use]
     pub fn all(&self) -> Levels {
         let levels = self.levels(&self.changed.lock().unpoisoned());
-        let names = names().chain(self.started.keys().map(String::as_str));
+        let names = names().chain(self.initial.keys().map(String::as_str));
         names.map(|name| (name.to_owned(), effective(&levels, name))).collect()
     }
 
-    /// Sets levels; none takes a logger back to what it was started with.
+    /// Sets levels. `None` resets a logger to its initial level.
     pub fn change<'a>(&self, changes: impl IntoIterator<Item = (&'a str, Option<LogLevel>)>) {
         let mut changed = self.changed.lock().unpoisoned();
         for (name, level) in changes {
@@ -147,10 +146,10 @@ impl Loggers {
     }
 
     fn levels(&self, changed: &Levels) -> Levels {
-        let mut levels = self.started.clone();
+        let mut levels = self.initial.clone();
         levels.extend(changed.clone());
-        for (name, former) in FORMER {
-            // The more specific one counts, and the part's own name before its former one.
+        for (name, former) in FORMER_NAMES {
+            // The more specific filter wins. On a tie, the current name wins.
             let (own, before) = (closest(&levels, name), closest(&levels, former));
             if let Some((length, level)) = before
                 && !levels.contains_key(*name)
@@ -170,7 +169,7 @@ impl Loggers {
 }
 
 impl Default for Loggers {
-    /// Those of a process that logs nothing.
+    /// Disables all logging.
     fn default() -> Self {
         Self::new(Levels::new(), |_| {})
     }
@@ -183,7 +182,7 @@ impl Debug for Loggers {
 }
 
 fn names<'a>() -> impl Iterator<Item = &'a str> {
-    PARTS.iter().copied().chain(FORMER.iter().map(|(_, former)| *former))
+    LOGGERS.iter().copied().chain(FORMER_NAMES.iter().map(|(_, former)| *former))
 }
 
 /// Ranks a filter that matches the first `length` bytes of `name`. Whole crate names rank equally,
@@ -198,8 +197,7 @@ fn effective(levels: &Levels, name: &str) -> LogLevel {
     closest.or(levels.get(ROOT).copied()).unwrap_or(LogLevel::Fatal)
 }
 
-/// The level of the logger itself, or of the closest above it but for [`ROOT`], and the length of
-/// the name that has it.
+/// Returns the name length and level of the closest configured logger, excluding [`ROOT`].
 fn closest(levels: &Levels, name: &str) -> Option<(usize, LogLevel)> {
     let above = levels.iter().filter(|(known, _)| name.starts_with(known.as_str()));
     above.map(|(known, level)| (known.len(), *level)).max_by_key(|(length, _)| *length)
@@ -214,10 +212,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_logger_has_the_level_of_the_closest_above_it() {
-        let started = [(ROOT, LogLevel::Warn), ("barnabas_broker", LogLevel::Info)];
-        let started = started.map(|(name, level)| (name.to_owned(), level)).into();
-        let loggers = Loggers::new(started, |_| {});
+    fn logger_inherits_level_of_closest_ancestor() {
+        let initial = [(ROOT, LogLevel::Warn), ("barnabas_broker", LogLevel::Info)];
+        let initial = initial.map(|(name, level)| (name.to_owned(), level)).into();
+        let loggers = Loggers::new(initial, |_| {});
         let level = |name: &str| loggers.all()[name];
         assert_eq!(level("barnabas_server::net"), LogLevel::Warn);
         let debug = Some(LogLevel::Debug);
@@ -230,14 +228,14 @@ mod tests {
     }
 
     #[test]
-    fn the_former_name_of_a_crate_counts_where_its_own_has_no_level() {
+    fn former_name_applies_unless_current_name_is_set() {
         let applied = Arc::new(Mutex::new(Levels::new()));
         let held = Arc::clone(&applied);
         let loggers = Loggers::new(Levels::new(), move |levels| {
             levels.clone_into(&mut held.lock().unwrap());
         });
         let level = |name: &str| effective(&applied.lock().unwrap(), name);
-        for (name, former) in FORMER {
+        for (name, former) in FORMER_NAMES {
             loggers.change([("barnabas_server", Some(LogLevel::Warn))]);
             assert_eq!(level(name), LogLevel::Warn, "{name}");
             loggers.change([(*former, Some(LogLevel::Debug))]);
@@ -256,15 +254,15 @@ mod tests {
             ("barnabas_server::token_keys::file", "barnabas_oauth::token_keys::file"),
             ("barnabas_oauth", "barnabas_oauth::issuer"),
         ] {
-            let started = [("barnabas_server", LogLevel::Warn), (filter, LogLevel::Debug)];
-            let started = started.map(|(name, level)| (name.to_owned(), level)).into();
-            let levels = Loggers::new(started, |_| {}).levels(&Levels::new());
+            let initial = [("barnabas_server", LogLevel::Warn), (filter, LogLevel::Debug)];
+            let initial = initial.map(|(name, level)| (name.to_owned(), level)).into();
+            let levels = Loggers::new(initial, |_| {}).levels(&Levels::new());
             assert_eq!(effective(&levels, target), LogLevel::Debug, "{filter}");
         }
     }
 
     #[test]
-    fn whatever_logs_has_a_logger() {
+    fn every_logging_module_has_a_logger() {
         let mut found =
             BTreeSet::from(["barnabas_broker".to_owned(), "barnabas_server".to_owned()]);
         let layers = Path::new("../..").read_dir().expect("readable");
@@ -272,7 +270,7 @@ mod tests {
         for entry in layers.flat_map(|layer| layer.read_dir().expect("readable")) {
             let path = entry.expect("readable").path();
             match path.file_name().and_then(|name| name.to_str()).expect("a name") {
-                // They are part of no node.
+                // These crates are not linked into the broker.
                 "fuzz" | "sim" => {}
                 "server" => {
                     for entry in path.join("src").read_dir().expect("readable") {
@@ -289,16 +287,16 @@ mod tests {
                 _ => {}
             }
         }
-        assert_eq!(found, PARTS.iter().copied().map(str::to_owned).collect());
+        assert_eq!(found, LOGGERS.iter().copied().map(str::to_owned).collect());
     }
 
-    /// Whether something is logged in a file, or anywhere in a folder.
+    /// Whether the file or directory contains a logging call.
     fn logs(path: &Path) -> bool {
         if path.is_dir() {
             let mut entries = path.read_dir().expect("readable");
             return entries.any(|entry| logs(&entry.expect("readable").path()));
         }
-        // This test names what it looks for.
+        // This file contains the search string itself.
         !path.ends_with("loggers.rs")
             && std::fs::read_to_string(path).expect("text").contains("tracing::")
     }

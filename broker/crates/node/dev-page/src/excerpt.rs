@@ -1,32 +1,31 @@
-//! Keys, values and headers, short enough to be looked at.
+//! Truncates keys, values and headers for display.
 
 use std::fmt::Write;
 
 use serde::Serialize;
 
-/// Bytes that are shown of something that is no text.
+/// Maximum bytes of binary data to display.
 const HEX_MAX: usize = 64;
 
-/// The beginning of some bytes.
+/// A displayable prefix of a byte string.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Excerpt {
-    /// The text or, if they are none, hexadecimal digits.
+    /// UTF-8 text, or hexadecimal digits for binary data.
     text: String,
-    /// Whether these are hexadecimal digits.
     is_hex: bool,
-    /// Bytes that are not shown.
+    /// The number of omitted bytes.
     left_out: usize,
 }
 
 impl Excerpt {
-    /// The first `max` bytes, or a few less.
+    /// Takes up to `max` bytes, without splitting a character.
     pub(super) fn new(bytes: &[u8], max: usize) -> Self {
         let head = &bytes[..bytes.len().min(max)];
-        let is_cut = head.len() < bytes.len();
+        let is_truncated = head.len() < bytes.len();
         let text = match str::from_utf8(head) {
             Ok(text) => Some(text),
-            // The cut went through a character.
-            Err(error) if is_cut && error.error_len().is_none() => {
+            // Truncation split a character.
+            Err(error) if is_truncated && error.error_len().is_none() => {
                 str::from_utf8(&head[..error.valid_up_to()]).ok()
             }
             Err(_) => None,
@@ -43,7 +42,7 @@ impl Excerpt {
     fn hex(bytes: &[u8], max: usize) -> Self {
         let head = &bytes[..bytes.len().min(max)];
         let text = head.iter().fold(String::with_capacity(2 * head.len()), |mut text, byte| {
-            // A string takes everything.
+            // Writing to a `String` cannot fail.
             let _ = write!(text, "{byte:02x}");
             text
         });
@@ -61,16 +60,16 @@ mod tests {
     }
 
     #[test]
-    fn text_stays_text_and_is_cut_between_characters() {
+    fn truncates_text_at_character_boundary() {
         assert_eq!(excerpt(b"<b>", 3), ("<b>".to_owned(), false, 0));
         assert_eq!(excerpt("a\u{e9}b".as_bytes(), 2), ("a".to_owned(), false, 3));
         assert_eq!(excerpt(b"", 2), (String::new(), false, 0));
     }
 
     #[test]
-    fn other_bytes_are_hexadecimal() {
+    fn displays_binary_data_as_hex() {
         assert_eq!(excerpt(&[0xff, 0x0a], 9), ("ff0a".to_owned(), true, 0));
-        // The end of a character is missing, and nothing was cut.
+        // The input itself ends in an incomplete character.
         assert_eq!(excerpt(&[b'a', 0xc3], 9), ("61c3".to_owned(), true, 0));
         let (text, is_hex, left_out) = excerpt(&[0xff; 100], 99);
         assert_eq!((text.len(), is_hex, left_out), (2 * HEX_MAX, true, 100 - HEX_MAX));

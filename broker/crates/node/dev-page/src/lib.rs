@@ -1,8 +1,8 @@
-//! A page for a developer: topics, newest records, groups with their lag. It changes nothing.
+//! A read-only web page for developers: topics, latest records and consumer lag.
 //!
-//! Only this machine is served. Whoever can produce writes what is shown here, so that the page
-//! makes text of it, and the browser runs no script but the page's own. Other sites in the same
-//! browser can read nothing.
+//! The page is served on loopback only. Producers control the displayed data, so it is rendered as
+//! text, and the content security policy allows only the page's own script. Cross-site reads are
+//! blocked.
 
 mod excerpt;
 mod groups;
@@ -26,11 +26,10 @@ use warp::reply::{Reply, Response, with_status};
 
 pub use crate::source::PageSource;
 
-/// Where the page is unless the port is taken.
+/// The default port.
 const PORT: u16 = 9080;
-/// The whole page.
 const DOCUMENT: &str = include_str!("page.html");
-/// Stands in the document where the nonce of a response belongs.
+/// Placeholder in the document for the per-response CSP nonce.
 const NONCE: &str = "{nonce}";
 
 /// The headers of every response.
@@ -44,15 +43,16 @@ const HEADERS: [(&str, &str); 4] = [
 #[derive(Debug)]
 struct Page {
     node: Arc<dyn PageSource>,
-    /// Answers are made one at a time, however many browsers ask.
-    turn: Mutex<()>,
+    /// Serializes API requests.
+    request_lock: Mutex<()>,
 }
 
-/// Serves the page on a port of this machine until `stop` turns true. Without a port it is 9080 or,
-/// if that is taken, a free one. Returns the address at once, and a future that ends with the page.
+/// Serves the page on loopback until `stop` becomes true. The port defaults to 9080, or to a free
+/// port if 9080 is in use. Returns the bound address and the server future.
 ///
 /// # Errors
-/// Those of the operating system, mostly that the port is taken.
+///
+/// Fails if the port cannot be bound.
 pub async fn serve(
     port: Option<u16>,
     node: Arc<dyn PageSource>,
@@ -61,10 +61,10 @@ pub async fn serve(
     let listener = bind(port).await?;
     let address = listener.local_addr()?;
     let stopped = async move {
-        // An error means that the sender is gone, and so is the node.
+        // The sender is dropped when the node stops.
         let _ = stop.wait_for(|stop| *stop).await;
     };
-    let page = Arc::new(Page { node, turn: Mutex::default() });
+    let page = Arc::new(Page { node, request_lock: Mutex::default() });
     Ok((address, barnabas_http::serve(listener, routes(page), stopped)))
 }
 
@@ -87,9 +87,9 @@ fn routes(
             let page = Arc::clone(&page);
             async move {
                 let path = path.as_str();
-                let mut response = match refusal(path, host.as_deref(), site.as_deref()) {
+                let mut response = match rejection_reason(path, host.as_deref(), site.as_deref()) {
                     Some(reason) => with_status(reason, StatusCode::FORBIDDEN).into_response(),
-                    None => page.answer(path).await,
+                    None => page.respond(path).await,
                 };
                 for (name, value) in HEADERS {
                     response.headers_mut().insert(name, HeaderValue::from_static(value));
@@ -99,26 +99,26 @@ fn routes(
         })
 }
 
-/// Why a browser that asks like that gets nothing. Any name but this machine's own may have been
-/// pointed here by the owner of a hostile site (DNS rebinding).
-fn refusal(path: &str, host: Option<&str>, site: Option<&str>) -> Option<&'static str> {
+/// Returns the reason to reject a request, if any. Non-local host names are rejected to prevent DNS
+/// rebinding.
+fn rejection_reason(path: &str, host: Option<&str>, site: Option<&str>) -> Option<&'static str> {
     let url = host.and_then(|host| Url::parse(&format!("http://{host}/")));
     if url.is_none_or(|url| !url.is_local()) {
-        return Some("This page is for its own machine: ask for localhost.\n");
+        return Some("This page is only available on localhost.\n");
     }
-    // A link on another site may lead to the page, but no other site may ask for data.
+    // Other sites may link to the page, but may not call the API.
     let is_own = matches!(site, None | Some("same-origin" | "none"));
-    (path != "/" && !is_own).then_some("Another site asked for this.\n")
+    (path != "/" && !is_own).then_some("Cross-site requests are not allowed.\n")
 }
 
 impl Page {
-    async fn answer(&self, path: &str) -> Response {
+    async fn respond(&self, path: &str) -> Response {
         if path == "/" {
             return document();
         }
         let segments: Vec<&str> = path.split('/').skip(1).collect();
         let node = &self.node;
-        let _turn = self.turn.lock().await;
+        let _guard = self.request_lock.lock().await;
         match segments[..] {
             ["api", "topics"] => json(&machine::wait_for_disk(|| topics::list(node.as_ref()))),
             ["api", "topics", name, "records"] => newest_records(node.as_ref(), name),
@@ -131,16 +131,16 @@ impl Page {
 fn newest_records(node: &dyn PageSource, topic: &str) -> Response {
     let image = node.image();
     let Some(topic) = image.topics.by_name(topic) else {
-        return with_status("There is no such topic.\n", StatusCode::NOT_FOUND).into_response();
+        return with_status("Topic not found.\n", StatusCode::NOT_FOUND).into_response();
     };
     json(&machine::wait_for_disk(|| records::newest(node, topic)))
 }
 
-fn json(answer: &impl Serialize) -> Response {
-    warp::reply::json(answer).into_response()
+fn json(body: &impl Serialize) -> Response {
+    warp::reply::json(body).into_response()
 }
 
-/// The page, with a script and a style that no injected element can pass for.
+/// Renders the page with a new CSP nonce, which blocks injected scripts and styles.
 fn document() -> Response {
     let nonce = format!("{:032x}", machine::random::<u128>());
     let policy = format!(
@@ -162,34 +162,42 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_this_machine_s_own_names_lead_to_the_page() {
+    fn accepts_only_local_host_names() {
         for host in ["localhost:9080", "127.0.0.1:9080", "[::1]:81", "localhost"] {
-            assert_eq!(refusal("/", Some(host), None), None, "{host}");
+            assert_eq!(rejection_reason("/", Some(host), None), None, "{host}");
         }
         for host in
             ["", "example.com:9080", "localhost.example.com", "127.0.0.1.example.com", "10.0.0.1"]
         {
-            assert!(refusal("/", Some(host), None).is_some(), "{host}");
+            assert!(rejection_reason("/", Some(host), None).is_some(), "{host}");
         }
-        assert!(refusal("/", None, None).is_some());
+        assert!(rejection_reason("/", None, None).is_some());
     }
 
     #[test]
-    fn other_sites_may_link_to_the_page_but_not_ask_for_data() {
-        let ask = |path, site| refusal(path, Some("localhost:9080"), Some(site)).is_none();
-        assert!(ask("/", "cross-site") && ask("/", "none") && ask("/api/topics", "same-origin"));
-        assert!(!ask("/api/topics", "cross-site") && !ask("/api/groups", "same-site"));
+    fn allows_cross_site_links_but_not_api_requests() {
+        let is_allowed =
+            |path, site| rejection_reason(path, Some("localhost:9080"), Some(site)).is_none();
+        assert!(
+            is_allowed("/", "cross-site")
+                && is_allowed("/", "none")
+                && is_allowed("/api/topics", "same-origin")
+        );
+        assert!(
+            !is_allowed("/api/topics", "cross-site") && !is_allowed("/api/groups", "same-site")
+        );
     }
 
     #[test]
-    fn every_script_and_style_has_the_nonce_and_nothing_else_is_asked_for() {
+    fn document_loads_only_script_and_style_with_nonce() {
         for tag in ["<script", "<style"] {
             assert_eq!(DOCUMENT.matches(tag).count(), 1);
             assert!(DOCUMENT.contains(&format!("{tag} nonce=\"{NONCE}\">")), "{tag}");
         }
-        let asks = Regex::new(r"<[^>]* (on[a-z]+|style|src|action)=").expect("well formed");
-        assert_eq!(asks.find(DOCUMENT), None);
-        // What makes markup of text.
+        let unsafe_attribute =
+            Regex::new(r"<[^>]* (on[a-z]+|style|src|action)=").expect("well formed");
+        assert_eq!(unsafe_attribute.find(DOCUMENT), None);
+        // APIs that interpret text as markup or code.
         for forbidden in ["innerHTML", "outerHTML", "insertAdjacentHTML", "write(", "eval("] {
             assert!(!DOCUMENT.contains(forbidden), "{forbidden}");
         }

@@ -1,5 +1,4 @@
-//! The newest records of a topic. What is read and unpacked for them is bounded, whatever the
-//! records are.
+//! Reads the newest records of a topic, with limits on the bytes read and decompressed.
 
 use std::cmp::Reverse;
 
@@ -12,34 +11,34 @@ use serde::Serialize;
 use super::excerpt::Excerpt;
 use crate::source::PageSource;
 
-/// Records that are shown.
+/// Maximum number of records to display.
 const RECORDS_MAX: usize = 50;
-/// How many offsets before the end of a partition reading begins: the first number with which what
-/// is read is small enough.
-const REACHES: [i64; 6] = [50, 25, 12, 6, 3, 1];
-/// Bytes that are read and unpacked for one answer.
+/// Distances from the high watermark at which to start reading. Tried in order until the read fits
+/// the size limit.
+const LOOKBACKS: [i64; 6] = [50, 25, 12, 6, 3, 1];
+/// Maximum bytes read and decompressed per response.
 const BYTES_MAX: usize = 32 << 20;
-/// Bytes of them that are read at a time: a batch of Kafka's default `max.message.bytes` fits.
+/// Maximum bytes per read. Fits a batch of Kafka's default `max.message.bytes`.
 const READ_MAX: usize = 2 << 20;
-/// Bytes that a batch may have once it is unpacked.
+/// Maximum decompressed size of a batch, in bytes.
 const BATCH_MAX: usize = 4 << 20;
-/// Bytes that are shown of a value.
+/// Maximum displayed bytes of a value.
 const VALUE_MAX: usize = 1_000;
-/// Bytes that are shown of a key, and of the name and the value of a header.
+/// Maximum displayed bytes of a key, header name or header value.
 const KEY_MAX: usize = 200;
-/// Headers that are shown of a record.
+/// Maximum displayed headers per record.
 const HEADERS_MAX: usize = 10;
 
 /// The newest records of a topic by their timestamps.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Newest {
-    records: Vec<Shown>,
-    /// Whether newer ones may be missing: they are too large, or cannot be read.
+pub(super) struct NewestRecords {
+    records: Vec<RecordView>,
+    /// Whether newer records may be missing because they are too large or unreadable.
     is_partial: bool,
 }
 
 #[derive(Debug, Serialize)]
-struct Shown {
+struct RecordView {
     partition: i32,
     offset: i64,
     timestamp_ms: i64,
@@ -49,12 +48,12 @@ struct Shown {
     headers_left_out: usize,
 }
 
-pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> Newest {
-    let mut newest = Newest::default();
-    let mut left = BYTES_MAX;
+pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> NewestRecords {
+    let mut newest = NewestRecords::default();
+    let mut budget = BYTES_MAX;
     for partition in topic.partitions.keys() {
         let replica = node.replica(&PartitionKey { topic: topic.id, partition: *partition });
-        let added = replica.and_then(|replica| add(&replica, &mut left, &mut newest.records));
+        let added = replica.and_then(|replica| add(&replica, &mut budget, &mut newest.records));
         newest.is_partial |= added.is_none();
         newest.records.sort_by_key(|it| Reverse((it.timestamp_ms, it.partition, it.offset)));
         newest.records.truncate(RECORDS_MAX);
@@ -63,39 +62,40 @@ pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> Newest {
 }
 
 /// Adds the newest records of a partition; `None` if some may be missing.
-fn add(replica: &Replica, left: &mut usize, records: &mut Vec<Shown>) -> Option<()> {
+fn add(replica: &Replica, budget: &mut usize, records: &mut Vec<RecordView>) -> Option<()> {
     let (start, end) = (replica.log.start_offset(), replica.high_watermark());
-    let batches =
-        REACHES.iter().find_map(|reach| batches(replica, (end - reach).max(start), end, left))?;
-    let (mut wanted, mut is_whole) = (RECORDS_MAX, true);
+    let batches = LOOKBACKS
+        .iter()
+        .find_map(|lookback| batches(replica, (end - lookback).max(start), end, budget))?;
+    let (mut remaining, mut is_complete) = (RECORDS_MAX, true);
     for batch in batches.iter().rev().filter(|batch| !batch.header.is_control()) {
-        let limit = BATCH_MAX.min(*left);
-        let unpacked = batch.decompress(limit);
-        *left = left.saturating_sub(unpacked.as_ref().map_or(limit, Bytes::len));
+        let limit = BATCH_MAX.min(*budget);
+        let decompressed = batch.decompress(limit);
+        *budget = budget.saturating_sub(decompressed.as_ref().map_or(limit, Bytes::len));
         let count = usize::try_from(batch.header.records_count).unwrap_or(0);
-        if let Ok(unpacked) = unpacked {
-            for record in batch.records(&unpacked).skip(count.saturating_sub(wanted)) {
-                records.push(shown(replica.key.partition, &record.ok()?));
+        if let Ok(decompressed) = decompressed {
+            for record in batch.records(&decompressed).skip(count.saturating_sub(remaining)) {
+                records.push(record_view(replica.key.partition, &record.ok()?));
             }
         } else {
-            is_whole = false;
+            is_complete = false;
         }
-        wanted = wanted.saturating_sub(count);
-        if wanted == 0 {
+        remaining = remaining.saturating_sub(count);
+        if remaining == 0 {
             break;
         }
     }
-    is_whole.then_some(())
+    is_complete.then_some(())
 }
 
 /// The batches between two offsets; `None` if they are too large, or cannot be read.
-fn batches(replica: &Replica, from: i64, end: i64, left: &mut usize) -> Option<Vec<RecordBatch>> {
-    let (mut next, mut room) = (from, READ_MAX.min(*left));
+fn batches(replica: &Replica, from: i64, end: i64, budget: &mut usize) -> Option<Vec<RecordBatch>> {
+    let (mut next, mut capacity) = (from, READ_MAX.min(*budget));
     let mut found = Vec::new();
     while next < end {
         let read = replica.read(&Wanted {
             offset: next,
-            max_bytes: room,
+            max_bytes: capacity,
             min_one: false,
             kind: ReadKind::Uncommitted,
             leader_only: false,
@@ -104,23 +104,23 @@ fn batches(replica: &Replica, from: i64, end: i64, left: &mut usize) -> Option<V
         });
         let read = read.ok()?;
         let Some(range) = read.range else {
-            // The next batch is larger than the room, or compaction has left none.
-            return (room > 0 && !read.is_final).then_some(found);
+            // The next batch exceeds the limit, or compaction removed the remaining batches.
+            return (capacity > 0 && !read.is_final).then_some(found);
         };
         let bytes = range.read().ok()?;
-        room = room.saturating_sub(bytes.len());
-        *left = left.saturating_sub(bytes.len());
+        capacity = capacity.saturating_sub(bytes.len());
+        *budget = budget.saturating_sub(bytes.len());
         found.extend(Batches::new(bytes).collect::<Result<Vec<_>, _>>().ok()?);
         next = found.last()?.header.next_offset();
     }
     Some(found)
 }
 
-fn shown(partition: i32, record: &Record<'_>) -> Shown {
+fn record_view(partition: i32, record: &Record<'_>) -> RecordView {
     let key = |bytes: &[u8]| Excerpt::new(bytes, KEY_MAX);
     let mut headers = record.headers();
     let some = headers.by_ref().take(HEADERS_MAX).map(|it| (key(it.key), it.value.map(key)));
-    Shown {
+    RecordView {
         partition,
         offset: record.offset,
         timestamp_ms: record.timestamp,

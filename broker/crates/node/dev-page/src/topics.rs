@@ -1,4 +1,4 @@
-//! Which topics there are.
+//! The topic list.
 
 use barnabas_metadata::image::{TopicImage, is_internal};
 use barnabas_partitions::PartitionKey;
@@ -6,14 +6,14 @@ use serde::Serialize;
 
 use crate::source::PageSource;
 
-/// Topics that are listed.
+/// Maximum number of topics to list.
 const TOPICS_MAX: usize = 500;
 
-/// The first topics by name, without those of the brokers' own.
+/// The first topics in name order, excluding internal topics.
 #[derive(Debug, Serialize)]
 pub(super) struct Topics {
     topics: Vec<Topic>,
-    /// Topics that are not listed.
+    /// The number of omitted topics.
     left_out: usize,
 }
 
@@ -21,7 +21,7 @@ pub(super) struct Topics {
 struct Topic {
     name: String,
     partitions: usize,
-    /// Offsets that can be read: as many records, unless some were compacted away.
+    /// The number of readable offsets. Exceeds the record count after compaction.
     records: i64,
     bytes: u64,
 }
@@ -29,11 +29,11 @@ struct Topic {
 pub(super) fn list(node: &dyn PageSource) -> Topics {
     let image = node.image();
     let mut all = image.topics.iter().filter(|topic| !is_internal(&topic.name));
-    let topics = all.by_ref().take(TOPICS_MAX).map(|topic| measured(node, topic)).collect();
+    let topics = all.by_ref().take(TOPICS_MAX).map(|topic| summarize(node, topic)).collect();
     Topics { topics, left_out: all.count() }
 }
 
-fn measured(node: &dyn PageSource, image: &TopicImage) -> Topic {
+fn summarize(node: &dyn PageSource, image: &TopicImage) -> Topic {
     let (name, partitions) = (image.name.to_string(), image.partitions.len());
     let mut topic = Topic { name, partitions, records: 0, bytes: 0 };
     for partition in image.partitions.keys() {

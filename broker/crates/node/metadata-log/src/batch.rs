@@ -9,26 +9,24 @@ use bytes::Bytes;
 
 use super::MetadataError;
 
-/// The most that the records of a compressed batch may become: no quorum writes more at once
+/// Maximum decompressed size of a batch. No quorum writes larger batches
 /// (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`).
 pub(super) const RECORDS_MAX_BYTES: usize = 8 << 20;
 
-/// What a batch holds.
 #[derive(Debug)]
-pub(super) enum Content {
+pub(super) enum BatchContent {
     Control(Vec<ControlRecord>),
     Metadata(Vec<MetadataRecord>),
 }
 
-/// A batch read back.
 #[derive(Debug)]
-pub(super) struct Decoded {
+pub(super) struct DecodedBatch {
     pub(super) base_offset: i64,
     pub(super) last_offset: i64,
     pub(super) epoch: i32,
     pub(super) timestamp_ms: i64,
     pub(super) bytes: usize,
-    pub(super) content: Content,
+    pub(super) content: BatchContent,
 }
 
 fn options(base_offset: i64, epoch: Epoch, control: bool) -> BatchOptions {
@@ -67,34 +65,37 @@ pub(super) fn metadata_batch(
     Ok(builder.build().to_bytes())
 }
 
-/// Reads a batch; `place` names its file in errors.
-pub(super) fn decode(batch: &RecordBatch, place: &str) -> Result<Decoded, MetadataError> {
-    let damaged = |source| MetadataError::Batch { place: place.to_owned(), source };
-    batch.verify().map_err(damaged)?;
+/// Decodes a batch. `location` identifies its file in errors.
+pub(super) fn decode(batch: &RecordBatch, location: &str) -> Result<DecodedBatch, MetadataError> {
+    let corrupt = |source| MetadataError::Batch { location: location.to_owned(), source };
+    batch.verify().map_err(corrupt)?;
     let header = batch.header;
-    let payload = batch.decompress(RECORDS_MAX_BYTES).map_err(damaged)?;
+    let payload = batch.decompress(RECORDS_MAX_BYTES).map_err(corrupt)?;
     let mut control = Vec::new();
     let mut metadata = Vec::new();
     for record in batch.records(&payload) {
-        let record = record.map_err(damaged)?;
+        let record = record.map_err(corrupt)?;
         let (key, value) = (record.key.unwrap_or_default(), record.value.unwrap_or_default());
         if header.is_control() {
             let decoded = ControlRecord::decode(key, value);
-            control.push(
-                decoded
-                    .map_err(|source| MetadataError::Control { place: place.to_owned(), source })?,
-            );
+            control.push(decoded.map_err(|source| MetadataError::Control {
+                location: location.to_owned(),
+                source,
+            })?);
         } else {
             let decoded = MetadataRecord::decode(payload.slice_ref(value));
-            metadata.push(
-                decoded
-                    .map_err(|source| MetadataError::Record { place: place.to_owned(), source })?,
-            );
+            metadata.push(decoded.map_err(|source| MetadataError::Record {
+                location: location.to_owned(),
+                source,
+            })?);
         }
     }
-    let content =
-        if header.is_control() { Content::Control(control) } else { Content::Metadata(metadata) };
-    Ok(Decoded {
+    let content = if header.is_control() {
+        BatchContent::Control(control)
+    } else {
+        BatchContent::Metadata(metadata)
+    };
+    Ok(DecodedBatch {
         base_offset: header.base_offset,
         last_offset: header.last_offset(),
         epoch: header.partition_leader_epoch,
@@ -111,14 +112,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_compressed_batch_does_not_become_larger_than_quorums_write() {
+    fn rejects_oversized_compressed_batch() {
         let compressed = BatchOptions { codec: Codec::Zstd, ..options(0, Epoch(1), false) };
         let mut builder = BatchBuilder::new(compressed);
         builder.append(0, None, Some(&vec![0; RECORDS_MAX_BYTES]));
         let batch = Batches::new(builder.build().to_bytes()).next().unwrap().unwrap();
-        let refused = decode(&batch, "a snapshot").unwrap_err();
+        let error = decode(&batch, "a snapshot").unwrap_err();
         let is_too_large =
-            matches!(refused, MetadataError::Batch { source: BatchError::TooLarge, .. });
-        assert!(is_too_large, "{refused}");
+            matches!(error, MetadataError::Batch { source: BatchError::TooLarge, .. });
+        assert!(is_too_large, "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! What formatting leaves for the first start: `bootstrap.checkpoint` with the first metadata
+//! Files that `format` writes for the first start: `bootstrap.checkpoint` with the initial metadata
 //! records, and the bootstrap snapshot with the voters of a dynamic quorum.
 
 use std::path::Path;
@@ -10,15 +10,16 @@ use barnabas_storage::Disk;
 
 use super::MetadataError;
 use super::log::METADATA_DIR;
-use super::snapshot::{self, Contents};
+use super::snapshot::{self, SnapshotContents};
 
 const FILE: &str = "bootstrap.checkpoint";
 
-/// Reads the bootstrap records of a log directory; empty when there are none. Apache Kafka 4.4
-/// formats them into the bootstrap snapshot (KAFKA-19648), earlier releases into the file.
+/// Reads the bootstrap records of a log directory, if any. Apache Kafka 4.4 writes them to the
+/// bootstrap snapshot (KAFKA-19648), earlier releases to `bootstrap.checkpoint`.
 ///
 /// # Errors
-/// If the disk fails or the file is damaged.
+///
+/// Fails on an I/O error or if the file is corrupt.
 pub fn read_bootstrap(disk: &dyn Disk, dir: &Path) -> Result<Vec<MetadataRecord>, MetadataError> {
     let in_snapshot = dir.join(METADATA_DIR).join(snapshot::file_name(LogPosition::BOOTSTRAP));
     for path in [in_snapshot, dir.join(FILE)] {
@@ -29,16 +30,17 @@ pub fn read_bootstrap(disk: &dyn Disk, dir: &Path) -> Result<Vec<MetadataRecord>
     Ok(Vec::new())
 }
 
-/// Writes the file, as formatting does to every log directory; durable on return.
+/// Durably writes `bootstrap.checkpoint` to a log directory.
 ///
 /// # Errors
-/// If the disk fails.
+///
+/// Fails on an I/O error.
 pub fn write_bootstrap(
     disk: &dyn Disk,
     dir: &Path,
     records: Vec<MetadataRecord>,
 ) -> Result<(), MetadataError> {
-    let contents = Contents {
+    let contents = SnapshotContents {
         id: LogPosition::BOOTSTRAP,
         timestamp_ms: 0,
         control: Vec::new(),
@@ -48,15 +50,16 @@ pub fn write_bootstrap(
     snapshot::write_to(disk, &dir.join(FILE), &contents)
 }
 
-/// Writes the voters of a dynamic quorum (kraft.version 1) to a metadata directory, as
-/// `format --standalone` and `--initial-controllers` do; durable on return.
+/// Durably writes the voters of a dynamic quorum (kraft.version 1) to a metadata directory, for
+/// `format --standalone` and `--initial-controllers`.
 ///
 /// # Errors
-/// If the disk fails.
+///
+/// Fails on an I/O error.
 pub fn write_voters(disk: &dyn Disk, dir: &Path, voters: VoterSet) -> Result<(), MetadataError> {
     let dir = dir.join(METADATA_DIR);
     disk.create_dir(&dir)?;
-    let contents = Contents {
+    let contents = SnapshotContents {
         id: LogPosition::BOOTSTRAP,
         timestamp_ms: 0,
         control: vec![ControlRecord::KraftVersion(1), ControlRecord::Voters(voters)],

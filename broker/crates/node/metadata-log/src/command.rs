@@ -1,19 +1,20 @@
-//! What the metadata thread is asked, and what it answers.
+//! Commands for the metadata thread, and their replies.
 
 use barnabas_controller::{Request, Response};
 use barnabas_quorum::{Event, QuorumView};
 use tokio::sync::oneshot;
 
-/// The answer of the controller, and the offset from which an image shows its effect.
+/// A controller response and the offset at which the request takes effect.
 #[derive(Clone, Debug)]
 pub struct ControllerAnswer {
     /// The controller's response to the request.
     pub response: Response,
-    /// An image that ends at or above has the effect.
+    /// Images that end at or after this offset reflect the request.
     pub end_offset: i64,
 }
 
-/// What the thread can be asked to do. A reply that is dropped means: not the controller.
+/// A command for the metadata thread. A dropped reply sender means that this node is not the active
+/// controller.
 #[derive(Debug)]
 pub enum Command {
     /// Submits a request to the controller.
@@ -35,7 +36,7 @@ pub enum Command {
         /// Receives the result.
         reply: oneshot::Sender<barnabas_quorum::Response>,
     },
-    /// A peer answered a request of this node, or did not.
+    /// Reports the outcome of a request to a peer.
     Answered(Event),
     /// Stops the thread.
     Shutdown {

@@ -1,4 +1,4 @@
-//! Executes what the quorum core wants done, and follows what is committed.
+//! Executes the quorum core's actions and applies committed records.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -19,31 +19,31 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
-use super::batch::{Content, Decoded, control_batch, metadata_batch};
+use super::batch::{BatchContent, DecodedBatch, control_batch, metadata_batch};
 use super::log::{METADATA_DIR, MetadataLog, verify_served};
-use super::snapshot::{self, Contents, Snapshot};
-use super::transport::Outgoing;
+use super::snapshot::{self, Snapshot, SnapshotContents};
+use super::transport::OutgoingRequest;
 use super::{Loss, MetadataError, MetadataOptions, integrity, state};
 
-/// Requests of peers that may wait for an answer.
+/// Maximum number of peer requests awaiting a response.
 const WAITING_MAX: usize = 4_096;
 
-/// What the thread above has to know.
+/// An event for the metadata thread to handle.
 #[derive(Debug)]
-pub(super) enum Happening {
-    /// The image has everything committed; absent inside a metadata transaction.
+pub(super) enum DriverEvent {
+    /// All committed records were applied. `published` is `None` inside a metadata transaction.
     Committed { offset: i64, published: Option<Published> },
     /// This node leads and has applied everything before its epoch.
     Established(Epoch),
-    /// Another node leads, or none.
+    /// The leader changed or became unknown.
     LeaderChanged,
-    /// The graceful shutdown is over.
+    /// Graceful shutdown completed.
     ShutdownComplete,
 }
 
-/// Records of this node that are not committed yet.
+/// A batch that this node proposed and that is not yet committed.
 #[derive(Debug)]
-struct Recent {
+struct PendingBatch {
     base_offset: i64,
     epoch: i32,
     timestamp_ms: i64,
@@ -56,46 +56,46 @@ pub(super) struct Driver {
     pub(super) raft: Raft,
     pub(super) log: MetadataLog,
     clock: Arc<dyn Clock>,
-    /// Carries requests to peers; none in a quorum that nobody else belongs to.
-    transport: Option<mpsc::Sender<Outgoing>>,
+    /// Sends requests to peers. `None` if there are no peers.
+    transport: Option<mpsc::Sender<OutgoingRequest>>,
     loader: Loader,
     /// The first offset that is not in the image.
     applied: i64,
-    recent: VecDeque<Recent>,
+    pending: VecDeque<PendingBatch>,
     waiting: BTreeMap<Token, oneshot::Sender<Response>>,
     next_token: u64,
     next_proposal: u64,
     accepted: Option<u64>,
     pub(super) sync_schedule: SyncSchedule,
     pub(super) snapshot_schedule: SnapshotSchedule,
-    happenings: Vec<Happening>,
+    driver_events: Vec<DriverEvent>,
     /// See [`barnabas_quorum::FetchProgress::steps`].
     pub(super) steps: u64,
-    /// The most bytes of a snapshot that were fetched since the log last grew. A transfer that
-    /// starts over again and again is no progress.
+    /// The furthest snapshot position fetched since the log last grew, in bytes. Keeps a transfer
+    /// that restarts repeatedly from being reported as progress.
     transferred: u64,
 }
 
 impl Driver {
     pub(super) fn start(
         options: &mut MetadataOptions,
-        transport: Option<mpsc::Sender<Outgoing>>,
+        transport: Option<mpsc::Sender<OutgoingRequest>>,
     ) -> Result<Self, MetadataError> {
         let log = MetadataLog::open(options)?;
         let mut voters = initial_voters(options, &log)?;
         let mut loader = Loader::default();
         let mut applied = log.start_offset();
-        let mut happenings = Vec::new();
+        let mut driver_events = Vec::new();
         if let Some((id, snapshot)) = newest_snapshot(options, &log)? {
             for record in &snapshot.control {
                 voters.apply(id.offset - 1, record);
             }
             let published = load_snapshot(&mut loader, id, &snapshot)?;
-            happenings.push(Happening::Committed { offset: id.offset, published });
+            driver_events.push(DriverEvent::Committed { offset: id.offset, published });
             applied = id.offset;
         }
         log.replay(applied, log.end().offset, |batch| {
-            if let Content::Control(records) = &batch.content {
+            if let BatchContent::Control(records) = &batch.content {
                 for (offset, record) in (batch.base_offset..).zip(records) {
                     voters.apply(offset, record);
                 }
@@ -116,14 +116,14 @@ impl Driver {
             transport,
             loader,
             applied,
-            recent: VecDeque::new(),
+            pending: VecDeque::new(),
             waiting: BTreeMap::new(),
             next_token: 0,
             next_proposal: 0,
             accepted: None,
             sync_schedule: SyncSchedule::default(),
             snapshot_schedule: SnapshotSchedule::new(bytes, interval_ms, now_ms),
-            happenings,
+            driver_events,
             steps: 0,
             transferred: 0,
         };
@@ -150,8 +150,8 @@ impl Driver {
         self.loader.in_transaction()
     }
 
-    pub(super) fn take_happenings(&mut self) -> Vec<Happening> {
-        std::mem::take(&mut self.happenings)
+    pub(super) fn take_events(&mut self) -> Vec<DriverEvent> {
+        std::mem::take(&mut self.driver_events)
     }
 
     pub(super) fn step(&mut self, event: Event) -> Result<(), MetadataError> {
@@ -162,7 +162,7 @@ impl Driver {
         Ok(())
     }
 
-    /// A request of a peer; the answer may take a while.
+    /// Handles a peer's request. The response may be deferred.
     pub(super) fn peer(
         &mut self,
         request: Request,
@@ -178,7 +178,7 @@ impl Driver {
         self.step(Event::Request { token, request })
     }
 
-    /// Appends records as one batch if this node leads in the epoch; the offset after them.
+    /// Appends records as one batch if this node leads in `epoch`. Returns their end offset.
     pub(super) fn propose(
         &mut self,
         epoch: Epoch,
@@ -198,12 +198,12 @@ impl Driver {
         let end = base_offset + records.len() as i64;
         let records = Arc::new(records);
         let epoch = epoch.0;
-        self.recent.push_back(Recent { base_offset, epoch, timestamp_ms, bytes, records });
+        self.pending.push_back(PendingBatch { base_offset, epoch, timestamp_ms, bytes, records });
         Ok(Some(end))
     }
 
-    /// Sets the kraft.version if this node leads in the epoch and the core agrees; the offset after
-    /// its records.
+    /// Upgrades `kraft.version` if this node leads in `epoch` and the core accepts it. Returns the
+    /// new log end offset.
     pub(super) fn upgrade(
         &mut self,
         epoch: Epoch,
@@ -244,38 +244,40 @@ impl Driver {
         for action in actions {
             match action {
                 Action::Send { id, to, endpoint, request } => {
-                    let outgoing = Outgoing { id, to, endpoint, request };
+                    let outgoing = OutgoingRequest { id, to, endpoint, request };
                     let transport = self.transport.as_ref();
                     if transport.is_none_or(|transport| transport.try_send(outgoing).is_err()) {
                         events.push_back(Event::Unreachable { id });
                     }
                 }
-                Action::Respond { token, response } => self.answer(token, response),
-                Action::RespondFetch { token, read } => self.answer_fetch(token, &read)?,
-                Action::RespondSnapshot { token, read } => self.answer_snapshot(token, &read)?,
+                Action::Respond { token, response } => self.respond(token, response),
+                Action::RespondFetch { token, read } => self.respond_to_fetch(token, &read)?,
+                Action::RespondSnapshot { token, read } => {
+                    self.respond_to_fetch_snapshot(token, &read)?;
+                }
                 Action::Refuse { .. } => self.accepted = None,
                 Action::Flush => self.sync_schedule.appended(),
                 Action::HighWatermark { offset } => self.commit(offset)?,
                 Action::LeaderChanged { epoch, leader } => {
                     let leader = leader.map(|id| id.0);
-                    tracing::debug!(%epoch, ?leader, "leader of the metadata quorum");
-                    self.recent.clear();
+                    tracing::debug!(%epoch, ?leader, "metadata quorum leader changed");
+                    self.pending.clear();
                     self.transferred = 0;
-                    self.happenings.push(Happening::LeaderChanged);
+                    self.driver_events.push(DriverEvent::LeaderChanged);
                 }
                 Action::LeadershipEstablished { epoch } => {
-                    self.happenings.push(Happening::Established(epoch));
+                    self.driver_events.push(DriverEvent::Established(epoch));
                 }
-                Action::ShutdownComplete => self.happenings.push(Happening::ShutdownComplete),
+                Action::ShutdownComplete => self.driver_events.push(DriverEvent::ShutdownComplete),
                 Action::Fatal(fault) => return Err(fault.into()),
-                change => self.change(change, events)?,
+                change => self.execute_storage_action(change, events)?,
             }
         }
         Ok(())
     }
 
-    /// Changes of the disk; done on return, as the core expects.
-    fn change(
+    /// Executes a storage action synchronously, as the core requires.
+    fn execute_storage_action(
         &mut self,
         action: Action,
         events: &mut VecDeque<Event>,
@@ -350,29 +352,29 @@ impl Driver {
         self.loader = Loader::default();
         let mut published = load_snapshot(&mut self.loader, id, &snapshot)?;
         if let Some(Published { image, changes }) = &mut published {
-            // What is gone is not in the snapshot.
+            // A snapshot does not record deletions, so compare the images.
             *changes = Changes::between(&before, image);
         }
         self.applied = id.offset;
         self.transferred = 0;
-        self.happenings.push(Happening::Committed { offset: id.offset, published });
+        self.driver_events.push(DriverEvent::Committed { offset: id.offset, published });
         Ok(snapshot.control)
     }
 
     /// Applies everything below the offset and publishes it as one image.
     fn commit(&mut self, offset: i64) -> Result<(), MetadataError> {
         while self.applied < offset {
-            let recent = self.recent.front().map_or(offset, |recent| recent.base_offset);
-            if recent > self.applied {
-                let until = recent.min(offset);
+            let pending = self.pending.front().map_or(offset, |pending| pending.base_offset);
+            if pending > self.applied {
+                let until = pending.min(offset);
                 let (loader, snapshots) = (&mut self.loader, &mut self.snapshot_schedule);
                 self.log.replay(self.applied, until, |batch| {
                     snapshots.committed(batch.bytes as u64);
                     load_batch(loader, &batch)
                 })?;
                 self.applied = until;
-            } else if let Some(recent) = self.recent.pop_front() {
-                let Recent { base_offset, epoch, timestamp_ms, bytes, records } = recent;
+            } else if let Some(pending) = self.pending.pop_front() {
+                let PendingBatch { base_offset, epoch, timestamp_ms, bytes, records } = pending;
                 self.snapshot_schedule.committed(bytes);
                 let kept = records.len() - usize::from(is_seeded(Bug::LoseRecordOfImage));
                 self.loader.load(base_offset, epoch, timestamp_ms, &records[..kept])?;
@@ -380,23 +382,23 @@ impl Driver {
             }
         }
         let published = self.loader.publish();
-        self.happenings.push(Happening::Committed { offset, published });
+        self.driver_events.push(DriverEvent::Committed { offset, published });
         Ok(())
     }
 
-    fn answer(&mut self, token: Token, response: Response) {
+    fn respond(&mut self, token: Token, response: Response) {
         if let Some(reply) = self.waiting.remove(&token) {
-            // A peer that is gone asks again.
+            // A disconnected peer retries.
             let _ = reply.send(response);
         }
     }
 
-    fn answer_fetch(&mut self, token: Token, read: &FetchRead) -> Result<(), MetadataError> {
+    fn respond_to_fetch(&mut self, token: Token, read: &FetchRead) -> Result<(), MetadataError> {
         let end = self.log.end().offset;
         let records = self.log.read(read.offset, end, read.max_bytes as usize)?;
-        // Followers would reject a damaged batch for as long as this node leads.
+        // Followers would reject a corrupt batch for as long as this node leads.
         verify_served(&records, read.offset).map_err(|source| MetadataError::Batch {
-            place: self.log.dir.display().to_string(),
+            location: self.log.dir.display().to_string(),
             source,
         })?;
         let response = FetchResponse {
@@ -406,11 +408,15 @@ impl Driver {
             log_start_offset: read.log_start_offset,
             body: FetchBody::Records(records),
         };
-        self.answer(token, Response::Fetch(response));
+        self.respond(token, Response::Fetch(response));
         Ok(())
     }
 
-    fn answer_snapshot(&mut self, token: Token, read: &SnapshotRead) -> Result<(), MetadataError> {
+    fn respond_to_fetch_snapshot(
+        &mut self,
+        token: Token,
+        read: &SnapshotRead,
+    ) -> Result<(), MetadataError> {
         let path = self.log.dir.join(snapshot::file_name(read.id));
         let file = self.log.disk.open(&path, OpenMode::Read)?;
         let left = read.size.saturating_sub(read.position).min(u64::from(read.max_bytes));
@@ -426,12 +432,13 @@ impl Driver {
             position: read.position,
             bytes,
         };
-        self.answer(token, Response::FetchSnapshot(response));
+        self.respond(token, Response::FetchSnapshot(response));
         Ok(())
     }
 
-    /// What a snapshot of the committed image holds; absent when there is nothing new in it.
-    pub(super) fn snapshot_contents(&self) -> Option<(Arc<Image>, Contents)> {
+    /// Prepares a snapshot of the committed image. Returns `None` if the latest snapshot is
+    /// current.
+    pub(super) fn snapshot_contents(&self) -> Option<(Arc<Image>, SnapshotContents)> {
         let image = Arc::clone(self.image());
         let provenance = image.provenance;
         let id = LogPosition { offset: provenance.end_offset(), epoch: Epoch(provenance.epoch) };
@@ -439,7 +446,7 @@ impl Driver {
             return None;
         }
         let history = self.raft.history();
-        // A newer version may be in the log, and not committed.
+        // The log may contain a newer, uncommitted version.
         let kraft_version = history.kraft_version_at(id.offset);
         let control = if kraft_version > 0 {
             vec![
@@ -449,7 +456,7 @@ impl Driver {
         } else {
             Vec::new()
         };
-        let contents = Contents {
+        let contents = SnapshotContents {
             id,
             timestamp_ms: provenance.last_contained_log_timestamp,
             control,
@@ -460,7 +467,7 @@ impl Driver {
     }
 }
 
-/// Kept small so that the core's clock is never negative.
+/// Monotonic time, clamped to be non-negative for the core.
 fn now_ms(clock: &dyn Clock) -> u64 {
     u64::try_from(clock.monotonic_ms()).unwrap_or(0)
 }
@@ -497,17 +504,18 @@ fn newest_snapshot(
     Ok(snapshot.map(|snapshot| (id, snapshot)))
 }
 
-/// Reads `quorum-state`. It is written before the first record, so a log without it has lost it.
-/// That matters only to a voter whose vote others count.
+/// Reads `quorum-state`. The file is written before the first record, so it was lost if a non-empty
+/// log lacks it. That is an error only for a voter in a multi-voter quorum.
 fn stored_election(
     options: &MetadataOptions,
     log: &MetadataLog,
     voters: &VoterSet,
 ) -> Result<Election, MetadataError> {
     let is_controller = options.quorum.is_controller;
-    let shares_votes = is_controller && voters.len() > 1 && voters.contains(&options.quorum.key());
+    let has_other_voters =
+        is_controller && voters.len() > 1 && voters.contains(&options.quorum.key());
     match state::find(log.disk.as_ref(), &log.dir)? {
-        None if shares_votes && log.end().offset > 0 => {
+        None if has_other_voters && log.end().offset > 0 => {
             let loss = Loss::QuorumState(state::path(&log.dir));
             Err(MetadataError::Lost { loss, is_controller })
         }
@@ -535,17 +543,17 @@ fn load_snapshot(
     Ok(loader.publish())
 }
 
-fn load_batch(loader: &mut Loader, batch: &Decoded) -> Result<(), MetadataError> {
+fn load_batch(loader: &mut Loader, batch: &DecodedBatch) -> Result<(), MetadataError> {
     match &batch.content {
-        Content::Control(_) => loader.pass(batch.last_offset, batch.epoch, batch.timestamp_ms),
-        Content::Metadata(records) => {
+        BatchContent::Control(_) => loader.pass(batch.last_offset, batch.epoch, batch.timestamp_ms),
+        BatchContent::Metadata(records) => {
             loader.load(batch.base_offset, batch.epoch, batch.timestamp_ms, records)?;
         }
     }
     Ok(())
 }
 
-/// Where the log lies, for messages.
-pub(super) fn place(driver: &Driver) -> String {
+/// Describes the log's location for error messages.
+pub(super) fn location(driver: &Driver) -> String {
     format!("{METADATA_DIR} in {}", driver.log.dir.display())
 }

@@ -1,4 +1,4 @@
-//! Why the metadata log cannot go on.
+//! Metadata log errors.
 
 use std::path::PathBuf;
 
@@ -10,78 +10,78 @@ use barnabas_records::BatchError;
 use barnabas_storage::{AppendError, DiskError, LogError, ReadError};
 use barnabas_wire::EncodeError;
 
-/// A failure of the metadata log: fatal to the process, which must not guess what is committed.
+/// A metadata log failure. Fatal to the process, because the committed state is then unknown.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum MetadataError {
-    /// The disk fails.
+    /// An I/O error.
     #[error(transparent)]
     Disk(#[from] DiskError),
-    /// The log cannot be opened, flushed or cut.
+    /// The log cannot be opened, flushed or truncated.
     #[error(transparent)]
     Log(#[from] LogError),
     /// The log cannot be appended to.
-    #[error("cannot append to the metadata log: {0}")]
+    #[error("failed to append to the metadata log: {0}")]
     Append(#[from] AppendError),
     /// The log cannot be read.
-    #[error("cannot read the metadata log: {0}")]
+    #[error("failed to read the metadata log: {0}")]
     Read(#[from] ReadError),
-    /// A batch of the log or of a snapshot is damaged.
-    #[error("damaged batch in {place}: {source}")]
+    /// A batch in the log or a snapshot is corrupt.
+    #[error("corrupt batch in {location}: {source}")]
     Batch {
         /// File or log.
-        place: String,
-        /// What is wrong with it.
+        location: String,
+        /// The cause.
         source: BatchError,
     },
     /// A control record cannot be read.
-    #[error("control record in {place}: {source}")]
+    #[error("invalid control record in {location}: {source}")]
     Control {
         /// File or log.
-        place: String,
-        /// What is wrong with it.
+        location: String,
+        /// The cause.
         source: ControlError,
     },
     /// A metadata record cannot be read.
-    #[error("metadata record in {place}: {source}")]
+    #[error("invalid metadata record in {location}: {source}")]
     Record {
         /// File or log.
-        place: String,
-        /// What is wrong with it.
+        location: String,
+        /// The cause.
         source: RecordError,
     },
-    /// A record cannot be written: we are at fault.
-    #[error("cannot encode a metadata record: {0}")]
+    /// A record cannot be encoded. Indicates a bug.
+    #[error("failed to encode a metadata record: {0}")]
     Encode(#[from] EncodeError),
-    /// Committed records do not fit together.
+    /// Committed records are inconsistent.
     #[error(transparent)]
     Load(#[from] LoadError),
-    /// The controller contradicts itself.
+    /// A controller invariant was violated.
     #[error(transparent)]
     Controller(#[from] ControllerFault),
-    /// The quorum contradicts itself.
+    /// A quorum invariant was violated.
     #[error(transparent)]
     Quorum(#[from] QuorumFault),
-    /// `quorum-state` is not what Kafka or we write.
+    /// `quorum-state` is malformed.
     #[error("quorum-state in {dir} is malformed: {reason}. See docs/metadata-recovery.md")]
     QuorumState {
         /// The directory that has the malformed file.
         dir: String,
-        /// What is wrong with it.
+        /// The parse error.
         reason: String,
     },
-    /// A snapshot ends early.
-    #[error("snapshot {0} has no footer: it was not written to its end")]
+    /// A snapshot is incomplete.
+    #[error("snapshot {0} has no footer: the file is incomplete")]
     TornSnapshot(String),
-    /// The node does not start, because metadata that it had stored is gone.
+    /// Startup failed because stored metadata was lost.
     #[error("{loss}. {}", next_step(*is_controller))]
     Lost {
-        /// What is gone.
+        /// The lost metadata.
         loss: Loss,
         /// Whether the node has the controller role.
         is_controller: bool,
     },
-    /// The node does not start, because its log has a `metadata.version` that it cannot read.
+    /// Startup failed because the log has an unsupported `metadata.version`.
     #[error(
         "the metadata log in {} has metadata.version level {level}, which this release does not \
          support: it reads those of Apache Kafka 3.3 to 4.3. No file was changed. Start the \
@@ -108,19 +108,19 @@ pub enum MetadataError {
         /// The end of the records to read.
         end: i64,
     },
-    /// The quorum core continues a snapshot transfer that it did not begin: we are at fault.
+    /// The quorum core continued a snapshot transfer that it never started. Indicates a bug.
     #[error("no transfer of snapshot {0} is in progress")]
     NoTransfer(String),
-    /// The operating system has no thread to give.
-    #[error("cannot start the metadata thread: {0}")]
+    /// A thread cannot be spawned.
+    #[error("failed to start the metadata thread: {0}")]
     Thread(std::io::Error),
 }
 
-/// Stored metadata that a starting node finds damaged or missing.
+/// Metadata found corrupt or missing at startup.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Loss {
-    /// The records before the first segment are in no snapshot.
+    /// No snapshot covers the records before the first segment.
     #[error(
         "the metadata log starts at offset {start} with {}, but the snapshot (*.checkpoint) with \
          the earlier records is missing", file.display()
@@ -132,11 +132,11 @@ pub enum Loss {
         start: i64,
     },
     /// The newest snapshot cannot be read.
-    #[error("the newest metadata snapshot is damaged: {0}")]
+    #[error("the newest metadata snapshot is corrupt: {0}")]
     Snapshot(Box<MetadataError>),
-    /// A segment is damaged where it had been synced.
+    /// The synced part of a segment is corrupt.
     #[error(
-        "{} is damaged at byte {position}, offset {offset} ({reason}), and truncating it would \
+        "{} is corrupt at byte {position}, offset {offset} ({reason}), and truncating it would \
          lose metadata", file.display()
     )]
     Damaged {
@@ -146,10 +146,10 @@ pub enum Loss {
         position: u64,
         /// The offset that this batch should have.
         offset: i64,
-        /// What is wrong with the batch.
+        /// The validation error.
         reason: String,
     },
-    /// The log is shorter than it was.
+    /// The log ends before its last synced offset.
     #[error(
         "the metadata log in {} ends at offset {end}, but was synced up to offset {required}: \
          files were removed or truncated", dir.display()
@@ -157,12 +157,12 @@ pub enum Loss {
     Missing {
         /// The directory of the log.
         dir: PathBuf,
-        /// Where the log ends.
+        /// The actual end offset.
         end: i64,
-        /// Where it ended at least.
+        /// The minimum expected end offset.
         required: i64,
     },
-    /// A voter does not know whether it has voted.
+    /// A voter's `quorum-state` is missing, so its last vote is unknown.
     #[error("{} is missing, so this voter could vote twice in one epoch", .0.display())]
     QuorumState(PathBuf),
 }

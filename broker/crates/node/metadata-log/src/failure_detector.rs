@@ -1,5 +1,5 @@
-//! A voter keeps an eye on the process of the leader. The quorum core decides when that is silent
-//! ([`LeaderProbe`]), and what follows.
+//! Probes the leader to detect an unresponsive process. The quorum core sets the timing
+//! ([`LeaderProbe`]) and handles the result.
 
 use std::sync::Arc;
 
@@ -12,23 +12,23 @@ use tokio::time::sleep;
 
 use super::command::Command;
 
-/// Watches whoever leads, until the metadata thread ends.
+/// Monitors the current leader until the metadata thread stops.
 pub(super) fn start(
     dialer: &Arc<dyn Dialer>,
-    me: NodeId,
+    local_id: NodeId,
     timeouts: Timeouts,
     leadership: watch::Receiver<Leadership>,
     commands: mpsc::WeakSender<Command>,
 ) {
     let dialer = Arc::clone(dialer);
-    machine::spawn(
-        async move { keep(dialer.as_ref(), me, &timeouts, leadership, &commands).await },
-    );
+    machine::spawn(async move {
+        monitor(dialer.as_ref(), local_id, &timeouts, leadership, &commands).await;
+    });
 }
 
-async fn keep(
+async fn monitor(
     dialer: &dyn Dialer,
-    me: NodeId,
+    local_id: NodeId,
     timeouts: &Timeouts,
     mut leadership: watch::Receiver<Leadership>,
     commands: &mpsc::WeakSender<Command>,
@@ -36,7 +36,7 @@ async fn keep(
     loop {
         let now = leadership.borrow_and_update().clone();
         let leader = match (now.leader, now.endpoint) {
-            (Some(NodeId(id)), Some(at)) if id != me.0 => {
+            (Some(NodeId(id)), Some(at)) if id != local_id.0 => {
                 Some(PeerAddress { id, host: at.host, port: at.port })
             }
             _ => None,
@@ -96,13 +96,13 @@ mod tests {
     use super::*;
     use barnabas_runtime::network::PeerStream;
 
-    /// Machines that accept connections, for processes that answer nothing; or that refuse them.
+    /// Accepts connections but never responds. Refuses connections if `accepted` is `None`.
     #[derive(Debug)]
-    struct Machines {
+    struct MockDialer {
         accepted: Option<mpsc::UnboundedSender<DuplexStream>>,
     }
 
-    impl Dialer for Machines {
+    impl Dialer for MockDialer {
         fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
             Box::pin(async move {
                 let accepted = self.accepted.as_ref().ok_or(io::ErrorKind::ConnectionRefused)?;
@@ -126,16 +126,16 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_that_stands_still_is_reported_until_another_one_leads() {
+    async fn reports_unresponsive_leader_until_leader_changes() {
         let (accepted, _open) = mpsc::unbounded_channel();
-        let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: Some(accepted) });
+        let dialer: Arc<dyn Dialer> = Arc::new(MockDialer { accepted: Some(accepted) });
         let (commands, mut receiver) = mpsc::channel(8);
         let (lead, leadership) = watch::channel(led_by(2));
         let silence = LeaderProbe::first(&Timeouts::default()).limit;
-        let begun = Instant::now();
+        let started = Instant::now();
         start(&dialer, NodeId(1), Timeouts::default(), leadership, commands.downgrade());
         assert_eq!(silent(receiver.recv().await), 2);
-        assert!(begun.elapsed() >= silence && begun.elapsed() < silence * 2);
+        assert!(started.elapsed() >= silence && started.elapsed() < silence * 2);
         let again = Instant::now();
         assert_eq!(silent(receiver.recv().await), 2);
         assert!(again.elapsed() < silence);
@@ -147,8 +147,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_process_that_ended_is_not_silent() {
-        let dialer: Arc<dyn Dialer> = Arc::new(Machines { accepted: None });
+    async fn does_not_report_refused_connections() {
+        let dialer: Arc<dyn Dialer> = Arc::new(MockDialer { accepted: None });
         let (commands, mut receiver) = mpsc::channel(8);
         let (_lead, leadership) = watch::channel(led_by(2));
         start(&dialer, NodeId(1), Timeouts::default(), leadership, commands.downgrade());

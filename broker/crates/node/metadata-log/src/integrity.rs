@@ -1,7 +1,7 @@
 //! Checks the metadata log at startup, before recovery changes any file.
 //!
-//! Recovery cuts a log at its first invalid batch. That is right for a torn tail, which was never
-//! synced. Anywhere else it would silently drop acknowledged metadata, so the node does not start.
+//! Recovery truncates a log at its first invalid batch. That is correct for a torn tail, which was
+//! never synced. Anywhere else it would silently drop acknowledged metadata, so startup fails.
 
 use std::path::{Path, PathBuf};
 
@@ -14,16 +14,15 @@ use bytes::Bytes;
 use super::error::Loss;
 use super::watermark::Watermark;
 
-/// Bytes of one read.
 const READ_BYTES: usize = 1 << 20;
-/// How far a valid batch is searched for after an invalid one: twice the largest batch.
+/// Search window for a valid batch after an invalid batch: twice the maximum batch size.
 const SEARCH_BYTES: usize = 16 << 20;
 /// The unit that a device writes completely or not at all.
 const SECTOR_BYTES: u64 = 512;
-/// A batch starts with this many zeros anyway: the upper half of its offset.
+/// Zero bytes at the start of a valid batch: the upper half of its base offset.
 const LEADING_ZEROS: usize = 4;
 
-/// What the segments of the log contain.
+/// The result of scanning the log segments.
 #[derive(Debug, Default)]
 pub(super) struct Segments {
     /// The first segment and its base offset.
@@ -32,12 +31,12 @@ pub(super) struct Segments {
     end: LogPosition,
     /// The size of all segments.
     bytes: u64,
-    damage: Option<Damage>,
+    invalid: Option<InvalidBatch>,
 }
 
 /// The first place where the log does not continue with a valid batch.
 #[derive(Debug)]
-struct Damage {
+struct InvalidBatch {
     file: PathBuf,
     position: u64,
     reason: String,
@@ -46,8 +45,8 @@ struct Damage {
 }
 
 impl Segments {
-    /// Reads every segment up to the first damage. No batch may be newer than `epoch`, the epoch in
-    /// `quorum-state`.
+    /// Scans the segments up to the first invalid batch. No batch may be newer than `epoch`, the
+    /// epoch in `quorum-state`.
     pub(super) fn scan(
         disk: &dyn Disk,
         dir: &Path,
@@ -62,21 +61,22 @@ impl Segments {
                 segments.first = Some((path.clone(), base));
                 segments.end.offset = base;
             }
-            if segments.damage.is_some() {
+            if segments.invalid.is_some() {
                 continue;
             }
             if base == segments.end.offset {
                 segments.scan_file(disk.open(&path, OpenMode::Read)?.as_ref(), epoch)?;
             } else {
                 let reason = "the previous segment is missing or incomplete".to_owned();
-                let damage = Damage { file: path, position: 0, reason, is_corruption: false };
-                segments.damage = Some(damage);
+                let invalid =
+                    InvalidBatch { file: path, position: 0, reason, is_corruption: false };
+                segments.invalid = Some(invalid);
             }
         }
         Ok(segments)
     }
 
-    /// Whether there is no trace of any record.
+    /// Whether the log has never held a record.
     pub(super) fn is_empty(&self) -> bool {
         self.end.offset == 0 && self.bytes == 0
     }
@@ -97,13 +97,13 @@ impl Segments {
         let required = watermark.map_or(0, |known| known.required_end(epoch, self.bytes));
         // Only a current watermark shows that the records above it were never synced.
         let is_unknown = watermark.is_none_or(|known| known.is_stale(self.bytes));
-        let is_corrupt = |damage: &Damage| damage.is_corruption && is_unknown;
-        match &self.damage {
-            Some(damage) if end < required || is_corrupt(damage) => Err(Loss::Damaged {
-                file: damage.file.clone(),
-                position: damage.position,
+        let is_corrupt = |invalid: &InvalidBatch| invalid.is_corruption && is_unknown;
+        match &self.invalid {
+            Some(invalid) if end < required || is_corrupt(invalid) => Err(Loss::Damaged {
+                file: invalid.file.clone(),
+                position: invalid.position,
                 offset: self.end.offset,
-                reason: damage.reason.clone(),
+                reason: invalid.reason.clone(),
             }),
             None if end < required => Err(Loss::Missing { dir: dir.to_path_buf(), end, required }),
             _ => Ok(()),
@@ -134,7 +134,7 @@ impl Segments {
                     let is_corruption =
                         is_corruption(&read(file, position, SEARCH_BYTES)?, position);
                     let (file, reason) = (file.path().to_path_buf(), error.to_string());
-                    self.damage = Some(Damage { file, position, reason, is_corruption });
+                    self.invalid = Some(InvalidBatch { file, position, reason, is_corruption });
                     break;
                 }
             }
@@ -157,9 +157,9 @@ impl Segments {
     }
 }
 
-/// Whether the invalid batch at the start of `bytes`, at `position` of its file, cannot be the work
-/// of a crash. Unsynced writes reach the disk in any order, so a valid batch may follow a torn one.
-/// But the sector that was not written then reads as zeros.
+/// Whether a crash cannot explain the invalid batch at the start of `bytes` (file offset
+/// `position`). Unsynced writes reach the disk in any order, so a valid batch may follow a torn
+/// batch, but the unwritten sector then reads as zeros.
 fn is_corruption(bytes: &Bytes, position: u64) -> bool {
     let is_valid = |at: &usize| {
         BatchHeader::parse(&bytes[*at..]).is_ok()

@@ -1,8 +1,8 @@
-//! The metadata quorum's shell: the log `__cluster_metadata-0`, its snapshots, the state files,
-//! and the thread that drives [`barnabas_quorum::Raft`] and the controller.
+//! The I/O layer of the metadata quorum: the `__cluster_metadata-0` log, its snapshots and state
+//! files, and the thread that drives [`barnabas_quorum::Raft`] and the controller.
 //!
-//! One thread owns it all. It blocks on the disk and never on anything else, so that a vote or an
-//! acknowledged record is durable before anybody hears of it.
+//! One thread owns all state. It blocks only on disk I/O, so that votes and records are durable
+//! before they are acknowledged.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests are not simulated"))]
 

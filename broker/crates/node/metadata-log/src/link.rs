@@ -1,4 +1,4 @@
-//! How the rest of the process reaches the metadata thread.
+//! The interface to the metadata thread.
 
 use barnabas_controller::Request;
 use barnabas_quorum::QuorumView;
@@ -8,19 +8,19 @@ use tokio::sync::{mpsc, oneshot};
 use super::command::{Command, ControllerAnswer};
 use super::thread::MetadataThread;
 
-/// Nobody answered as the active controller; the same request may be sent again.
+/// This node is not the active controller. The request may be retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("this node is not the active controller")]
 pub struct NotController;
 
-/// Asks the metadata thread.
+/// A handle for sending commands to the metadata thread.
 #[derive(Clone, Debug)]
 pub struct MetadataLink {
     commands: mpsc::Sender<Command>,
 }
 
 impl MetadataLink {
-    /// A link to a thread.
+    /// Creates a link to `thread`.
     #[must_use]
     pub fn new(thread: &MetadataThread) -> Self {
         Self { commands: thread.commands.clone() }
@@ -29,48 +29,51 @@ impl MetadataLink {
     /// Creates a link without a thread, for tests that handle the commands themselves.
     #[must_use]
     pub fn mock() -> (Self, mpsc::Receiver<Command>) {
-        let (commands, asked) = mpsc::channel(8);
-        (Self { commands }, asked)
+        let (commands, receiver) = mpsc::channel(8);
+        (Self { commands }, receiver)
     }
 
-    /// Asks the active controller; the answer comes when it is committed.
+    /// Submits a request to the controller and waits until its records are committed.
     ///
     /// # Errors
-    /// [`NotController`] when this node is not the active one or stops to be.
+    ///
+    /// Fails if this node is not the active controller or loses leadership.
     pub async fn ask(&self, request: Request) -> Result<ControllerAnswer, NotController> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Command::Ask { request: Box::new(request), reply })?;
-        answer.await.map_err(|_| NotController)
+        response.await.map_err(|_| NotController)
     }
 
-    /// How far the replicas of the quorum are.
+    /// Returns the replication status of the quorum.
     ///
     /// # Errors
-    /// [`NotController`] when this node does not lead.
+    ///
+    /// Fails if this node is not the leader.
     pub async fn describe_quorum(&self) -> Result<QuorumView, NotController> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Command::Describe { reply })?;
-        answer.await.map_err(|_| NotController)
+        response.await.map_err(|_| NotController)
     }
 
-    /// Hands a request of another member to the quorum.
+    /// Passes a peer's request to the quorum core.
     ///
     /// # Errors
-    /// [`NotController`] when the thread has stopped or has too much to do.
+    ///
+    /// Fails if the thread has stopped or is overloaded.
     pub async fn peer(
         &self,
         request: barnabas_quorum::Request,
     ) -> Result<barnabas_quorum::Response, NotController> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.send(Command::Peer { request, reply })?;
-        answer.await.map_err(|_| NotController)
+        response.await.map_err(|_| NotController)
     }
 
-    /// Stops the thread when everything is durable.
+    /// Flushes the log and stops the thread.
     pub async fn shut_down(&self) {
         let (reply, done) = oneshot::channel();
         if self.commands.send(Command::Shutdown { reply }).await.is_ok() {
-            // An error means that it had stopped already.
+            // An error means that the thread has already stopped.
             let _ = done.await;
         }
     }
@@ -78,7 +81,7 @@ impl MetadataLink {
     fn send(&self, command: Command) -> Result<(), NotController> {
         self.commands.try_send(command).map_err(|error| {
             if matches!(error, TrySendError::Full(_)) {
-                tracing::warn!("the metadata thread has more to do than it may");
+                tracing::warn!("metadata thread queue is full; rejecting request");
             }
             NotController
         })

@@ -1,4 +1,4 @@
-//! The metadata log on disk: batches, snapshots, and what the quorum core reads of them.
+//! The on-disk metadata log and its snapshots.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,16 +12,16 @@ use barnabas_storage::{AppendError, Disk, Log, LogConfig, OpenOptions, ReadReque
 use barnabas_wire::Uuid;
 use bytes::Bytes;
 
-use super::batch::{Content, Decoded, decode};
+use super::batch::{BatchContent, DecodedBatch, decode};
 use super::integrity::Segments;
-use super::snapshot::{self, Incoming};
+use super::snapshot::{self, IncomingSnapshot};
 use super::watermark::{Watermark, WatermarkFile};
 use super::{MetadataError, MetadataOptions, state};
 
 /// Directory of the metadata log in `metadata.log.dir`.
 pub const METADATA_DIR: &str = "__cluster_metadata-0";
 
-/// Bytes of one read while the log is replayed.
+/// Read size during replay.
 const REPLAY_BYTES: usize = 1 << 20;
 
 /// The log and its snapshots.
@@ -30,15 +30,14 @@ pub(super) struct MetadataLog {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) dir: PathBuf,
     log: Log,
-    /// Oldest first, the bootstrap snapshot left out.
+    /// IDs and sizes, oldest first. Excludes the bootstrap snapshot.
     snapshots: Vec<(LogPosition, u64)>,
-    incoming: Option<Incoming>,
+    incoming: Option<IncomingSnapshot>,
     watermark: WatermarkFile,
 }
 
 impl MetadataLog {
-    /// Opens the log and makes sure that all of it is durable. Cuts off a torn tail, and fails if
-    /// anything that was synced is damaged or missing.
+    /// Opens and syncs the log, truncating a torn tail. Fails if synced data is corrupt or missing.
     pub(super) fn open(options: &MetadataOptions) -> Result<Self, MetadataError> {
         let disk = Arc::clone(&options.disk);
         let dir = options.dir.join(METADATA_DIR);
@@ -56,13 +55,13 @@ impl MetadataLog {
         if let Some(newest) = newest
             && (end.offset < newest.offset || end.epoch < newest.epoch)
         {
-            // A fetched snapshot was frozen, and the log not restarted before a crash. The log may
-            // be longer, with records that were never committed.
+            // The node crashed between freezing a fetched snapshot and resetting the log. The log
+            // may extend past the snapshot with uncommitted records.
             log.truncate_fully_and_start_at(newest.offset, options.clock.wall_ms())?;
         }
         let synced = end_of(&log, newest);
         log.flush(synced.offset)?;
-        // Later updates are not synced, so this one has to cover all that the log holds now.
+        // Later updates are not synced, so this watermark must cover the entire current log.
         let known = Watermark { committed: known.committed, synced, closed_bytes: 0 };
         let directory = options.quorum.directory;
         let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, known)?;
@@ -83,7 +82,7 @@ impl MetadataLog {
         Ok(read)
     }
 
-    /// Appends batches that carry their offsets and epochs; the control records among them.
+    /// Appends batches with preassigned offsets and epochs. Returns their control records.
     pub(super) fn append(
         &self,
         records: &Bytes,
@@ -99,7 +98,7 @@ impl MetadataLog {
             let appended = (before..after).contains(&batch.header.base_offset);
             if appended
                 && batch.header.is_control()
-                && let Content::Control(found) = decode(&batch, METADATA_DIR)?.content
+                && let BatchContent::Control(found) = decode(&batch, METADATA_DIR)?.content
             {
                 control.extend((batch.header.base_offset..).zip(found));
             }
@@ -136,12 +135,12 @@ impl MetadataLog {
         self.log.size()
     }
 
-    /// Visits the batches from an offset up to an end, in order.
+    /// Visits the batches in `from..to` in order.
     pub(super) fn replay(
         &self,
         from: i64,
         to: i64,
-        mut visit: impl FnMut(Decoded) -> Result<(), MetadataError>,
+        mut visit: impl FnMut(DecodedBatch) -> Result<(), MetadataError>,
     ) -> Result<(), MetadataError> {
         let mut offset = from;
         while offset < to {
@@ -149,7 +148,7 @@ impl MetadataLog {
             let before = offset;
             for batch in Batches::new(bytes) {
                 let batch = batch.map_err(|source| MetadataError::Batch {
-                    place: METADATA_DIR.to_owned(),
+                    location: METADATA_DIR.to_owned(),
                     source,
                 })?;
                 if batch.header.base_offset >= offset && batch.header.next_offset() <= to {
@@ -164,7 +163,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Reads batches; at least one if there is one.
+    /// Reads batches. The first batch is returned even if it exceeds `max_bytes`.
     pub(super) fn read(
         &self,
         offset: i64,
@@ -185,9 +184,9 @@ impl MetadataLog {
         bytes: &Bytes,
     ) -> Result<(), MetadataError> {
         if position == 0 {
-            // First, because the abandoned file may have the same name.
+            // Delete the abandoned file first, because it may have the same name.
             self.abandon_incoming();
-            self.incoming = Some(Incoming::create(&self.disk, &self.dir, id)?);
+            self.incoming = Some(IncomingSnapshot::create(&self.disk, &self.dir, id)?);
         }
         match &self.incoming {
             Some(incoming) if incoming.id == id => incoming.write(position, bytes),
@@ -225,7 +224,7 @@ impl MetadataLog {
         Ok(snapshot)
     }
 
-    /// Takes note of a snapshot that was written.
+    /// Registers a newly written snapshot.
     pub(super) fn add_snapshot(&mut self, id: LogPosition) -> Result<(), MetadataError> {
         let size = size_of(self.disk.as_ref(), &self.dir, id)?;
         self.snapshots.retain(|(known, _)| *known != id);
@@ -235,7 +234,7 @@ impl MetadataLog {
         self.remove_obsolete_snapshots()
     }
 
-    /// Deletes the snapshots that the log no longer continues. The newest one always stays.
+    /// Deletes snapshots that end before the log start offset, except the newest.
     fn remove_obsolete_snapshots(&mut self) -> Result<(), MetadataError> {
         while let [(oldest, _), _, ..] = self.snapshots[..]
             && oldest.offset < self.log.start_offset()
@@ -246,8 +245,8 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Drops the oldest snapshots while the log is too large or they are too old; the start of
-    /// the log follows. One snapshot always stays.
+    /// Deletes the oldest snapshots that exceed size or time retention, and advances the log start
+    /// offset. Always keeps the newest snapshot.
     pub(super) fn clean(
         &mut self,
         retention_bytes: i64,
@@ -270,7 +269,7 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Whether a superseded snapshot is older than `limit_ms`, or unreadable and so of no use.
+    /// Whether a superseded snapshot is older than `limit_ms` or unreadable.
     fn is_expired(&self, id: LogPosition, limit_ms: i64) -> bool {
         let path = self.dir.join(snapshot::file_name(id));
         match snapshot::read_timestamp_ms(self.disk.as_ref(), &path) {
@@ -290,7 +289,7 @@ impl MetadataLog {
     }
 }
 
-/// Fails if metadata that this node had synced is damaged or missing. Returns the watermark.
+/// Fails if synced metadata is corrupt or missing. Returns the watermark.
 fn check(
     options: &MetadataOptions,
     dir: &Path,
@@ -299,7 +298,7 @@ fn check(
     let (disk, is_controller) = (options.disk.as_ref(), options.quorum.is_controller);
     let epoch = state::find(disk, dir)?.map(|election| election.epoch);
     let segments = Segments::scan(disk, dir, epoch)?;
-    // A broker has promised nothing to the quorum, so it may start over with no metadata at all.
+    // The quorum does not depend on a broker's copy, so a broker may restart with an empty log.
     let starts_over = !is_controller && snapshot.is_none() && segments.is_empty();
     if starts_over || is_seeded(Bug::ReplayWithoutSnapshot) {
         return Ok(Watermark::default());

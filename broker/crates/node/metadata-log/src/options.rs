@@ -1,4 +1,4 @@
-//! What the metadata thread is started with.
+//! Configuration of the metadata thread.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ use barnabas_runtime::network::Dialer;
 use barnabas_storage::Disk;
 use barnabas_wire::Uuid;
 
-/// Where the metadata log is, and who votes.
+/// Storage, quorum and controller settings for the metadata thread.
 #[derive(Debug)]
 pub struct MetadataOptions {
     /// The disk that holds the metadata log.
     pub disk: Arc<dyn Disk>,
     /// The clock that the metadata thread reads.
     pub clock: Arc<dyn Clock>,
-    /// The way to other members of the quorum; without it there are none.
+    /// Connects to other quorum members. `None` if there are no peers.
     pub dialer: Option<Arc<dyn Dialer>>,
     /// `metadata.log.dir`; the log is in its `__cluster_metadata-0`.
     pub dir: PathBuf,
@@ -30,10 +30,10 @@ pub struct MetadataOptions {
     pub static_voters: VoterSet,
     /// The controller core's settings.
     pub controller: ControllerConfig,
-    /// The metrics of what this node does as the active controller.
+    /// Controller and quorum metrics.
     pub metrics: Option<ControllerMetrics>,
-    /// The broker of this process: its earlier process certainly ended, because this one holds
-    /// the locks of its directories.
+    /// The ID of the broker in this process. Its previous incarnation has stopped, because this
+    /// process holds the directory locks.
     pub local_broker: Option<i32>,
     /// `metadata.log.segment.bytes`.
     pub segment_bytes: u64,
@@ -50,8 +50,8 @@ pub struct MetadataOptions {
 }
 
 impl MetadataOptions {
-    /// Node 1 of the cluster `cluster`, broker and only voter, with Kafka's defaults: what tests
-    /// start that need a controller.
+    /// Test options: node 1 is the broker and only voter of cluster `cluster`, with Kafka's
+    /// defaults.
     #[must_use]
     pub fn alone(
         disk: Arc<dyn Disk>,

@@ -1,4 +1,4 @@
-//! The quorum's requests on the wire, from the side that asks: one file per API.
+//! The client side of the quorum RPCs, with one module per API.
 
 mod add_voter;
 mod begin_quorum_epoch;
@@ -18,81 +18,79 @@ use barnabas_quorum::{Endpoint, Epoch, Leadership, NodeId, Request, Response};
 use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 
-/// What a request came to.
 #[derive(Debug)]
-pub(super) enum Reply {
-    Answered(Response),
-    /// Nobody listens there.
+pub(super) enum RpcOutcome {
+    Response(Response),
+    /// The connection was refused.
     Refused,
-    /// Not delivered, not answered in time, or answered with nonsense.
+    /// The request was not delivered, timed out or got an invalid response.
     Unreachable,
-    /// The peer does not know the version that the request needs.
+    /// The peer does not support the required API version.
     Unsupported,
 }
 
-/// Connections of the quorum to its members. A Fetch waits at the leader, so it has connections
-/// of its own.
+/// Connections to quorum members. Fetch long-polls at the leader, so it uses separate connections.
 #[derive(Debug)]
-pub(super) struct Carrier {
+pub(super) struct QuorumClient {
     pub(super) elections: Peers,
     pub(super) fetches: Peers,
     /// `controller.quorum.request.timeout.ms`.
     pub(super) limit: Duration,
-    /// The listener that endpoints in answers are of.
+    /// The listener name for endpoints in responses.
     pub(super) listener: String,
-    /// It was said that a peer belongs to another cluster.
+    /// Whether a cluster ID mismatch has been logged.
     pub(super) warned: AtomicBool,
     /// Why the last request failed; cleared by a successful Fetch.
     pub(super) last_failure: watch::Sender<Option<String>>,
 }
 
-impl Carrier {
-    pub(super) async fn ask(&self, to: &PeerAddress, request: Request) -> Reply {
+impl QuorumClient {
+    pub(super) async fn send(&self, to: &PeerAddress, request: Request) -> RpcOutcome {
         let (elections, limit) = (&self.elections, self.limit);
-        let answered = match request {
+        let result = match request {
             Request::Vote(request) => {
-                let answer = elections.call(to, vote::request(request), limit).await;
-                answer.map(|answer| vote::response(answer, &self.listener))
+                let response = elections.call(to, vote::request(request), limit).await;
+                response.map(|response| vote::response(response, &self.listener))
             }
             Request::BeginQuorumEpoch(request) => {
                 let request = begin_quorum_epoch::request(request);
-                let answer = elections.call(to, request, limit).await;
-                answer.map(|answer| begin_quorum_epoch::response(answer, &self.listener))
+                let response = elections.call(to, request, limit).await;
+                response.map(|response| begin_quorum_epoch::response(response, &self.listener))
             }
             Request::EndQuorumEpoch(request) => {
-                let answer = elections.call(to, end_quorum_epoch::request(request), limit).await;
-                answer.map(|answer| end_quorum_epoch::response(answer, &self.listener))
+                let response = elections.call(to, end_quorum_epoch::request(request), limit).await;
+                response.map(|response| end_quorum_epoch::response(response, &self.listener))
             }
             Request::Fetch(request) => {
                 let request = fetch::request(request);
-                let answer = self
+                let response = self
                     .bounded(to, self.fetches.call_in(to, fetch::VERSIONS, request, limit))
                     .await;
-                answer.map(|answer| fetch::response(answer, &self.listener))
+                response.map(|response| fetch::response(response, &self.listener))
             }
             Request::FetchSnapshot(request) => {
                 let request = fetch_snapshot::request(request);
-                let answer = self.bounded(to, self.fetches.call(to, request, limit)).await;
-                answer.map(|answer| fetch_snapshot::response(answer, &self.listener))
+                let response = self.bounded(to, self.fetches.call(to, request, limit)).await;
+                response.map(|response| fetch_snapshot::response(response, &self.listener))
             }
             Request::AddVoter(request) => {
-                let answer = elections.call(to, add_voter::request(request), limit).await;
-                answer.map(|answer| Some(add_voter::response(&answer)))
+                let response = elections.call(to, add_voter::request(request), limit).await;
+                response.map(|response| Some(add_voter::response(&response)))
             }
             Request::RemoveVoter(request) => {
-                let answer = elections.call(to, remove_voter::request(request), limit).await;
-                answer.map(|answer| Some(remove_voter::response(&answer)))
+                let response = elections.call(to, remove_voter::request(request), limit).await;
+                response.map(|response| Some(remove_voter::response(&response)))
             }
             Request::UpdateVoter(request) => {
-                let answer = elections.call(to, update_voter::request(request), limit).await;
-                answer.map(|answer| Some(update_voter::response(answer, &self.listener)))
+                let response = elections.call(to, update_voter::request(request), limit).await;
+                response.map(|response| Some(update_voter::response(response, &self.listener)))
             }
         };
-        self.reply(to, answered)
+        self.reply(to, result)
     }
 
-    /// The core abandons a fetch after `limit`, and sends a smaller one. Closing the connection
-    /// keeps that from waiting behind the rest of a response that nobody will use.
+    /// Applies the request timeout to a fetch. The core then retries with a smaller fetch, so the
+    /// connection is closed to keep the retry from queuing behind the abandoned response.
     async fn bounded<T>(
         &self,
         to: &PeerAddress,
@@ -104,8 +102,8 @@ impl Carrier {
         })
     }
 
-    fn reply(&self, to: &PeerAddress, answered: Result<Option<Response>, PeerError>) -> Reply {
-        match &answered {
+    fn reply(&self, to: &PeerAddress, result: Result<Option<Response>, PeerError>) -> RpcOutcome {
+        match &result {
             Ok(Some(response)) if response.error() != ErrorCode::NONE => {
                 self.last_failure.send_replace(Some(format!("{to}: {}", response.error())));
             }
@@ -113,28 +111,28 @@ impl Carrier {
             Ok(_) => {}
             Err(error) => drop(self.last_failure.send_replace(Some(format!("{to}: {error}")))),
         }
-        match answered {
+        match result {
             Ok(Some(response)) => {
                 let foreign = response.error() == ErrorCode::INCONSISTENT_CLUSTER_ID;
                 if foreign && !self.warned.swap(true, Ordering::Relaxed) {
                     tracing::error!(peer = %to, "this controller belongs to another cluster");
                 }
-                Reply::Answered(response)
+                RpcOutcome::Response(response)
             }
             Ok(None) => {
-                tracing::warn!(peer = %to, "an answer without the metadata partition");
-                Reply::Unreachable
+                tracing::warn!(peer = %to, "quorum response is missing the metadata partition");
+                RpcOutcome::Unreachable
             }
-            Err(PeerError::Unsupported(_) | PeerError::Encode(_)) => Reply::Unsupported,
+            Err(PeerError::Unsupported(_) | PeerError::Encode(_)) => RpcOutcome::Unsupported,
             Err(error) => {
-                tracing::debug!(peer = %to, %error, "no answer from the quorum");
-                if error.is_refusal() { Reply::Refused } else { Reply::Unreachable }
+                tracing::debug!(peer = %to, %error, "quorum request failed");
+                if error.is_refusal() { RpcOutcome::Refused } else { RpcOutcome::Unreachable }
             }
         }
     }
 }
 
-/// What an answer says about the leader.
+/// Converts the leader fields of a response.
 fn leadership(
     leader: i32,
     epoch: i32,
@@ -146,12 +144,12 @@ fn leadership(
     Leadership { epoch: Epoch(epoch), leader: (leader >= 0).then_some(NodeId(leader)), endpoint }
 }
 
-/// The error of the whole request, else that of its partition.
-fn either(whole: ErrorCode, partition: ErrorCode) -> ErrorCode {
-    if whole == ErrorCode::NONE { partition } else { whole }
+/// Returns the top-level error if set, otherwise the partition error.
+fn first_error(top_level: ErrorCode, partition: ErrorCode) -> ErrorCode {
+    if top_level == ErrorCode::NONE { partition } else { top_level }
 }
 
-/// The only element, of a list that has to have one.
+/// Returns the element of a single-element list, otherwise `None`.
 pub fn only<T>(mut items: Vec<T>) -> Option<T> {
     if items.len() == 1 { items.pop() } else { None }
 }

@@ -11,21 +11,20 @@ use barnabas_records::Batches;
 use barnabas_storage::disk::{Disk, DiskFile, OpenMode, read_file};
 use bytes::Bytes;
 
-use super::batch::{Content, control_batch, decode, metadata_batch};
+use super::batch::{BatchContent, control_batch, decode, metadata_batch};
 use super::{MetadataError, integrity};
 
 const SUFFIX: &str = ".checkpoint";
 const PART_SUFFIX: &str = ".checkpoint.part";
 const DELETED_SUFFIX: &str = ".checkpoint.deleted";
-/// Snapshots are read whole: larger ones are not plausible.
+/// Sanity limit on the snapshot size, because snapshots are read into memory.
 const BYTES_MAX: u64 = 4 << 30;
-/// More than the first batch, which holds the header and the voters.
+/// Upper bound on the size of the first batch, which holds the header and the voters.
 const HEADER_BYTES_MAX: usize = 64 << 10;
-/// Records of a batch in a snapshot; Kafka bounds the bytes by 8 MiB, which no 1,000 records reach
-/// that a batch of the log could hold.
+/// Records per snapshot batch, chosen to stay below Kafka's 8 MiB batch limit.
 const RECORDS_PER_BATCH: usize = 1_000;
 
-/// A snapshot read back.
+/// A decoded snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Snapshot {
     pub(super) control: Vec<ControlRecord>,
@@ -33,11 +32,11 @@ pub(super) struct Snapshot {
     pub(super) timestamp_ms: i64,
 }
 
-/// What to put into a snapshot.
+/// The input for writing a snapshot.
 #[derive(Debug)]
-pub(super) struct Contents {
+pub(super) struct SnapshotContents {
     pub(super) id: LogPosition,
-    /// The append time of the last batch that it covers.
+    /// The append time of the last batch that the snapshot covers.
     pub(super) timestamp_ms: i64,
     /// KRAFT_VERSION and KRAFT_VOTERS of a dynamic quorum.
     pub(super) control: Vec<ControlRecord>,
@@ -57,8 +56,7 @@ pub(super) fn parse_name(name: &str) -> Option<LogPosition> {
     Some(LogPosition { offset: offset.parse().ok()?, epoch: Epoch(epoch.parse().ok()?) })
 }
 
-/// The finished snapshots of a directory, oldest first; what was not finished or is to be deleted
-/// is removed.
+/// Lists complete snapshots, oldest first. Deletes `.part` and `.deleted` snapshot files.
 pub(super) fn list(disk: &dyn Disk, dir: &Path) -> Result<Vec<LogPosition>, MetadataError> {
     let mut found = Vec::new();
     for entry in disk.list(dir)? {
@@ -71,17 +69,21 @@ pub(super) fn list(disk: &dyn Disk, dir: &Path) -> Result<Vec<LogPosition>, Meta
     Ok(found)
 }
 
-/// Writes a snapshot; durable and under its name on return.
-pub(super) fn write(disk: &dyn Disk, dir: &Path, contents: &Contents) -> Result<(), MetadataError> {
+/// Writes a snapshot atomically and durably.
+pub(super) fn write(
+    disk: &dyn Disk,
+    dir: &Path,
+    contents: &SnapshotContents,
+) -> Result<(), MetadataError> {
     let target = dir.join(file_name(contents.id));
     write_to(disk, &target, contents)
 }
 
-/// Writes contents in the form of a snapshot to any path (`bootstrap.checkpoint` is one).
+/// Writes a file in snapshot format to any path, such as `bootstrap.checkpoint`.
 pub(super) fn write_to(
     disk: &dyn Disk,
     target: &Path,
-    contents: &Contents,
+    contents: &SnapshotContents,
 ) -> Result<(), MetadataError> {
     let part = part_path(target);
     let file = disk.open(&part, OpenMode::Truncate)?;
@@ -90,7 +92,7 @@ pub(super) fn write_to(
         .inspect_err(|_| discard(disk, &part))
 }
 
-fn write_batches(file: &dyn DiskFile, contents: &Contents) -> Result<(), MetadataError> {
+fn write_batches(file: &dyn DiskFile, contents: &SnapshotContents) -> Result<(), MetadataError> {
     let mut position = 0;
     let mut put = |bytes: &Bytes| {
         let result = file.write_at(&[IoSlice::new(bytes)], position);
@@ -116,13 +118,13 @@ fn write_batches(file: &dyn DiskFile, contents: &Contents) -> Result<(), Metadat
 fn discard(disk: &dyn Disk, part: &Path) {
     match disk.remove_file(part) {
         Err(error) if !error.is_not_found() => {
-            tracing::warn!(%error, "an unfinished snapshot stays until the next start");
+            tracing::warn!(%error, "failed to delete a partial snapshot; will retry at startup");
         }
         _ => {}
     }
 }
 
-/// Makes a written snapshot durable and gives it its name.
+/// Syncs a snapshot and renames it into place.
 fn finish(
     disk: &dyn Disk,
     file: &dyn DiskFile,
@@ -140,14 +142,14 @@ fn finish(
 /// Reads a snapshot; `None` when there is no such file.
 pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Snapshot>, MetadataError> {
     let Some(content) = read_file(disk, path, BYTES_MAX)? else { return Ok(None) };
-    let place = path.display().to_string();
+    let location = path.display().to_string();
     let mut snapshot = Snapshot::default();
     let mut complete = false;
     for batch in Batches::new(content.into()) {
         let batch =
-            batch.map_err(|source| MetadataError::Batch { place: place.clone(), source })?;
-        match decode(&batch, &place)?.content {
-            Content::Control(records) => {
+            batch.map_err(|source| MetadataError::Batch { location: location.clone(), source })?;
+        match decode(&batch, &location)?.content {
+            BatchContent::Control(records) => {
                 for record in records {
                     match record {
                         ControlRecord::SnapshotHeader(header) => {
@@ -158,28 +160,28 @@ pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Option<Snapshot>, Met
                     }
                 }
             }
-            Content::Metadata(mut records) => snapshot.records.append(&mut records),
+            BatchContent::Metadata(mut records) => snapshot.records.append(&mut records),
         }
     }
-    if complete { Ok(Some(snapshot)) } else { Err(MetadataError::TornSnapshot(place)) }
+    if complete { Ok(Some(snapshot)) } else { Err(MetadataError::TornSnapshot(location)) }
 }
 
 /// The append time of the last batch that a snapshot covers. Reads only the header.
 pub(super) fn read_timestamp_ms(disk: &dyn Disk, path: &Path) -> Result<i64, MetadataError> {
-    let place = path.display().to_string();
+    let location = path.display().to_string();
     let start = integrity::read(disk.open(path, OpenMode::Read)?.as_ref(), 0, HEADER_BYTES_MAX)?;
     if let Some(Ok(batch)) = Batches::new(start).next()
-        && let Content::Control(records) = decode(&batch, &place)?.content
+        && let BatchContent::Control(records) = decode(&batch, &location)?.content
         && let Some(ControlRecord::SnapshotHeader(header)) = records.first()
     {
         return Ok(header.last_contained_log_timestamp_ms);
     }
-    Err(MetadataError::TornSnapshot(place))
+    Err(MetadataError::TornSnapshot(location))
 }
 
 /// A snapshot being fetched. Its file is deleted on drop unless it was finished.
 #[derive(Debug)]
-pub(super) struct Incoming {
+pub(super) struct IncomingSnapshot {
     pub(super) id: LogPosition,
     disk: Arc<dyn Disk>,
     file: Arc<dyn DiskFile>,
@@ -187,7 +189,7 @@ pub(super) struct Incoming {
     is_finished: bool,
 }
 
-impl Incoming {
+impl IncomingSnapshot {
     pub(super) fn create(
         disk: &Arc<dyn Disk>,
         dir: &Path,
@@ -203,7 +205,7 @@ impl Incoming {
         Ok(())
     }
 
-    /// Reads the snapshot back, and gives it its name only if it is valid.
+    /// Validates the snapshot, then renames it into place.
     pub(super) fn finish(mut self) -> Result<Snapshot, MetadataError> {
         let (disk, part) = (self.disk.as_ref(), part_path(&self.target));
         let snapshot = match read(disk, &part) {
@@ -218,7 +220,7 @@ impl Incoming {
     }
 }
 
-impl Drop for Incoming {
+impl Drop for IncomingSnapshot {
     fn drop(&mut self) {
         if !self.is_finished {
             discard(self.disk.as_ref(), &part_path(&self.target));

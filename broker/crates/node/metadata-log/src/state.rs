@@ -12,7 +12,7 @@ use super::MetadataError;
 const FILE: &str = "quorum-state";
 const BYTES_MAX: u64 = 1 << 20;
 
-/// Version 1; version 0 has no directory, and fields that say nothing.
+/// Format version 1. Also parses version 0, which has no directory ID and some unused fields.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Version1 {
@@ -44,10 +44,11 @@ struct Version0Voter {
     voter_id: i32,
 }
 
-/// Reads the file of a metadata directory; nothing known when there is none.
+/// Reads `quorum-state`. Returns the default state if the file does not exist.
 ///
 /// # Errors
-/// The disk fails, or the file is not one of versions 0 and 1.
+///
+/// Fails on an I/O error or if the file is not a valid version 0 or 1 file.
 pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Election, MetadataError> {
     Ok(find(disk, dir)?.unwrap_or_default())
 }
@@ -63,7 +64,9 @@ pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, Meta
         return Err(malformed(format!("data_version {} is unknown", stored.data_version)));
     }
     let directory: Uuid = match &stored.voted_directory_id {
-        Some(text) => text.parse().map_err(|_| malformed(format!("{text} is no directory id")))?,
+        Some(text) => {
+            text.parse().map_err(|_| malformed(format!("invalid directory ID {text}")))?
+        }
         None => Uuid::ZERO,
     };
     let directory = (!directory.is_zero()).then_some(directory);
@@ -73,10 +76,11 @@ pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, Meta
     Ok(Some(Election { epoch: Epoch(stored.leader_epoch), leader, voted }))
 }
 
-/// Writes the file; durable on return. `kraft.version` 0 knows no directories.
+/// Durably writes `quorum-state`. Omits the directory ID at `kraft.version` 0.
 ///
 /// # Errors
-/// The disk fails.
+///
+/// Fails on an I/O error.
 pub fn store(
     disk: &dyn Disk,
     dir: &Path,

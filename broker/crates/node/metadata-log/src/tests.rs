@@ -22,7 +22,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use super::*;
 
-/// Node 1, alone.
+/// Options for standalone node 1.
 fn options(disk: Arc<dyn Disk>, dir: &Path) -> MetadataOptions {
     let clock = Arc::new(SystemClock::default());
     MetadataOptions::alone(disk, clock, dir.to_path_buf(), Uuid([9; 16]))
@@ -95,12 +95,12 @@ async fn register(link: &MetadataLink, incarnation: u8) {
 }
 
 /// A started node with broker 1 registered and unfenced.
-struct Running {
+struct RunningNode {
     link: MetadataLink,
     newest: tokio::task::JoinHandle<Option<Vec<String>>>,
 }
 
-impl Running {
+impl RunningNode {
     async fn start(options: MetadataOptions, incarnation: u8) -> Self {
         let mut thread = start(options).unwrap();
         let link = MetadataLink::new(&thread);
@@ -125,7 +125,7 @@ impl Running {
         }
     }
 
-    /// Stops the node; the topics of its last image.
+    /// Stops the node and returns the topics in its last image.
     async fn stop(self) -> Vec<String> {
         self.link.shut_down().await;
         self.newest.await.unwrap().unwrap_or_default()
@@ -140,11 +140,11 @@ fn real(dir: &tempfile::TempDir) -> (Arc<dyn Disk>, PathBuf) {
 async fn metadata_survives_restarts_and_the_epoch_grows() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
-    let running = Running::start(options(Arc::clone(&disk), &path), 1).await;
+    let running = RunningNode::start(options(Arc::clone(&disk), &path), 1).await;
     running.create(["one".to_owned()].into_iter()).await;
     let first = running.link.describe_quorum().await.unwrap();
     assert_eq!(running.stop().await, ["one"]);
-    let running = Running::start(options(disk, &path), 2).await;
+    let running = RunningNode::start(options(disk, &path), 2).await;
     let second = running.link.describe_quorum().await.unwrap();
     assert!(second.epoch > first.epoch);
     assert!(second.high_watermark > first.high_watermark);
@@ -152,7 +152,7 @@ async fn metadata_survives_restarts_and_the_epoch_grows() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn snapshots_replace_what_they_cover() {
+async fn restarts_from_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     let small = |disk| MetadataOptions {
@@ -161,7 +161,7 @@ async fn snapshots_replace_what_they_cover() {
         segment_bytes: 1_000_000,
         ..options(disk, &path)
     };
-    let running = Running::start(small(Arc::clone(&disk)), 1).await;
+    let running = RunningNode::start(small(Arc::clone(&disk)), 1).await;
     for n in 0..200 {
         running.create([format!("topic-{n:03}")].into_iter()).await;
     }
@@ -172,18 +172,18 @@ async fn snapshots_replace_what_they_cover() {
         names.filter(|name| name.ends_with(".checkpoint")).collect()
     };
     assert!(!names().is_empty(), "a snapshot was written");
-    let running = Running::start(small(disk), 2).await;
+    let running = RunningNode::start(small(disk), 2).await;
     assert_eq!(running.stop().await.len(), 200);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_quorum_does_not_wait_for_a_broker_that_is_busy() {
+async fn busy_broker_does_not_block_quorum() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     let mut thread = start(options(disk, &path)).unwrap();
     let link = MetadataLink::new(&thread);
     register(&link, 1).await;
-    // Far more than may wait, while nobody takes any.
+    // Publish far more images than the channel holds, without receiving any.
     for n in 0..200 {
         link.ask(create([format!("topic-{n:03}")].into_iter())).await.unwrap();
     }
@@ -199,34 +199,34 @@ async fn the_quorum_does_not_wait_for_a_broker_that_is_busy() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_thousand_topics_are_one_batch_and_fast() {
+async fn creates_thousand_topics_in_one_request() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
-    let running = Running::start(options(disk, &path), 1).await;
+    let running = RunningNode::start(options(disk, &path), 1).await;
     let codes = running.create((0..1_000).map(|n| format!("topic-{n}"))).await;
     assert!(codes.iter().all(|code| *code == ErrorCode::NONE));
     assert_eq!(running.stop().await.len(), 1_000);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_does_not_fit_a_batch_becomes_several() {
+async fn splits_large_changes_into_batches() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
-    // Nobody heartbeats here: however slow the machine is, no session may end meanwhile.
-    let patient = |disk: &Arc<dyn Disk>| {
+    // No heartbeats are sent, so the session must outlast the test even on a slow machine.
+    let long_session = |disk: &Arc<dyn Disk>| {
         let mut options = options(Arc::clone(disk), &path);
         options.controller.session_timeout_ms = 3_600_000;
         options
     };
-    let running = Running::start(patient(&disk), 1).await;
+    let running = RunningNode::start(long_session(&disk), 1).await;
     for part in 0..3 {
         let names = (0..4_000).map(|n| format!("topic-{part}-{n}"));
         let codes = running.create(names).await;
         assert!(codes.iter().all(|code| *code == ErrorCode::NONE));
     }
     running.stop().await;
-    // Another process: 12,000 partitions lose their leader, and get it back by its heartbeat.
-    let running = Running::start(patient(&disk), 2).await;
+    // After the restart, 12,000 partitions lose their leader until its first heartbeat.
+    let running = RunningNode::start(long_session(&disk), 2).await;
     let end = running.link.describe_quorum().await.unwrap().high_watermark.unwrap();
     assert_eq!(running.stop().await.len(), 12_000);
     let log = std::fs::read(path.join(METADATA_DIR).join("00000000000000000000.log")).unwrap();
@@ -242,7 +242,7 @@ async fn what_does_not_fit_a_batch_becomes_several() {
 }
 
 #[test]
-fn quorum_state_reads_back_in_both_versions() {
+fn quorum_state_round_trips_in_both_versions() {
     use barnabas_quorum::{Election, Epoch};
     let dir = tempfile::tempdir().unwrap();
     assert_eq!(state::load(&RealDisk, dir.path()).unwrap(), Election::default());
@@ -259,7 +259,7 @@ fn quorum_state_reads_back_in_both_versions() {
 }
 
 #[test]
-fn a_bootstrap_checkpoint_reads_back() {
+fn bootstrap_checkpoint_round_trips() {
     let dir = tempfile::tempdir().unwrap();
     let records = bootstrap_records(MetadataVersion::LATEST_PRODUCTION);
     assert_eq!(read_bootstrap(&RealDisk, dir.path()).unwrap(), []);
@@ -294,7 +294,7 @@ async fn a_dynamic_quorum_of_one_starts_from_its_formatted_voters() {
         kraft_version_max: 1,
     };
     write_voters(disk.as_ref(), &path, VoterSet::new([voter.clone()])).unwrap();
-    let running = Running::start(dynamic, 1).await;
+    let running = RunningNode::start(dynamic, 1).await;
     let view = running.link.describe_quorum().await.unwrap();
     assert_eq!(view.nodes, [voter]);
     running.stop().await;

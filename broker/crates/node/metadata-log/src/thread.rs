@@ -1,4 +1,4 @@
-//! The metadata thread: one event after the other, one sync for all that came together.
+//! The metadata thread: a sequential event loop with group commit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,52 +20,54 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::command::{Command, ControllerAnswer};
-use super::driver::{Driver, Happening};
+use super::driver::{Driver, DriverEvent};
 use super::{MetadataError, MetadataOptions, failure_detector, snapshot, transport};
 
-/// Commands that may wait; senders wait beyond.
-const QUEUE: usize = 4_096;
-/// Commands handled between two syncs at most.
+/// Capacity of the command queue.
+const QUEUE_CAPACITY: usize = 4_096;
+/// Maximum number of commands handled between syncs.
 const GROUP_MAX: usize = 1_024;
-/// Images that may wait to be applied by the broker; those beyond become one.
-const PUBLISHED: usize = 64;
+/// Capacity of the image channel to the broker. Further images are coalesced.
+const IMAGE_QUEUE_CAPACITY: usize = 64;
 
 /// A running metadata thread.
 #[derive(Debug)]
 pub struct MetadataThread {
     pub(crate) commands: mpsc::Sender<Command>,
-    /// Images as they are committed; to be applied in turn.
+    /// Committed images, to be applied in order.
     pub published: mpsc::Receiver<Published>,
-    /// The leader of the quorum, as far as this node knows.
+    /// The last known quorum leader.
     pub leadership: watch::Receiver<Leadership>,
-    /// The level of `kraft.version` in its log.
+    /// The `kraft.version` level in the local log.
     pub kraft_version: watch::Receiver<i16>,
-    /// Says why the thread stopped, if it did not have to.
+    /// The error that stopped the thread, if any.
     pub failure: watch::Receiver<Option<Arc<MetadataError>>>,
-    /// How far the thread has come.
+    /// Metadata replication progress.
     pub progress: watch::Receiver<FetchProgress>,
     /// Why the last request to another member of the quorum failed.
     pub last_failure: watch::Receiver<Option<String>>,
-    /// How long metadata may stand still before the node counts as stalled.
+    /// Time without metadata progress after which the node is considered stalled.
     pub stall_timeout_ms: u64,
     /// The quorum's timeouts.
     pub timeouts: Timeouts,
 }
 
-/// Opens the metadata log and starts its thread. A quorum of one has elected itself on return, and
-/// is active as soon as that is durable.
+/// Opens the metadata log and starts its thread. A single voter has elected itself on return, and
+/// becomes active once the election is durable.
 ///
-/// The receiver of images has to be read until the thread is gone: the last ones wait for it.
+/// The caller must drain `published` until the thread exits, because the thread waits to deliver
+/// its final images.
 ///
 /// # Errors
-/// If the log cannot be opened or the thread not be started.
+///
+/// Fails if the log cannot be opened or the thread cannot be spawned.
 pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataError> {
-    let (commands, mut queue) = mpsc::channel(QUEUE);
-    let (publish, published) = mpsc::channel(PUBLISHED);
+    let (commands, mut queue) = mpsc::channel(QUEUE_CAPACITY);
+    let (publish, published) = mpsc::channel(IMAGE_QUEUE_CAPACITY);
     let (fail, failure) = watch::channel(None);
     let channels = options.metrics.as_ref().map(|metrics| metrics.quorum.channels.clone());
     let (report_failure, last_failure) = watch::channel(None);
-    let (show_progress, progress) = watch::channel(FetchProgress::default());
+    let (progress_sender, progress) = watch::channel(FetchProgress::default());
     let timeouts = options.quorum.timeouts;
     // Long enough for one request to time out and for the next one to succeed.
     let retried_ms = 2 * timeouts.request_ms.max(timeouts.fetch_ms);
@@ -76,7 +78,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
     let mut driver = Driver::start(&mut options, transport)?;
     driver.sync_schedule.awaited();
     let (leader, leadership) = watch::channel(driver.raft.leadership());
-    let (show_version, kraft_version) = watch::channel(driver.raft.history().kraft_version());
+    let (version_sender, kraft_version) = watch::channel(driver.raft.history().kraft_version());
     if let Some(dialer) = options.dialer.as_ref().filter(|_| options.quorum.is_controller) {
         failure_detector::start(
             dialer,
@@ -92,12 +94,12 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         controller: None,
         epoch: Epoch(0),
         config: options.controller.clone(),
-        answers: DeferredAnswers::default(),
+        deferred: DeferredAnswers::default(),
         publish,
         images: PublicationQueue::default(),
         leader,
-        kraft_version: show_version,
-        progress: show_progress,
+        kraft_version: version_sender,
+        progress: progress_sender,
         published: 0,
         snapshots: DiskThreads::start("metadata-snapshot", 1).map_err(MetadataError::Thread)?,
         snapshotting: None,
@@ -108,8 +110,8 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
     };
     let body = async move {
         if let Err(error) = state.run(&mut queue).await {
-            let place = super::driver::place(&state.driver);
-            tracing::error!(%error, place, "the metadata log failed");
+            let location = super::driver::location(&state.driver);
+            tracing::error!(%error, location, "the metadata log failed");
             let _ = fail.send(Some(Arc::new(error)));
         }
     };
@@ -130,12 +132,12 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
 #[derive(Debug)]
 struct ThreadState {
     driver: Driver,
-    /// Where the log ended when this process began.
+    /// The log end offset at startup.
     first_offset: i64,
     controller: Option<Controller>,
     epoch: Epoch,
     config: ControllerConfig,
-    answers: DeferredAnswers<(ControllerAnswer, oneshot::Sender<ControllerAnswer>)>,
+    deferred: DeferredAnswers<(ControllerAnswer, oneshot::Sender<ControllerAnswer>)>,
     publish: mpsc::Sender<Published>,
     images: PublicationQueue,
     leader: watch::Sender<Leadership>,
@@ -145,9 +147,9 @@ struct ThreadState {
     published: i64,
     /// Writes snapshots, one at a time.
     snapshots: DiskThreads,
-    /// Hears of the snapshot that is being written.
+    /// Receives the result of the snapshot in progress.
     snapshotting: Option<oneshot::Receiver<Result<LogPosition, MetadataError>>>,
-    /// When the quorum core wants to be looked at.
+    /// The quorum core's next deadline.
     raft_due_ms: Option<u64>,
     stopping: Option<oneshot::Sender<()>>,
     stopped: bool,
@@ -156,10 +158,10 @@ struct ThreadState {
 
 impl ThreadState {
     async fn run(&mut self, queue: &mut mpsc::Receiver<Command>) -> Result<(), MetadataError> {
-        self.settle()?;
+        self.sync_if_due()?;
         self.publish();
         while !self.stopped {
-            self.show_progress();
+            self.report_progress();
             let wait = self.wait();
             tokio::select! {
                 biased;
@@ -168,7 +170,7 @@ impl ThreadState {
                     Some(command) => self.handle(command)?,
                     None => break,
                 },
-                () = has_room(&self.publish), if self.images.is_waiting() => {}
+                () = wait_for_capacity(&self.publish), if self.images.is_waiting() => {}
                 () = tokio::time::sleep(wait) => {}
             }
             for _ in 0..GROUP_MAX {
@@ -178,7 +180,7 @@ impl ThreadState {
                 }
             }
             self.tick()?;
-            self.settle()?;
+            self.sync_if_due()?;
             self.publish();
         }
         self.driver.flush()?;
@@ -187,14 +189,14 @@ impl ThreadState {
             let _ = reply.send(());
         }
         while let Some(published) = self.images.pop() {
-            // Fails only when nobody wants to know any more.
+            // Fails only if the receiver was dropped.
             let _ = self.publish.send(published).await;
         }
         Ok(())
     }
 
-    /// Gives images to the broker, from the moment when everything that was known at the start is
-    /// committed. The quorum does not wait for a broker that is busy.
+    /// Publishes images to the broker once this node has caught up after startup. Never blocks, so
+    /// a busy broker cannot stall the quorum.
     fn publish(&mut self) {
         if !self.images.is_open() {
             if !self.driver.raft.is_current() && !is_seeded(Bug::ShowPastMetadata) {
@@ -215,7 +217,7 @@ impl ThreadState {
         }
     }
 
-    /// Until something has to be done without being asked.
+    /// Returns the time until the next deadline.
     fn wait(&mut self) -> Duration {
         let now_ms = self.driver.now_ms();
         self.raft_due_ms = self.driver.raft.deadline();
@@ -229,7 +231,7 @@ impl ThreadState {
 
     fn handle(&mut self, command: Command) -> Result<(), MetadataError> {
         match command {
-            Command::Ask { request, reply } => self.ask(&request, reply)?,
+            Command::Ask { request, reply } => self.handle_request(&request, reply)?,
             Command::Describe { reply } => {
                 let now_ms = self.driver.now_ms();
                 if let Some(view) = self.driver.raft.describe(now_ms, &self.driver.log) {
@@ -237,14 +239,14 @@ impl ThreadState {
                 }
             }
             Command::Peer { request, reply } => {
-                // A change of the voters is waited for.
+                // Sync promptly: the requester waits for the voter change to commit.
                 if request.changes_voters() {
                     self.driver.sync_schedule.awaited();
                 }
                 self.driver.peer(request, reply)?;
             }
             Command::Answered(event) => {
-                // What a follower fetched is acknowledged by its next Fetch: leaders wait for it.
+                // Sync promptly: the leader waits for the next Fetch to acknowledge these records.
                 self.driver.sync_schedule.awaited();
                 self.driver.step(event)?;
             }
@@ -253,20 +255,20 @@ impl ThreadState {
                 self.driver.step(Event::Shutdown)?;
             }
         }
-        self.follow()
+        self.handle_driver_events()
     }
 
-    fn ask(
+    fn handle_request(
         &mut self,
         request: &Request,
         reply: oneshot::Sender<ControllerAnswer>,
     ) -> Result<(), MetadataError> {
-        // A leader that has resigned does not know what its successor has changed.
+        // A resigned leader's state may be stale.
         if self.driver.raft.leading().is_none() {
-            self.lose();
+            self.deactivate();
         }
         let now_ms = self.driver.now_ms();
-        // Few requests are about features; heartbeats and the like need not have it put together.
+        // Only requests that involve features need the quorum description.
         let concerns_quorum =
             matches!(request, Request::UpdateFeatures(_) | Request::BrokerRegistration(_));
         let quorum = concerns_quorum.then(|| self.quorum());
@@ -280,7 +282,7 @@ impl ThreadState {
             Ok(outcome) => outcome,
             Err(fault) => return self.resign(&fault.into()),
         };
-        let mut end_offset = self.answers.end_offset();
+        let mut end_offset = self.deferred.end_offset();
         if let Some(version) = outcome.kraft_version {
             match self.driver.upgrade(self.epoch, version)? {
                 Some(end) => end_offset = end,
@@ -289,7 +291,7 @@ impl ThreadState {
             self.driver.sync_schedule.awaited();
             tracing::info!(
                 version,
-                "kraft.version is raised: the voters are in the log from now on"
+                "upgraded kraft.version; voters are now stored in the metadata log"
             );
         }
         if !outcome.records.is_empty() {
@@ -299,16 +301,16 @@ impl ThreadState {
             }
             self.driver.sync_schedule.awaited();
         }
-        let answer = ControllerAnswer { response: outcome.response, end_offset };
+        let result = ControllerAnswer { response: outcome.response, end_offset };
         let high_watermark = self.driver.raft.high_watermark().unwrap_or(-1);
-        let committed = self.answers.defer(end_offset, high_watermark, (answer, reply));
-        if let Some((answer, reply)) = committed {
-            let _ = reply.send(answer);
+        let committed = self.deferred.defer(end_offset, high_watermark, (result, reply));
+        if let Some((result, reply)) = committed {
+            let _ = reply.send(result);
         }
         Ok(())
     }
 
-    /// Appends records, in as many batches as they need; returns where they end.
+    /// Appends records, split into batches as needed. Returns their end offset.
     fn propose(&mut self, mut records: Vec<MetadataRecord>) -> Result<Option<i64>, MetadataError> {
         let Some(controller) = &mut self.controller else { return Ok(None) };
         let eligible = controller.take_eligible_elections();
@@ -321,9 +323,9 @@ impl ThreadState {
             let unclean = unclean_elections(&records);
             let end = self.driver.propose(self.epoch, records, version)?;
             if end.is_none() {
-                // This node resigned. The controller took the records for written: asked once more,
-                // it would say that everything is done.
-                self.lose();
+                // This node resigned. The controller has already applied the unwritten records and
+                // would report success on a retry, so discard it.
+                self.deactivate();
             } else if let Some(metrics) = &self.options.metrics {
                 metrics.unclean_elections.inc_by(unclean);
             }
@@ -334,14 +336,14 @@ impl ThreadState {
         }
     }
 
-    /// A controller that contradicts itself starts over from what is committed.
+    /// Resigns after a controller fault. The next controller starts from the committed state.
     fn resign(&mut self, error: &MetadataError) -> Result<(), MetadataError> {
-        tracing::error!(%error, "the controller resigns");
+        tracing::error!(%error, "resigning as active controller");
         self.step_down()
     }
 
     fn step_down(&mut self) -> Result<(), MetadataError> {
-        self.lose();
+        self.deactivate();
         let epoch = self.epoch;
         self.driver.step(Event::Resign { epoch })
     }
@@ -355,25 +357,25 @@ impl ThreadState {
         }
     }
 
-    fn show_active(&self, active: bool) {
+    fn report_active(&self, active: bool) {
         if let Some(metrics) = &self.options.metrics {
             metrics.active.set(active.into());
         }
     }
 
-    fn show_leader(&self) {
-        show(&self.leader, self.driver.raft.leadership());
-        show(&self.kraft_version, self.driver.raft.history().kraft_version());
+    fn report_leader(&self) {
+        send_if_changed(&self.leader, self.driver.raft.leadership());
+        send_if_changed(&self.kraft_version, self.driver.raft.history().kraft_version());
         if let Some(metrics) = &self.options.metrics {
             let state = quorum_state(self.options.quorum.node, &self.driver);
             metrics.quorum.observe(self.driver.now_ms(), state);
         }
     }
 
-    fn show_progress(&mut self) {
+    fn report_progress(&mut self) {
         let raft = &self.driver.raft;
         let is_current = raft.is_current();
-        // An established leader has everything, also while it appends nothing.
+        // An established leader is up to date even while idle.
         self.driver.steps += u64::from(is_current && raft.leading().is_some());
         self.progress.send_replace(FetchProgress {
             steps: self.driver.steps,
@@ -383,16 +385,16 @@ impl ThreadState {
         });
     }
 
-    fn lose(&mut self) {
+    fn deactivate(&mut self) {
         self.controller = None;
-        self.show_active(false);
-        // A dropped reply means: not the active controller.
-        self.answers.clear();
+        self.report_active(false);
+        // Dropping the reply senders fails their requests with `NotController`.
+        self.deferred.clear();
     }
 
     fn tick(&mut self) -> Result<(), MetadataError> {
         let now_ms = self.driver.now_ms();
-        // As it was before the wait: what is due by now is no deadline any more.
+        // Use the deadline from before the wait, because the core omits expired deadlines.
         if self.raft_due_ms.is_some_and(|at| at <= now_ms) {
             self.driver.step(Event::Tick)?;
         }
@@ -413,39 +415,39 @@ impl ThreadState {
                 Err(fault) => self.resign(&fault.into())?,
             }
         }
-        self.follow()
+        self.handle_driver_events()
     }
 
-    /// Syncs what was appended, and everything that follows from it being durable.
-    fn settle(&mut self) -> Result<(), MetadataError> {
-        self.follow()?;
+    /// Syncs and handles the resulting events until no sync is due.
+    fn sync_if_due(&mut self) -> Result<(), MetadataError> {
+        self.handle_driver_events()?;
         while self.driver.sync_schedule.begin(self.driver.now_ms()) {
             self.driver.flush()?;
-            self.follow()?;
+            self.handle_driver_events()?;
         }
         Ok(())
     }
 
-    /// Acts on what happened in the quorum.
-    fn follow(&mut self) -> Result<(), MetadataError> {
+    /// Handles pending driver events.
+    fn handle_driver_events(&mut self) -> Result<(), MetadataError> {
         loop {
-            self.show_leader();
-            let happenings = self.driver.take_happenings();
-            if happenings.is_empty() {
+            self.report_leader();
+            let driver_events = self.driver.take_events();
+            if driver_events.is_empty() {
                 return Ok(());
             }
-            for happening in happenings {
-                match happening {
-                    Happening::Committed { offset, published } => {
+            for event in driver_events {
+                match event {
+                    DriverEvent::Committed { offset, published } => {
                         self.committed(offset, published)?;
                     }
-                    Happening::Established(epoch) => self.activate(epoch)?,
-                    Happening::LeaderChanged => {
-                        // The records of an epoch start are waited for.
+                    DriverEvent::Established(epoch) => self.activate(epoch)?,
+                    DriverEvent::LeaderChanged => {
+                        // Sync the first records of the epoch promptly.
                         self.driver.sync_schedule.awaited();
-                        self.lose();
+                        self.deactivate();
                     }
-                    Happening::ShutdownComplete => self.stopped = true,
+                    DriverEvent::ShutdownComplete => self.stopped = true,
                 }
             }
         }
@@ -459,19 +461,19 @@ impl ThreadState {
         if let Some(published) = published {
             self.images.push(published);
         }
-        while let Some((answer, reply)) = self.answers.pop_committed(offset) {
-            let _ = reply.send(answer);
+        while let Some((response, reply)) = self.deferred.pop_committed(offset) {
+            let _ = reply.send(response);
         }
         self.snapshot_if_due()
     }
 
-    /// Everything before this epoch is committed and in the image.
+    /// Activates the controller. All records of earlier epochs must be committed and applied.
     fn activate(&mut self, epoch: Epoch) -> Result<(), MetadataError> {
         self.epoch = epoch;
         let config = ControllerConfig {
             quorum: self.quorum(),
             node_id: self.driver.raft.leadership().leader.map_or(0, |leader| leader.0),
-            // A controller that leads again must not give out the same topic ids.
+            // A re-elected controller must not generate the same topic IDs.
             seed: if is_seeded(Bug::ReuseTopicIds) { 1 } else { machine::random() },
             ..self.config.clone()
         };
@@ -479,14 +481,14 @@ impl ThreadState {
         let open = self.driver.in_transaction();
         let next_offset = self.driver.log.end().offset + i64::from(open);
         let image = self.driver.image().as_ref().clone();
-        // What registered before this process began is of an earlier one.
+        // A registration from before startup belongs to a previous incarnation.
         let ended = self.options.local_broker.filter(|id| {
             image.cluster.broker(*id).is_some_and(|broker| broker.epoch < self.first_offset)
         });
         let mut controller = Controller::new(config, image, next_offset, now_ms, ended);
         let records = controller.activate()?;
         self.controller = Some(controller);
-        self.show_active(true);
+        self.report_active(true);
         if open {
             self.propose(vec![Controller::abort_record()])?;
         }
@@ -494,7 +496,7 @@ impl ThreadState {
             self.propose(records)?;
         }
         self.driver.sync_schedule.awaited();
-        tracing::info!(%epoch, "active controller");
+        tracing::info!(%epoch, "became the active controller");
         Ok(())
     }
 
@@ -516,7 +518,7 @@ impl ThreadState {
             // The thread may have stopped; the next start finds the file.
             let _ = report.send(written);
         };
-        // There is never more than one to write.
+        // At most one snapshot is in progress.
         if self.snapshots.submit(job).is_ok() {
             self.snapshotting = Some(written);
         }
@@ -529,21 +531,21 @@ impl ThreadState {
     ) -> Result<(), MetadataError> {
         match result {
             Ok(id) => {
-                tracing::info!(offset = id.offset, epoch = %id.epoch, "metadata snapshot");
+                tracing::info!(offset = id.offset, epoch = %id.epoch, "wrote metadata snapshot");
                 self.driver.log.add_snapshot(id)?;
                 let options = &self.options;
                 let now_ms = self.driver.wall_ms();
                 self.driver.log.clean(options.retention_bytes, options.retention_ms, now_ms)
             }
             Err(error) => {
-                // The log still has everything.
-                tracing::error!(%error, "cannot write a metadata snapshot");
+                // Not fatal: the log still contains all records.
+                tracing::error!(%error, "failed to write a metadata snapshot");
                 Ok(())
             }
         }
     }
 
-    /// The quorum's times are monotonic; peers and people want the clock on the wall.
+    /// Converts the view's monotonic timestamps to wall-clock time.
     fn in_wall_time(&self, mut view: QuorumView, now_ms: u64) -> QuorumView {
         let wall_ms = u64::try_from(self.driver.wall_ms()).unwrap_or(0);
         let convert = |at: &mut Option<u64>| {
@@ -582,13 +584,13 @@ fn quorum_state(node: NodeId, driver: &Driver) -> QuorumState {
     }
 }
 
-/// Waits until the broker can be given another image.
-async fn has_room(publish: &mpsc::Sender<Published>) {
-    // The permit is not kept. Without a broker, the next image finds that out.
+/// Waits until the image channel has capacity.
+async fn wait_for_capacity(publish: &mpsc::Sender<Published>) {
+    // The permit is released immediately. The next send detects a closed channel.
     let _ = publish.reserve().await;
 }
 
-/// Waits until the snapshot that is being written is.
+/// Waits for the snapshot in progress to complete.
 async fn written(
     snapshotting: &mut Option<oneshot::Receiver<Result<LogPosition, MetadataError>>>,
 ) -> Result<LogPosition, MetadataError> {
@@ -601,7 +603,7 @@ async fn written(
     }
 }
 
-fn show<T: PartialEq>(shown: &watch::Sender<T>, now: T) {
+fn send_if_changed<T: PartialEq>(shown: &watch::Sender<T>, now: T) {
     shown.send_if_modified(|shown| {
         let changed = *shown != now;
         *shown = now;

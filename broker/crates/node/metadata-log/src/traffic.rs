@@ -22,7 +22,7 @@ impl Dialer for CountingDialer {
         let dialed = self.dialer.dial(host, port);
         Box::pin(async move {
             let stream = dialed.await?;
-            let counted = Counted { stream, metrics: self.metrics.clone() };
+            let counted = CountingStream { stream, metrics: self.metrics.clone() };
             Ok(Box::new(counted) as Box<dyn PeerStream>)
         })
     }
@@ -32,18 +32,18 @@ impl Dialer for CountingDialer {
     }
 }
 
-struct Counted {
+struct CountingStream {
     stream: Box<dyn PeerStream>,
     metrics: ChannelMetrics,
 }
 
-impl PeerStream for Counted {
+impl PeerStream for CountingStream {
     fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
         self.stream.renewal()
     }
 }
 
-impl AsyncRead for Counted {
+impl AsyncRead for CountingStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -56,7 +56,7 @@ impl AsyncRead for Counted {
     }
 }
 
-impl AsyncWrite for Counted {
+impl AsyncWrite for CountingStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -84,10 +84,10 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn bytes_count_in_their_direction() {
+    async fn counts_bytes_per_direction() {
         let metrics = Metrics::new().controller.quorum.channels;
         let (stream, mut peer) = duplex(64);
-        let mut counted = Counted { stream: Box::new(stream), metrics: metrics.clone() };
+        let mut counted = CountingStream { stream: Box::new(stream), metrics: metrics.clone() };
         counted.write_all(b"hello").await.unwrap();
         peer.write_all(b"hi").await.unwrap();
         counted.read_exact(&mut [0; 2]).await.unwrap();

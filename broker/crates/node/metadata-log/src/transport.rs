@@ -1,4 +1,4 @@
-//! Carries the quorum's requests to its members and the answers back to the metadata thread.
+//! Sends quorum requests to peers and passes the responses to the metadata thread.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -12,31 +12,30 @@ use barnabas_runtime::network::Dialer;
 use tokio::sync::{mpsc, watch};
 
 use super::command::Command;
-use super::rpc::{Carrier, Reply};
+use super::rpc::{QuorumClient, RpcOutcome};
 use super::traffic::CountingDialer;
 
-/// Requests that may wait to be sent: the core has one under way per peer, and starts over with
-/// each change of its role.
-const QUEUE: usize = 256;
+/// Capacity of the send queue. The core has one request in flight per peer, and sends new requests
+/// on each role change.
+const QUEUE_CAPACITY: usize = 256;
 
-/// A request of the core.
 #[derive(Debug)]
-pub(super) struct Outgoing {
+pub(super) struct OutgoingRequest {
     pub(super) id: RequestId,
     pub(super) to: Peer,
     pub(super) endpoint: Endpoint,
     pub(super) request: Request,
 }
 
-/// Starts the transport; it ends when the metadata thread does.
+/// Starts the transport task, which stops with the metadata thread.
 pub(super) fn start(
     dialer: &Arc<dyn Dialer>,
     config: &Config,
     metrics: Option<ChannelMetrics>,
     commands: mpsc::WeakSender<Command>,
     last_failure: watch::Sender<Option<String>>,
-) -> mpsc::Sender<Outgoing> {
-    let (sender, mut requests) = mpsc::channel::<Outgoing>(QUEUE);
+) -> mpsc::Sender<OutgoingRequest> {
+    let (sender, mut requests) = mpsc::channel::<OutgoingRequest>(QUEUE_CAPACITY);
     let mut dialer = Arc::clone(dialer);
     if let Some(metrics) = metrics.clone() {
         dialer = Arc::new(CountingDialer { dialer, metrics });
@@ -46,7 +45,7 @@ pub(super) fn start(
         let client_id = format!("raft-client-{}-{purpose}", config.node);
         Peers::new(Arc::clone(&dialer), client_id).with_setup_limit(limit)
     };
-    let carrier = Arc::new(Carrier {
+    let client = Arc::new(QuorumClient {
         elections: peers("election"),
         fetches: peers("fetch"),
         limit,
@@ -56,18 +55,18 @@ pub(super) fn start(
     });
     machine::spawn(async move {
         while let Some(outgoing) = requests.recv().await {
-            let (carrier, commands) = (Arc::clone(&carrier), commands.clone());
+            let (client, commands) = (Arc::clone(&client), commands.clone());
             let metrics = metrics.clone();
             machine::spawn(async move {
                 if let Some(metrics) = &metrics {
                     metrics.requests.inc();
                 }
-                let Outgoing { id, to, endpoint, request } = outgoing;
-                let event = match carrier.ask(&address(to, endpoint), request).await {
-                    Reply::Answered(response) => Event::Response { id, response },
-                    Reply::Refused => Event::Refused { id },
-                    Reply::Unreachable => Event::Unreachable { id },
-                    Reply::Unsupported => Event::Unsupported { id },
+                let OutgoingRequest { id, to, endpoint, request } = outgoing;
+                let event = match client.send(&address(to, endpoint), request).await {
+                    RpcOutcome::Response(response) => Event::Response { id, response },
+                    RpcOutcome::Refused => Event::Refused { id },
+                    RpcOutcome::Unreachable => Event::Unreachable { id },
+                    RpcOutcome::Unsupported => Event::Unsupported { id },
                 };
                 if let (Event::Response { .. }, Some(metrics)) = (&event, &metrics) {
                     metrics.responses.inc();
@@ -85,7 +84,7 @@ pub(super) fn start(
 fn address(to: Peer, endpoint: Endpoint) -> PeerAddress {
     let id = match to {
         Peer::Node(node) => node.0,
-        // Of these only the place is known.
+        // Bootstrap servers have no known node ID.
         Peer::Bootstrap(index) => -1 - i32::try_from(index).unwrap_or(0),
     };
     PeerAddress { id, host: endpoint.host, port: endpoint.port }

@@ -15,14 +15,15 @@ use super::batch::RECORDS_MAX_BYTES;
 use super::log::METADATA_DIR;
 use super::{MetadataError, integrity, snapshot};
 
-/// Bytes of one read. Any batch fits.
+/// Read size, large enough for any batch.
 const READ_BYTES: usize = 2 * RECORDS_MAX_BYTES;
 
-/// Checks the newest snapshot in `metadata_log_dir`, and the records after it.
+/// Checks the newest snapshot in `metadata_log_dir` and the records after it.
 ///
 /// # Errors
-/// [`MetadataError::UnsupportedVersion`]. Unreadable or damaged files are reported when the log is
-/// opened.
+///
+/// Fails only with [`MetadataError::UnsupportedVersion`]. Unreadable or corrupt files are reported
+/// when the log is opened.
 pub fn check_metadata_version(
     disk: &dyn Disk,
     metadata_log_dir: &Path,

@@ -1,9 +1,9 @@
-//! `metadata-log-watermark`: how much of the metadata log is known to be on disk.
+//! `metadata-log-watermark`: records how much of the metadata log has been synced.
 //!
-//! The log alone cannot tell lost records from records that were never written. This file can. It
-//! lies next to `meta.properties`, so that it outlives the log's directory, and Apache Kafka
-//! ignores it. It is overwritten after each sync of the log and is not synced itself then: an older
-//! content is still a true lower bound.
+//! The log alone cannot distinguish lost records from records that were never written. This file is
+//! stored next to `meta.properties`, so it survives deletion of the log's directory. Apache Kafka
+//! ignores it. It is overwritten, but not synced, after each log sync: an older value is still a
+//! valid lower bound.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use barnabas_wire::Uuid;
 /// Name of the file in `metadata.log.dir`.
 pub const WATERMARK_FILE: &str = "metadata-log-watermark";
 
-/// More than the one line of the file.
+/// Upper bound on the file size.
 const READ_BYTES: usize = 256;
 
 /// The content of the file.

@@ -1,4 +1,4 @@
-//! Requests to token issuers: directly or through a proxy, and along allowed redirects.
+//! HTTP requests to token issuers, with proxy and redirect handling.
 
 use std::io;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use barnabas_tls::{TlsConnector, TlsError, TlsSettings};
 use bytes::Bytes;
 use tokio::time::timeout;
 
-/// How long an issuer may take, from the name of its host to the last byte, redirects included.
-pub(crate) const LIMIT: Duration = Duration::from_secs(10);
-/// How long a connection through a proxy may take, TLS included.
-const PROXY_LIMIT: Duration = Duration::from_secs(6);
-/// How long the direct connection after a failed one may take. Both fit into [`LIMIT`].
-const FALLBACK_LIMIT: Duration = Duration::from_secs(3);
+/// Timeout for an entire request, including DNS resolution and redirects.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Timeout for connecting through a proxy, including the TLS handshake.
+const PROXY_TIMEOUT: Duration = Duration::from_secs(6);
+/// Timeout for the direct fallback connection. Both attempts fit within [`REQUEST_TIMEOUT`].
+const FALLBACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The config that lists the URLs which a node may request.
 pub const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
-/// Redirects that one request follows.
+/// Maximum number of redirects per request.
 const REDIRECTS_MAX: usize = 5;
 
-/// What is accepted from an issuer besides its configured URL and trust store.
+/// Redirect and trust settings for an issuer.
 #[derive(Clone, Debug, Default)]
 pub struct IssuerPolicy {
     /// The URLs that redirects may lead to.
@@ -33,9 +33,9 @@ pub struct IssuerPolicy {
     pub adds_system_roots: bool,
 }
 
-/// The way to an issuer.
+/// An HTTP client for one issuer URL.
 #[derive(Debug)]
-pub(crate) struct IssuerHost {
+pub(crate) struct IssuerClient {
     url: Url,
     allowed_urls: Vec<Url>,
     proxies: Proxies,
@@ -43,11 +43,11 @@ pub(crate) struct IssuerHost {
     tls: Option<TlsConnector>,
 }
 
-/// Why an issuer gives no keys or no token; it is at fault, or what is configured for it.
+/// A failure to obtain keys or a token, caused by the issuer or its configuration.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum IssuerError {
-    #[error("no answer within {} s", LIMIT.as_secs())]
-    Late,
+    #[error("no response within {} s", REQUEST_TIMEOUT.as_secs())]
+    Timeout,
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error(transparent)]
@@ -55,7 +55,7 @@ pub(crate) enum IssuerError {
     #[error("{proxied}; a direct connection failed too: {direct}")]
     Unreachable { proxied: Box<Self>, direct: io::Error },
     #[error("{0}: check the address, the client id, the client secret and the scope")]
-    Refused(GetError),
+    Rejected(GetError),
     #[error(transparent)]
     Get(#[from] GetError),
     #[error("the redirect to {to} is not followed: {reason}")]
@@ -88,8 +88,8 @@ pub(crate) enum IssuerRequest<'a> {
     Form { authorization: &'a str, form: &'a str },
 }
 
-impl IssuerHost {
-    /// Reads whom to trust; none for a connection without TLS.
+impl IssuerClient {
+    /// Loads the trust store. `tls` is `None` for plain HTTP.
     pub(crate) fn new(
         url: Url,
         tls: Option<TlsSettings>,
@@ -111,12 +111,11 @@ impl IssuerHost {
         Ok(Self { url, allowed_urls, proxies, dialer, tls: tls.transpose()? })
     }
 
-    /// What it is asked for.
     pub(crate) fn url(&self) -> &Url {
         &self.url
     }
 
-    /// Gets a response of at most `max_bytes`. The caller bounds the time by [`LIMIT`].
+    /// Fetches a response of at most `max_bytes`. The caller applies [`REQUEST_TIMEOUT`].
     pub(crate) async fn request(
         &self,
         request: IssuerRequest<'_>,
@@ -170,14 +169,15 @@ impl IssuerHost {
     async fn connect(&self, url: &Url) -> Result<Box<dyn PeerStream>, IssuerError> {
         let proxied = match self.proxies.of(url) {
             Ok(None) => return Ok(self.connect_directly(url).await?),
-            Ok(Some(proxy)) => match timeout(PROXY_LIMIT, self.connect_through(proxy, url)).await {
+            Ok(Some(proxy)) => match timeout(PROXY_TIMEOUT, self.connect_through(proxy, url)).await
+            {
                 Ok(Ok(stream)) => return Ok(stream),
                 Ok(Err(error)) => error,
                 Err(elapsed) => IssuerError::Proxy(ProxyError::Io(elapsed.into())),
             },
             Err(error) => IssuerError::Proxy(error),
         };
-        let direct = timeout(FALLBACK_LIMIT, self.connect_directly(url)).await;
+        let direct = timeout(FALLBACK_TIMEOUT, self.connect_directly(url)).await;
         match direct.unwrap_or_else(|elapsed| Err(elapsed.into())) {
             Ok(stream) => {
                 tracing::warn!(
@@ -213,9 +213,9 @@ impl IssuerHost {
         url: &Url,
     ) -> io::Result<Box<dyn PeerStream>> {
         let Some(tls) = &self.tls else { return Ok(stream) };
-        // The authorities may have been replaced since.
+        // The CA certificates may have been rotated.
         if let Err(error) = machine::wait_for_disk(|| tls.update(None)) {
-            tracing::error!(%url, %error, "new TLS settings cannot be used, the old stay");
+            tracing::error!(%url, %error, "TLS reload failed; keeping the previous settings");
         }
         tls.connect(&url.host, stream).await
     }

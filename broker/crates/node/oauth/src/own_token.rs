@@ -1,4 +1,4 @@
-//! The tokens that this node shows to others, where an OAuth server gives them.
+//! Obtains and renews the OAuth tokens that this node uses to authenticate to other nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,33 +11,33 @@ use barnabas_tls::{TlsError, TlsSettings};
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
-use crate::issuer::{IssuerError, IssuerHost, IssuerPolicy, IssuerRequest, LIMIT};
+use crate::issuer::{IssuerClient, IssuerError, IssuerPolicy, IssuerRequest, REQUEST_TIMEOUT};
 
-/// Largest answer, bytes: a token has at most half of it.
-const ANSWER_BYTES_MAX: usize = 128 << 10;
-/// How often the clock is looked at while a token is valid.
-const LOOK: Duration = Duration::from_secs(10);
+/// Maximum response size: twice the maximum token size.
+const RESPONSE_BYTES_MAX: usize = 128 << 10;
+/// Interval between wall-clock checks while waiting to renew.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// An OAuth server, as it is configured.
+/// The configuration of an OAuth token endpoint.
 #[derive(Clone, Debug)]
 pub struct TokenEndpoint {
     /// `sasl.oauthbearer.token.endpoint.url`.
     pub url: Url,
-    /// Who asks.
+    /// This node's client credentials.
     pub client: ClientCredentials,
-    /// When it is asked.
+    /// The renewal and retry schedule.
     pub renewal: TokenRenewal,
-    /// Whom to trust; none for a connection without TLS.
+    /// TLS settings. `None` for plain HTTP.
     pub tls: Option<TlsSettings>,
     /// Allowed redirects and additional CAs.
     pub policy: IssuerPolicy,
-    /// Where connections to other nodes find the token.
+    /// The current token, shared with outgoing connections.
     pub token: Arc<IssuedToken>,
 }
 
-/// It is not known whom to trust; who configured it, or the file, is at fault.
+/// The TLS settings or trust store for a token endpoint are invalid.
 #[derive(Debug, thiserror::Error)]
-#[error("TLS with {url}, which gives tokens to this node: {source}")]
+#[error("invalid TLS settings for token endpoint {url}: {source}")]
 pub struct OwnTokenError {
     url: String,
     source: TlsError,
@@ -49,41 +49,42 @@ pub struct OwnTokens(Vec<TokenRenewer>);
 
 #[derive(Debug)]
 struct TokenRenewer {
-    host: IssuerHost,
+    host: IssuerClient,
     client: ClientCredentials,
     renewal: TokenRenewal,
     token: Arc<IssuedToken>,
     clock: Arc<dyn Clock>,
     /// How long to wait before the next request.
-    pause: Duration,
-    /// Why the last request failed: it is tried again and again, and logged once.
+    delay: Duration,
+    /// The last error, kept so that retries do not log it again.
     failure: Option<String>,
 }
 
 impl OwnTokens {
-    /// Reads whom to trust.
+    /// Creates a renewer for each endpoint.
     ///
     /// # Errors
-    /// [`OwnTokenError`].
+    ///
+    /// Fails if an endpoint's TLS settings cannot be loaded.
     pub fn new(endpoints: &[TokenEndpoint], machine: &Machine) -> Result<Self, OwnTokenError> {
         let mut renewers = Vec::with_capacity(endpoints.len());
         for endpoint in endpoints {
             let TokenEndpoint { url, client, renewal, tls, policy, token } = endpoint.clone();
-            let host = IssuerHost::new(url, tls, policy, machine)
+            let host = IssuerClient::new(url, tls, policy, machine)
                 .map_err(|source| OwnTokenError { url: endpoint.url.to_string(), source })?;
-            let (clock, pause, failure) = (Arc::clone(&machine.clock), Duration::ZERO, None);
-            renewers.push(TokenRenewer { host, client, renewal, token, clock, pause, failure });
+            let (clock, delay, failure) = (Arc::clone(&machine.clock), Duration::ZERO, None);
+            renewers.push(TokenRenewer { host, client, renewal, token, clock, delay, failure });
         }
         Ok(Self(renewers))
     }
 
-    /// Asks every server once, so that the first connections to other nodes succeed. Those that
-    /// give no token are asked again later.
+    /// Requests the initial tokens, so that the first connections to other nodes succeed. Failed
+    /// requests are retried by [`Self::run`].
     pub async fn begin(&mut self) {
         join_all(self.0.iter_mut().map(TokenRenewer::renew)).await;
     }
 
-    /// Renews the tokens until the node ends.
+    /// Renews the tokens until the node stops.
     pub async fn run(self) {
         join_all(self.0.into_iter().map(TokenRenewer::run)).await;
     }
@@ -97,41 +98,42 @@ impl TokenRenewer {
         }
     }
 
-    /// Waits until the next request is due. If the clock is set forward, or the machine was
-    /// suspended, the token expires earlier than it seemed.
+    /// Waits until the next request is due. Also checks the wall clock, because a token expires
+    /// sooner if the clock jumps forward or the machine is suspended.
     async fn wait(&self) {
-        let begun_ms = self.clock.wall_ms();
-        let pause_ms = i64::try_from(self.pause.as_millis()).unwrap_or(i64::MAX);
-        let mut left = self.pause;
-        while !left.is_zero() && self.clock.wall_ms().saturating_sub(begun_ms) < pause_ms {
-            let nap = left.min(LOOK);
-            sleep(nap).await;
-            left = left.saturating_sub(nap);
+        let started_ms = self.clock.wall_ms();
+        let delay_ms = i64::try_from(self.delay.as_millis()).unwrap_or(i64::MAX);
+        let mut left = self.delay;
+        while !left.is_zero() && self.clock.wall_ms().saturating_sub(started_ms) < delay_ms {
+            let interval = left.min(POLL_INTERVAL);
+            sleep(interval).await;
+            left = left.saturating_sub(interval);
         }
     }
 
-    /// Asks for a token. If none comes, the old one stays.
+    /// Requests a new token. Keeps the previous token on failure.
     async fn renew(&mut self) {
-        let granted = timeout(LIMIT, self.request()).await.unwrap_or(Err(IssuerError::Late));
+        let granted =
+            timeout(REQUEST_TIMEOUT, self.request()).await.unwrap_or(Err(IssuerError::Timeout));
         let url = self.host.url();
         match granted {
             Ok(Grant { token, life }) => {
                 self.token.set(token);
                 if self.failure.take().is_some() {
-                    tracing::info!(%url, "the token of this node has come");
+                    tracing::info!(%url, "obtained an OAuth token for this node");
                 }
-                self.pause = self.renewal.succeeded(life);
+                self.delay = self.renewal.succeeded(life);
             }
             Err(error) => {
                 let error = error.to_string();
                 if self.failure.as_ref() != Some(&error) {
                     tracing::warn!(
                         %url, %error,
-                        "no new token for this node, which needs one to reach others: asking again"
+                        "failed to obtain an OAuth token for connections to other nodes; retrying"
                     );
                     self.failure = Some(error);
                 }
-                self.pause = self.renewal.failed();
+                self.delay = self.renewal.failed();
             }
         }
     }
@@ -139,14 +141,14 @@ impl TokenRenewer {
     async fn request(&self) -> Result<Grant, IssuerError> {
         let (authorization, form) = (self.client.authorization(), self.client.form());
         let request = IssuerRequest::Form { authorization: authorization.reveal(), form: &form };
-        let answer = self.host.request(request, ANSWER_BYTES_MAX).await;
-        let answer = answer.map_err(|error| match error {
+        let response = self.host.request(request, RESPONSE_BYTES_MAX).await;
+        let response = response.map_err(|error| match error {
             IssuerError::Get(GetError::Status(status)) if status.is_client_error() => {
-                IssuerError::Refused(GetError::Status(status))
+                IssuerError::Rejected(GetError::Status(status))
             }
             error => error,
         })?;
-        Ok(Grant::parse(&answer, self.clock.wall_ms())?)
+        Ok(Grant::parse(&response, self.clock.wall_ms())?)
     }
 }
 

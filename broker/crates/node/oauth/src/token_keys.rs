@@ -1,4 +1,4 @@
-//! The keys that sign tokens of OAUTHBEARER: read before the node serves, and again while it runs.
+//! Loads the keys (JWKS) that verify OAUTHBEARER tokens at startup, and refreshes them.
 
 mod endpoint;
 mod file;
@@ -24,42 +24,42 @@ pub struct TokenKeysReader {
     endpoints: Vec<Endpoint>,
 }
 
-/// Keys that a node cannot start with; who wrote `sasl.oauthbearer.jwks.endpoint.url`, or the file,
-/// is at fault.
+/// A startup failure caused by `sasl.oauthbearer.jwks.endpoint.url` or the file that it names.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TokenKeysError {
     /// The file cannot be read.
-    #[error("the keys of sasl.oauthbearer.jwks.endpoint.url in {}: {source}", path.display())]
+    #[error("failed to read {} (sasl.oauthbearer.jwks.endpoint.url): {source}", path.display())]
     Read {
         /// The file that could not be read.
         path: PathBuf,
-        /// What the operating system reported.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// The file has no keys.
-    #[error("the keys of sasl.oauthbearer.jwks.endpoint.url in {}: {source}", path.display())]
+    #[error("invalid JWKS file {} (sasl.oauthbearer.jwks.endpoint.url): {source}", path.display())]
     Content {
         /// The file that has no usable keys.
         path: PathBuf,
-        /// What is wrong with its content.
+        /// The parse error.
         source: InvalidKeys,
     },
-    /// It is not known whom to trust.
-    #[error("TLS with {url}, which has the keys for tokens: {source}")]
+    /// The endpoint's TLS settings cannot be loaded.
+    #[error("invalid TLS settings for JWKS endpoint {url}: {source}")]
     Tls {
         /// The URL that the keys are fetched from.
         url: String,
-        /// What is wrong with the settings of TLS.
+        /// The cause.
         source: TlsError,
     },
 }
 
 impl TokenKeysReader {
-    /// Reads the files, and what connections to endpoints need.
+    /// Reads the JWKS files and creates the endpoint clients.
     ///
     /// # Errors
-    /// [`TokenKeysError`].
+    ///
+    /// Fails if a file is unreadable or invalid, or if TLS settings cannot be loaded.
     pub fn open(listeners: Vec<Arc<KnownKeys>>, machine: &Machine) -> Result<Self, TokenKeysError> {
         let mut reader = Self { files: Vec::new(), endpoints: Vec::new() };
         for keys in listeners {
@@ -77,13 +77,13 @@ impl TokenKeysReader {
         Ok(reader)
     }
 
-    /// Asks every endpoint once, so that the first clients are not refused. Those that do not
-    /// answer are asked again later.
+    /// Fetches the initial keys, so that the first clients can authenticate. Failed requests are
+    /// retried by [`Self::run`].
     pub async fn begin(&mut self) {
         join_all(self.endpoints.iter_mut().map(Endpoint::refresh)).await;
     }
 
-    /// Takes over new keys until the node ends.
+    /// Refreshes the keys until the node stops.
     pub async fn run(self) {
         let endpoints = join_all(self.endpoints.into_iter().map(Endpoint::run));
         tokio::join!(file::watch(self.files), endpoints);

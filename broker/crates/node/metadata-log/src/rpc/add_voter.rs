@@ -1,4 +1,4 @@
-//! AddRaftVoter, as a controller sends it that makes itself a voter.
+//! AddRaftVoter, sent by a controller to join the voter set.
 
 use barnabas_quorum::{AddVoterRequest, Leadership, Response, VoterChangeResponse};
 use barnabas_wire::api::add_raft_voter as wire;
@@ -19,7 +19,7 @@ pub(super) fn request(request: AddVoterRequest) -> wire::AddRaftVoterRequest {
     }
 }
 
-pub(super) fn response(answer: &wire::AddRaftVoterResponse) -> Response {
+pub(super) fn response(response: &wire::AddRaftVoterResponse) -> Response {
     let leadership = Leadership::default();
-    Response::AddVoter(VoterChangeResponse { error: answer.error_code, leadership })
+    Response::AddVoter(VoterChangeResponse { error: response.error_code, leadership })
 }

@@ -4,7 +4,7 @@ use barnabas_quorum::{BeginQuorumEpochRequest, BeginQuorumEpochResponse, Leaders
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::begin_quorum_epoch as wire;
 
-use super::{TOPIC, either, leadership, only};
+use super::{TOPIC, first_error, leadership, only};
 
 pub(super) fn request(request: BeginQuorumEpochRequest) -> wire::BeginQuorumEpochRequest {
     let directory = request.voter.and_then(|voter| voter.directory);
@@ -30,18 +30,21 @@ pub(super) fn request(request: BeginQuorumEpochRequest) -> wire::BeginQuorumEpoc
     }
 }
 
-pub(super) fn response(answer: wire::BeginQuorumEpochResponse, listener: &str) -> Option<Response> {
-    let partition = only(answer.topics).and_then(|topic| only(topic.partitions));
+pub(super) fn response(
+    response: wire::BeginQuorumEpochResponse,
+    listener: &str,
+) -> Option<Response> {
+    let partition = only(response.topics).and_then(|topic| only(topic.partitions));
     let Some(partition) = partition else {
-        let error = answer.error_code;
-        let refused = BeginQuorumEpochResponse { error, leadership: Leadership::default() };
-        return (error != ErrorCode::NONE).then_some(Response::BeginQuorumEpoch(refused));
+        let error = response.error_code;
+        let rejection = BeginQuorumEpochResponse { error, leadership: Leadership::default() };
+        return (error != ErrorCode::NONE).then_some(Response::BeginQuorumEpoch(rejection));
     };
-    let nodes = answer.node_endpoints;
+    let nodes = response.node_endpoints;
     let leader = nodes.into_iter().find(|node| node.node_id == partition.leader_id);
     let endpoint = leader.map(|node| (node.host, node.port));
     Some(Response::BeginQuorumEpoch(BeginQuorumEpochResponse {
-        error: either(answer.error_code, partition.error_code),
+        error: first_error(response.error_code, partition.error_code),
         leadership: leadership(partition.leader_id, partition.leader_epoch, endpoint, listener),
     }))
 }

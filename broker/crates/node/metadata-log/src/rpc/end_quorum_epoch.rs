@@ -4,7 +4,7 @@ use barnabas_quorum::{EndQuorumEpochRequest, EndQuorumEpochResponse, Leadership,
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::end_quorum_epoch as wire;
 
-use super::{TOPIC, either, leadership, only};
+use super::{TOPIC, first_error, leadership, only};
 
 pub(super) fn request(request: EndQuorumEpochRequest) -> wire::EndQuorumEpochRequest {
     let successors = &request.successors;
@@ -34,18 +34,18 @@ pub(super) fn request(request: EndQuorumEpochRequest) -> wire::EndQuorumEpochReq
     }
 }
 
-pub(super) fn response(answer: wire::EndQuorumEpochResponse, listener: &str) -> Option<Response> {
-    let partition = only(answer.topics).and_then(|topic| only(topic.partitions));
+pub(super) fn response(response: wire::EndQuorumEpochResponse, listener: &str) -> Option<Response> {
+    let partition = only(response.topics).and_then(|topic| only(topic.partitions));
     let Some(partition) = partition else {
-        let error = answer.error_code;
-        let refused = EndQuorumEpochResponse { error, leadership: Leadership::default() };
-        return (error != ErrorCode::NONE).then_some(Response::EndQuorumEpoch(refused));
+        let error = response.error_code;
+        let rejection = EndQuorumEpochResponse { error, leadership: Leadership::default() };
+        return (error != ErrorCode::NONE).then_some(Response::EndQuorumEpoch(rejection));
     };
-    let nodes = answer.node_endpoints;
+    let nodes = response.node_endpoints;
     let leader = nodes.into_iter().find(|node| node.node_id == partition.leader_id);
     let endpoint = leader.map(|node| (node.host, node.port));
     Some(Response::EndQuorumEpoch(EndQuorumEpochResponse {
-        error: either(answer.error_code, partition.error_code),
+        error: first_error(response.error_code, partition.error_code),
         leadership: leadership(partition.leader_id, partition.leader_epoch, endpoint, listener),
     }))
 }

@@ -5,9 +5,9 @@ use barnabas_wire::api::fetch as wire;
 use barnabas_wire::{ErrorCode, Records, Uuid, VersionRange};
 use bytes::Bytes;
 
-use super::{TOPIC, either, leadership, only};
+use super::{TOPIC, first_error, leadership, only};
 
-/// From KIP-853 on replicas send their directory id; with KIP-1166 their high watermark, too.
+/// Versions that carry the replica's directory ID (KIP-853). KIP-1166 adds its high watermark.
 pub(super) const VERSIONS: VersionRange = VersionRange { min: 17, max: 18 };
 
 pub(super) fn request(request: FetchRequest) -> wire::FetchRequest {
@@ -39,20 +39,20 @@ pub(super) fn request(request: FetchRequest) -> wire::FetchRequest {
     }
 }
 
-pub(super) fn response(answer: wire::FetchResponse, listener: &str) -> Option<Response> {
-    let partition = only(answer.responses).and_then(|topic| only(topic.partitions));
+pub(super) fn response(response: wire::FetchResponse, listener: &str) -> Option<Response> {
+    let partition = only(response.responses).and_then(|topic| only(topic.partitions));
     let Some(partition) = partition else {
-        let refused = FetchResponse {
-            error: answer.error_code,
+        let rejection = FetchResponse {
+            error: response.error_code,
             leadership: super::leadership(-1, 0, None, listener),
             high_watermark: -1,
             log_start_offset: -1,
             body: FetchBody::Records(Bytes::new()),
         };
-        return (refused.error != ErrorCode::NONE).then_some(Response::Fetch(refused));
+        return (rejection.error != ErrorCode::NONE).then_some(Response::Fetch(rejection));
     };
     let leader = partition.current_leader;
-    let node = answer.node_endpoints.into_iter().find(|node| node.node_id == leader.leader_id);
+    let node = response.node_endpoints.into_iter().find(|node| node.node_id == leader.leader_id);
     let endpoint = node.and_then(|node| Some((node.host, u16::try_from(node.port).ok()?)));
     let at = |offset, epoch| LogPosition { offset, epoch: Epoch(epoch) };
     let body = if partition.snapshot_id.epoch >= 0 {
@@ -65,7 +65,7 @@ pub(super) fn response(answer: wire::FetchResponse, listener: &str) -> Option<Re
         FetchBody::Records(records.cloned().unwrap_or_default())
     };
     Some(Response::Fetch(FetchResponse {
-        error: either(answer.error_code, partition.error_code),
+        error: first_error(response.error_code, partition.error_code),
         leadership: leadership(leader.leader_id, leader.leader_epoch, endpoint, listener),
         high_watermark: partition.high_watermark,
         log_start_offset: partition.log_start_offset,

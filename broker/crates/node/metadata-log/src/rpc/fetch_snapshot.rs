@@ -7,7 +7,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch_snapshot as wire;
 use bytes::Bytes;
 
-use super::{TOPIC, either, leadership, only};
+use super::{TOPIC, first_error, leadership, only};
 
 pub(super) fn request(request: FetchSnapshotRequest) -> wire::FetchSnapshotRequest {
     let directory = request.replica.and_then(|replica| replica.directory);
@@ -32,25 +32,25 @@ pub(super) fn request(request: FetchSnapshotRequest) -> wire::FetchSnapshotReque
     }
 }
 
-pub(super) fn response(answer: wire::FetchSnapshotResponse, listener: &str) -> Option<Response> {
-    let partition = only(answer.topics).and_then(|topic| only(topic.partitions));
+pub(super) fn response(response: wire::FetchSnapshotResponse, listener: &str) -> Option<Response> {
+    let partition = only(response.topics).and_then(|topic| only(topic.partitions));
     let Some(partition) = partition else {
-        let refused = FetchSnapshotResponse {
-            error: answer.error_code,
+        let rejection = FetchSnapshotResponse {
+            error: response.error_code,
             leadership: Leadership::default(),
             snapshot: LogPosition::BOOTSTRAP,
             size: 0,
             position: 0,
             bytes: Bytes::new(),
         };
-        return (refused.error != ErrorCode::NONE).then_some(Response::FetchSnapshot(refused));
+        return (rejection.error != ErrorCode::NONE).then_some(Response::FetchSnapshot(rejection));
     };
     let leader = partition.current_leader;
-    let node = answer.node_endpoints.into_iter().find(|node| node.node_id == leader.leader_id);
+    let node = response.node_endpoints.into_iter().find(|node| node.node_id == leader.leader_id);
     let endpoint = node.map(|node| (node.host, node.port));
     let id = partition.snapshot_id;
     Some(Response::FetchSnapshot(FetchSnapshotResponse {
-        error: either(answer.error_code, partition.error_code),
+        error: first_error(response.error_code, partition.error_code),
         leadership: leadership(leader.leader_id, leader.leader_epoch, endpoint, listener),
         snapshot: LogPosition { offset: id.end_offset, epoch: Epoch(id.epoch) },
         size: u64::try_from(partition.size).ok()?,

@@ -1,4 +1,4 @@
-//! RemoveRaftVoter, as a controller sends it whose disk is another one.
+//! RemoveRaftVoter, sent by a controller whose directory ID has changed.
 
 use barnabas_quorum::{Leadership, RemoveVoterRequest, Response, VoterChangeResponse};
 use barnabas_wire::api::remove_raft_voter as wire;
@@ -11,7 +11,7 @@ pub(super) fn request(request: RemoveVoterRequest) -> wire::RemoveRaftVoterReque
     }
 }
 
-pub(super) fn response(answer: &wire::RemoveRaftVoterResponse) -> Response {
+pub(super) fn response(response: &wire::RemoveRaftVoterResponse) -> Response {
     let leadership = Leadership::default();
-    Response::RemoveVoter(VoterChangeResponse { error: answer.error_code, leadership })
+    Response::RemoveVoter(VoterChangeResponse { error: response.error_code, leadership })
 }

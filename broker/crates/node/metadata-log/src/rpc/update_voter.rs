@@ -25,12 +25,12 @@ pub(super) fn request(request: UpdateVoterRequest) -> wire::UpdateRaftVoterReque
     }
 }
 
-pub(super) fn response(answer: wire::UpdateRaftVoterResponse, listener: &str) -> Response {
-    let leader = answer.current_leader;
+pub(super) fn response(response: wire::UpdateRaftVoterResponse, listener: &str) -> Response {
+    let leader = response.current_leader;
     let port = u16::try_from(leader.port).ok().filter(|port| *port > 0);
     let endpoint = port.map(|port| (leader.host, port));
     Response::UpdateVoter(VoterChangeResponse {
-        error: answer.error_code,
+        error: response.error_code,
         leadership: leadership(leader.leader_id, leader.leader_epoch, endpoint, listener),
     })
 }

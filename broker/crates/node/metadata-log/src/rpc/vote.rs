@@ -4,7 +4,7 @@ use barnabas_quorum::{Leadership, Response, VoteRequest, VoteResponse};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::vote as wire;
 
-use super::{TOPIC, either, leadership, only};
+use super::{TOPIC, first_error, leadership, only};
 
 pub(super) fn request(request: VoteRequest) -> wire::VoteRequest {
     let partition = wire::RequestPartitionData {
@@ -27,18 +27,18 @@ pub(super) fn request(request: VoteRequest) -> wire::VoteRequest {
     }
 }
 
-pub(super) fn response(answer: wire::VoteResponse, listener: &str) -> Option<Response> {
-    let partition = only(answer.topics).and_then(|topic| only(topic.partitions));
+pub(super) fn response(response: wire::VoteResponse, listener: &str) -> Option<Response> {
+    let partition = only(response.topics).and_then(|topic| only(topic.partitions));
     let Some(partition) = partition else {
-        let error = answer.error_code;
-        let refused = VoteResponse { error, leadership: Leadership::default(), granted: false };
-        return (error != ErrorCode::NONE).then_some(Response::Vote(refused));
+        let error = response.error_code;
+        let rejection = VoteResponse { error, leadership: Leadership::default(), granted: false };
+        return (error != ErrorCode::NONE).then_some(Response::Vote(rejection));
     };
-    let nodes = answer.node_endpoints;
+    let nodes = response.node_endpoints;
     let leader = nodes.into_iter().find(|node| node.node_id == partition.leader_id);
     let endpoint = leader.map(|node| (node.host, node.port));
     Some(Response::Vote(VoteResponse {
-        error: either(answer.error_code, partition.error_code),
+        error: first_error(response.error_code, partition.error_code),
         leadership: leadership(partition.leader_id, partition.leader_epoch, endpoint, listener),
         granted: partition.vote_granted,
     }))

@@ -1,4 +1,4 @@
-//! Power cuts at every step: what was acknowledged is there.
+//! Acknowledged records survive a power loss at any step.
 
 use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView, SnapshotHeader};
 use barnabas_storage::SimDisk;
@@ -7,7 +7,7 @@ use barnabas_storage::disk::{CrashKind, OpenMode};
 use super::*;
 use crate::log::MetadataLog;
 
-/// Creates topics until the disk dies; returns those that were acknowledged.
+/// Creates topics until the disk fails. Returns the acknowledged topics.
 async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
     disk.crash_at(crash_at);
     let path = PathBuf::from("/metadata");
@@ -20,11 +20,11 @@ async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
     for n in 0..6 {
         let request =
             if registered { create([format!("topic-{n}")].into_iter()) } else { registration(1) };
-        let Some(answer) = patiently(&link, request).await else { break };
-        match answer.response {
+        let Some(reply) = submit_with_retry(&link, request).await else { break };
+        match reply.response {
             Response::BrokerRegistration(response) => {
                 registered = true;
-                if patiently(&link, heartbeat(response.broker_epoch)).await.is_none() {
+                if submit_with_retry(&link, heartbeat(response.broker_epoch)).await.is_none() {
                     break;
                 }
             }
@@ -40,11 +40,11 @@ async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
     acknowledged
 }
 
-/// Asks until there is a controller; `None` when the thread is gone.
-async fn patiently(link: &MetadataLink, request: Request) -> Option<ControllerAnswer> {
+/// Retries until the controller is active. Returns `None` if the thread has stopped.
+async fn submit_with_retry(link: &MetadataLink, request: Request) -> Option<ControllerAnswer> {
     for _ in 0..50 {
-        if let Ok(answer) = link.ask(request.clone()).await {
-            return Some(answer);
+        if let Ok(reply) = link.ask(request.clone()).await {
+            return Some(reply);
         }
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
@@ -53,17 +53,17 @@ async fn patiently(link: &MetadataLink, request: Request) -> Option<ControllerAn
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_acknowledged_topic_survives_a_power_cut_at_any_step() {
-    let whole = SimDisk::new(1);
-    let all = workload(&whole, u64::MAX).await;
+    let baseline = SimDisk::new(1);
+    let all = workload(&baseline, u64::MAX).await;
     assert_eq!(all.len(), 5);
-    let operations = whole.operations();
+    let operations = baseline.operations();
     let mut lost_something = false;
     for crash_at in (1..operations).step_by(2) {
         let disk = SimDisk::new(crash_at);
         let acknowledged = workload(&disk, crash_at).await;
         let disk = disk.restart(CrashKind::Power, crash_at);
         let restarted = options(Arc::new(disk), &PathBuf::from("/metadata"));
-        let found = Running::start(restarted, 2).await.stop().await;
+        let found = RunningNode::start(restarted, 2).await.stop().await;
         for topic in &acknowledged {
             assert!(found.contains(topic), "{topic} lost by the crash at {crash_at}");
         }

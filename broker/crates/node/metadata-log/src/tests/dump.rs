@@ -1,4 +1,4 @@
-//! Apache Kafka's own tools read what we write.
+//! Checks that Apache Kafka's tools can read the log and snapshots.
 
 use std::process::Command;
 
@@ -25,7 +25,7 @@ async fn kafka_reads_our_log_and_our_snapshots() {
     write_bootstrap(disk.as_ref(), &path, bootstrap_records(MetadataVersion::LATEST_PRODUCTION))
         .unwrap();
     let small = MetadataOptions { snapshot_bytes: 2_000, ..options(disk, &path) };
-    let running = Running::start(small, 1).await;
+    let running = RunningNode::start(small, 1).await;
     for n in 0..50 {
         running.create([format!("topic-{n:03}")].into_iter()).await;
     }

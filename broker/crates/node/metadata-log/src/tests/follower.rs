@@ -11,12 +11,12 @@ use tokio::sync::mpsc;
 use super::recovery::{at, files, one_batch, snapshot_bytes};
 use super::*;
 use crate::driver::Driver;
-use crate::transport::Outgoing;
+use crate::transport::OutgoingRequest;
 
 struct Follower {
     disk: SimDisk,
     driver: Driver,
-    sent: mpsc::Receiver<Outgoing>,
+    sent: mpsc::Receiver<OutgoingRequest>,
 }
 
 impl Follower {

@@ -1,4 +1,4 @@
-//! Which states of the metadata directory a node starts from, and which it rejects.
+//! Startup from intact, torn and corrupt metadata directories.
 
 use std::io::IoSlice;
 
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::*;
 use crate::driver::Driver;
 use crate::log::{MetadataLog, verify_served};
-use crate::snapshot::Contents;
+use crate::snapshot::SnapshotContents;
 
 const ROOT: &str = "/metadata";
 
@@ -23,10 +23,10 @@ pub(super) fn one_batch(offset: i64, epoch: i32) -> Bytes {
     batch::control_batch(offset, Epoch(epoch), 1, &[ControlRecord::KraftVersion(0)])
 }
 
-fn contents(id: LogPosition) -> Contents {
+fn contents(id: LogPosition) -> SnapshotContents {
     let version = MetadataVersion::LATEST_PRODUCTION;
     let records = bootstrap_records(version);
-    Contents { id, timestamp_ms: 1_000, control: Vec::new(), records, version }
+    SnapshotContents { id, timestamp_ms: 1_000, control: Vec::new(), records, version }
 }
 
 /// A snapshot as a leader sends it.
@@ -74,7 +74,7 @@ fn install(log: &mut MetadataLog, id: LogPosition) -> Result<(), MetadataError> 
     log.install_incoming(id, 1).map(drop)
 }
 
-/// A log of so many synced batches of epoch 1.
+/// Creates a log with `count` synced batches in epoch 1.
 fn synced(count: i64) -> (SimDisk, MetadataLog) {
     let disk = SimDisk::new(1);
     let mut log = open(&disk).unwrap();
@@ -100,11 +100,11 @@ fn overwrite_watermark(disk: &SimDisk, position: u64, bytes: &[u8]) {
 }
 
 /// Flips a bit in the batch at an offset of the first segment.
-fn damage(disk: &SimDisk, offset: u64) {
+fn corrupt_batch(disk: &SimDisk, offset: u64) {
     disk.flip_bit(&files(disk, ".log")[0], offset * one_batch(0, 1).len() as u64 + 30, 0);
 }
 
-/// Everything that changes the files. `committed` follows what must survive.
+/// Runs every operation that modifies files. `committed` tracks the offset that must survive.
 fn workload(disk: &SimDisk, committed: &mut i64) -> Result<(), MetadataError> {
     let mut log = open(disk)?;
     enter_epoch(&log, 1)?;
@@ -135,9 +135,9 @@ fn workload(disk: &SimDisk, committed: &mut i64) -> Result<(), MetadataError> {
 
 #[test]
 fn every_state_that_a_crash_leaves_is_recovered() {
-    let whole = SimDisk::new(0);
-    workload(&whole, &mut 0).unwrap();
-    for crash_at in 1..whole.operations() {
+    let baseline = SimDisk::new(0);
+    workload(&baseline, &mut 0).unwrap();
+    for crash_at in 1..baseline.operations() {
         let (disk, mut committed) = (SimDisk::new(crash_at), 0);
         disk.crash_at(crash_at);
         let _ = workload(&disk, &mut committed);
@@ -164,7 +164,7 @@ fn a_log_whose_start_no_snapshot_covers_is_rejected() {
 }
 
 #[test]
-fn a_flipped_bit_in_synced_records_is_rejected_and_nothing_is_cut() {
+fn rejects_bit_flip_in_synced_records_without_truncating() {
     let size = 3 * one_batch(0, 1).len() as u64;
     for position in 0..size {
         let (disk, _) = synced(3);
@@ -172,13 +172,13 @@ fn a_flipped_bit_in_synced_records_is_rejected_and_nothing_is_cut() {
         // The lowest bit could turn the first batch's epoch into an equally plausible one.
         disk.flip_bit(&segment, position, 1);
         let message = rejection(&disk);
-        assert!(message.contains("00000000000000000000.log is damaged"), "{message}");
+        assert!(message.contains("00000000000000000000.log is corrupt"), "{message}");
         assert_eq!(disk.metadata(&segment).unwrap().unwrap().size, size);
     }
 }
 
 #[test]
-fn damage_in_an_uncommitted_last_batch_is_rejected_after_a_clean_stop() {
+fn rejects_corrupt_uncommitted_tail_after_clean_shutdown() {
     let (disk, mut log) = synced(3);
     enter_epoch(&log, 2).unwrap();
     log.close(Some(1)).unwrap();
@@ -187,7 +187,7 @@ fn damage_in_an_uncommitted_last_batch_is_rejected_after_a_clean_stop() {
 }
 
 #[test]
-fn without_a_watermark_damage_before_a_valid_batch_is_rejected_unless_a_sector_is_unwritten() {
+fn distinguishes_corruption_from_torn_write_without_watermark() {
     let (disk, _) = synced(10);
     remove_watermark(&disk);
     let segment = files(&disk, ".log").remove(0);
@@ -200,10 +200,10 @@ fn without_a_watermark_damage_before_a_valid_batch_is_rejected_unless_a_sector_i
 }
 
 #[test]
-fn a_watermark_that_another_release_did_not_update_rejects_nothing() {
+fn stale_watermark_allows_truncation_by_another_release() {
     let (disk, mut log) = synced(8);
     log.close(Some(4)).unwrap();
-    // What a follower of epoch 2 does.
+    // Truncate as a follower in epoch 2 would.
     enter_epoch(&log, 2).unwrap();
     let file = disk.open(&files(&disk, ".log")[0], OpenMode::Write).unwrap();
     file.truncate(4 * one_batch(0, 1).len() as u64 + 20).unwrap();
@@ -211,8 +211,8 @@ fn a_watermark_that_another_release_did_not_update_rejects_nothing() {
 }
 
 #[test]
-fn an_unreadable_or_foreign_watermark_neither_rejects_a_log_nor_excuses_damage() {
-    let spoilers: [fn(&SimDisk); 4] = [
+fn ignores_unreadable_or_foreign_watermark() {
+    let faults: [fn(&SimDisk); 4] = [
         |disk| overwrite_watermark(disk, 2, b"another"),
         |disk| overwrite_watermark(disk, 30, &[0; 8]),
         |disk| overwrite_watermark(disk, 200, b"longer"),
@@ -221,12 +221,12 @@ fn an_unreadable_or_foreign_watermark_neither_rejects_a_log_nor_excuses_damage()
             disk.inject(Fault { operation: "read", path, after: 0, times: 1, kind });
         },
     ];
-    for spoil in spoilers {
+    for inject in faults {
         let (disk, _) = synced(8);
-        spoil(&disk);
+        inject(&disk);
         assert_eq!(open(&disk).unwrap().end().offset, 8);
-        spoil(&disk);
-        damage(&disk, 1);
+        inject(&disk);
+        corrupt_batch(&disk, 1);
         assert!(rejection(&disk).contains("offset 1"));
     }
 }
@@ -235,14 +235,14 @@ fn an_unreadable_or_foreign_watermark_neither_rejects_a_log_nor_excuses_damage()
 fn a_torn_watermark_lets_a_torn_tail_be_truncated() {
     let (disk, log) = synced(3);
     append(&log, 3, 1).unwrap();
-    damage(&disk, 4);
+    corrupt_batch(&disk, 4);
     // A digit of the committed offset that the checksum does not match.
     overwrite_watermark(&disk, 30, b"7");
     assert_eq!(open(&disk).unwrap().end().offset, 4);
 }
 
 #[test]
-fn a_stale_watermark_does_not_excuse_damage_in_what_another_release_appended() {
+fn stale_watermark_does_not_hide_corruption() {
     let (disk, mut log) = synced(3);
     log.close(Some(3)).unwrap();
     let file = disk.open(&files(&disk, ".log")[0], OpenMode::Write).unwrap();
@@ -251,18 +251,18 @@ fn a_stale_watermark_does_not_excuse_damage_in_what_another_release_appended() {
     }
     assert_eq!(open(&disk.restart(CrashKind::Kill, 0)).unwrap().end().offset, 8);
     let disk = disk.restart(CrashKind::Kill, 0);
-    damage(&disk, 5);
+    corrupt_batch(&disk, 5);
     assert!(rejection(&disk).contains("offset 5"));
 }
 
 #[test]
-fn the_watermark_of_a_start_covers_the_log_after_a_power_loss() {
+fn startup_watermark_survives_power_loss() {
     for seed in 0..8 {
         let (disk, _) = synced(8);
         remove_watermark(&disk);
         let _log = open(&disk).unwrap();
         let disk = disk.restart(CrashKind::Power, seed);
-        damage(&disk, 7);
+        corrupt_batch(&disk, 7);
         assert!(rejection(&disk).contains("offset 7"), "{seed}");
     }
 }
@@ -307,7 +307,7 @@ fn a_snapshot_that_is_installed_twice_stays() {
 }
 
 #[test]
-fn a_damaged_fetched_snapshot_replaces_nothing() {
+fn discards_corrupt_fetched_snapshot() {
     let (disk, mut log) = synced(3);
     let mut bytes = snapshot_bytes(at(20, 1)).to_vec();
     bytes[100] ^= 1;
@@ -326,7 +326,7 @@ fn a_snapshot_that_finishes_after_a_newer_one_was_installed_is_deleted() {
 }
 
 #[test]
-fn retention_reads_only_the_header_of_a_snapshot_and_survives_damage() {
+fn retention_reads_only_snapshot_header_and_tolerates_corruption() {
     let (disk, mut log) = synced(9);
     for offset in [7, 8, 9] {
         take_snapshot(&mut log, at(offset, 1)).unwrap();
@@ -335,7 +335,7 @@ fn retention_reads_only_the_header_of_a_snapshot_and_survives_damage() {
     disk.flip_bit(&snapshots[0], 30, 0);
     disk.flip_bit(&snapshots[1], snapshot_bytes(at(8, 1)).len() as u64 - 1, 0);
     log.clean(-1, 500, 1_500).unwrap();
-    assert_eq!(log.earliest_snapshot(), Some(at(8, 1)), "its header says that it is recent");
+    assert_eq!(log.earliest_snapshot(), Some(at(8, 1)), "the header timestamp is recent");
     log.clean(-1, 500, 1_501).unwrap();
     assert_eq!(log.earliest_snapshot(), Some(at(9, 1)));
 }
@@ -350,7 +350,7 @@ fn a_snapshot_that_cannot_be_written_leaves_no_file() {
 }
 
 #[test]
-fn a_leader_does_not_serve_a_batch_with_a_damaged_offset() {
+fn leader_does_not_serve_batch_with_corrupt_offset() {
     let verify = |bases: [i64; 2], offset| {
         let records = Bytes::from(bases.map(|base| one_batch(base, 1)).concat());
         verify_served(&records, offset).is_ok()

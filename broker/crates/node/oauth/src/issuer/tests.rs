@@ -15,14 +15,14 @@ const FORM: IssuerRequest<'_> = IssuerRequest::Form { authorization: "Basic hunt
 /// Serves `a.test` and `b.test`, and the proxies `proxy.test`, `denying.test` and `silent.test`.
 /// The path `/final` has a document; all others redirect to `location`.
 #[derive(Clone, Debug)]
-struct Web {
+struct MockNetwork {
     tls: Arc<TlsListener>,
     location: &'static str,
-    /// The host that was dialed and the head, of each request.
+    /// The dialed host and HTTP head of each request.
     requests: Arc<Mutex<Vec<String>>>,
 }
 
-impl Web {
+impl MockNetwork {
     async fn read_head(&self, host: &str, stream: &mut Box<dyn Stream>) -> String {
         let mut head = format!("{host} ");
         while !head.ends_with("\r\n\r\n") {
@@ -55,13 +55,13 @@ impl Web {
                 self.location
             )
         };
-        // The client may have seen enough before the end.
+        // The client may disconnect early.
         let _ = stream.write_all(response.as_bytes()).await;
         let _ = stream.flush().await;
     }
 }
 
-impl Dialer for Web {
+impl Dialer for MockNetwork {
     fn dial(&self, host: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let (near, far) = tokio::io::duplex(1 << 14);
         tokio::spawn(self.clone().serve(host.to_owned(), Box::new(far)));
@@ -90,7 +90,7 @@ async fn follow(
     });
     let settings = settings.unwrap();
     let tls = Arc::new(TlsListener::new(settings.clone()).unwrap());
-    let web = Web { tls, location, requests: Arc::default() };
+    let network = MockNetwork { tls, location, requests: Arc::default() };
     let allowed = [
         "https://a.test/start",
         "https://a.test/final",
@@ -101,11 +101,11 @@ async fn follow(
     let allowed_urls = allowed.map(|url| Url::parse(url).unwrap()).to_vec();
     let url = allowed_urls[0].clone();
     let policy = IssuerPolicy { allowed_urls, adds_system_roots: true };
-    let machine = Machine { dialer: Arc::new(web.clone()), ..Machine::real() };
-    let mut host = IssuerHost::new(url, Some(settings), policy, &machine).unwrap();
+    let machine = Machine { dialer: Arc::new(network.clone()), ..Machine::real() };
+    let mut host = IssuerClient::new(url, Some(settings), policy, &machine).unwrap();
     host.proxies = Proxies::new(https_proxy, "b.test");
     let result = host.request(request, 10).await.map_err(|error| error.to_string());
-    let requests = web.requests.lock().unwrap().clone();
+    let requests = network.requests.lock().unwrap().clone();
     (result, requests)
 }
 
@@ -156,7 +156,8 @@ async fn each_request_goes_through_the_proxy_unless_its_host_is_exempt() {
 #[tokio::test(start_paused = true)]
 async fn an_issuer_that_the_proxy_does_not_reach_is_reached_directly() {
     for proxy in ["denying.test:3128", "silent.test:3128", "socks5://proxy.test:1080"] {
-        let followed = timeout(LIMIT, follow(DOCUMENT, "https://b.test/final", proxy)).await;
+        let followed =
+            timeout(REQUEST_TIMEOUT, follow(DOCUMENT, "https://b.test/final", proxy)).await;
         let (result, requests) = followed.unwrap();
         assert_eq!(result.unwrap(), "{}", "{proxy}");
         assert!(requests.iter().any(|head| head.starts_with("a.test GET /start ")), "{requests:?}");

@@ -12,26 +12,26 @@ use tokio::time::Instant;
 
 use super::*;
 
-/// An OAuth server in memory: what it answers, and what it was asked.
+/// An in-memory OAuth server that returns a fixed response and records requests.
 #[derive(Clone, Debug, Default)]
 struct Server {
-    answer: Arc<Mutex<String>>,
+    response: Arc<Mutex<String>>,
     requests: Arc<Mutex<Vec<String>>>,
     /// How far the clock of the node was set forward, ms.
     forward_ms: Arc<AtomicI64>,
 }
 
 impl Server {
-    fn answer(&self, status: &str, body: &str) {
+    fn set_response(&self, status: &str, body: &str) {
         let text = format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        *self.answer.lock().unwrap() = text;
+        *self.response.lock().unwrap() = text;
     }
 
-    /// Gives the same token to everybody from now on.
+    /// Issues the same token for all subsequent requests.
     fn grant(&self, expires_s: i64) -> String {
         let claims = URL_SAFE_NO_PAD.encode(format!(r#"{{"exp": {expires_s}}}"#));
         let token = format!("e30.{claims}.AA");
-        self.answer("200 OK", &format!(r#"{{"access_token": "{token}"}}"#));
+        self.set_response("200 OK", &format!(r#"{{"access_token": "{token}"}}"#));
         token
     }
 }
@@ -40,21 +40,22 @@ impl Dialer for Server {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         assert_eq!((host, port), ("localhost", 80));
         let (near, mut far) = tokio::io::duplex(1 << 10);
-        let (answer, requests) = (self.answer.lock().unwrap().clone(), Arc::clone(&self.requests));
+        let (response, requests) =
+            (self.response.lock().unwrap().clone(), Arc::clone(&self.requests));
         tokio::spawn(async move {
             let mut request = Vec::new();
             while !request.ends_with(b"\r\n\r\ngrant_type=client_credentials&scope=kafka") {
                 request.push(far.read_u8().await.unwrap());
             }
             requests.lock().unwrap().push(String::from_utf8(request).unwrap());
-            // The client may have seen enough before the end.
-            let _ = far.write_all(answer.as_bytes()).await;
+            // The client may disconnect early.
+            let _ = far.write_all(response.as_bytes()).await;
         });
         Box::pin(async { Ok(Box::new(near) as Box<dyn PeerStream>) })
     }
 }
 
-/// Begins in 1970, and can be set forward, by ms.
+/// A clock that starts at the Unix epoch, with an adjustable wall-clock offset in ms.
 #[derive(Debug)]
 struct PausedClock(Instant, Arc<AtomicI64>);
 
@@ -91,11 +92,11 @@ fn tokens(server: &Server) -> (OwnTokens, Arc<IssuedToken>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_is_asked_until_it_gives_a_token_and_again_before_that_expires() {
+async fn retries_until_token_is_issued_and_renews_before_expiry() {
     let server = Server::default();
-    server.answer("503 Service Unavailable", "");
+    server.set_response("503 Service Unavailable", "");
     let (mut tokens, token) = tokens(&server);
-    // The node starts all the same.
+    // The failure does not block startup.
     tokens.begin().await;
     let running = tokio::spawn(tokens.run());
     sleep(Duration::from_secs(60)).await;
@@ -103,7 +104,7 @@ async fn a_server_is_asked_until_it_gives_a_token_and_again_before_that_expires(
     let first = server.grant(1000);
     sleep(Duration::from_secs(11)).await;
     assert!(token.get().unwrap().is(&first));
-    // It came after 60 to 70 s, so that 80 % of its life are over after 812 to 814 s.
+    // The token arrived at 60 to 70 s, so 80% of its lifetime has elapsed at 812 to 814 s.
     let second = server.grant(100_000);
     sleep(Duration::from_secs(730)).await;
     assert!(token.get().unwrap().is(&first));
@@ -129,12 +130,12 @@ async fn a_token_is_renewed_soon_after_the_clock_was_set_forward() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_shown() {
+async fn failed_renewal_keeps_token_and_leaks_no_secret() {
     let server = Server::default();
     let old = server.grant(1000);
     let (mut tokens, token) = tokens(&server);
     tokens.begin().await;
-    let big = "a".repeat(ANSWER_BYTES_MAX + 1);
+    let big = "a".repeat(RESPONSE_BYTES_MAX + 1);
     let failures = [
         ("401 Unauthorized", "", "check the address, the client id"),
         ("302 Found", "", "302"),
@@ -143,7 +144,7 @@ async fn the_old_token_stays_when_the_server_fails_and_no_secret_is_shown() {
         ("200 OK", &big, "longer than"),
     ];
     for (status, body, reason) in failures {
-        server.answer(status, body);
+        server.set_response(status, body);
         let renewer = &mut tokens.0[0];
         renewer.renew().await;
         let failure = renewer.failure.clone().expect(status);

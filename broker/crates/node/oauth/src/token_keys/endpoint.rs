@@ -1,4 +1,4 @@
-//! Keys that the issuer publishes itself.
+//! Fetches keys from the issuer's JWKS endpoint.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,19 +11,19 @@ use tokio::time::{sleep, timeout};
 
 use super::TokenKeysError;
 use super::known::{KeyEndpoint, KnownKeys};
-use crate::issuer::{IssuerError, IssuerHost, IssuerRequest, LIMIT};
+use crate::issuer::{IssuerClient, IssuerError, IssuerRequest, REQUEST_TIMEOUT};
 
-/// Largest key set, bytes.
+/// Maximum size of a key set.
 const KEYS_BYTES_MAX: usize = 512 << 10;
 
 #[derive(Debug)]
 pub(super) struct Endpoint {
-    host: IssuerHost,
+    host: IssuerClient,
     token_file: Option<PathBuf>,
     keys: Arc<KnownKeys>,
     clock: Arc<dyn Clock>,
     schedule: KeyRefresh,
-    /// Why the last fetch failed: it is tried again and again, and logged once.
+    /// The last error, kept so that retries do not log it again.
     failure: Option<String>,
 }
 
@@ -34,15 +34,15 @@ impl Endpoint {
         machine: &Machine,
     ) -> Result<Self, TokenKeysError> {
         let KeyEndpoint { url, token_file, intervals, tls, policy } = settings;
-        let shown = url.to_string();
-        let host = IssuerHost::new(url, tls, policy, machine)
-            .map_err(|source| TokenKeysError::Tls { url: shown, source })?;
+        let url_text = url.to_string();
+        let host = IssuerClient::new(url, tls, policy, machine)
+            .map_err(|source| TokenKeysError::Tls { url: url_text, source })?;
         let clock = Arc::clone(&machine.clock);
         let schedule = KeyRefresh::new(intervals, clock.monotonic_ms());
         Ok(Self { host, token_file, keys, clock, schedule, failure: None })
     }
 
-    /// Asks when it is time, and soon after somebody has shown a token with an unknown key.
+    /// Refreshes periodically, and soon after a client presents a token with an unknown key.
     pub(super) async fn run(mut self) {
         loop {
             let left_ms = self.schedule.due_ms().saturating_sub(self.clock.monotonic_ms());
@@ -54,23 +54,24 @@ impl Endpoint {
         }
     }
 
-    /// Asks for the keys. If they do not come, those that are known stay.
+    /// Fetches the keys. Keeps the previous keys on failure.
     pub(super) async fn refresh(&mut self) {
-        let fetched = timeout(LIMIT, self.fetch()).await.unwrap_or(Err(IssuerError::Late));
+        let fetched =
+            timeout(REQUEST_TIMEOUT, self.fetch()).await.unwrap_or(Err(IssuerError::Timeout));
         let (now_ms, url) = (self.clock.monotonic_ms(), self.host.url());
         match fetched {
             Ok(keys) => {
                 self.keys.set(keys);
                 self.schedule.succeeded(now_ms);
                 if self.failure.take().is_some() {
-                    tracing::info!(%url, "the keys for tokens have come");
+                    tracing::info!(%url, "fetched the JWKS");
                 }
             }
             Err(error) => {
                 self.schedule.failed(now_ms);
                 let error = error.to_string();
                 if self.failure.as_ref() != Some(&error) {
-                    tracing::warn!(%url, %error, "no new keys for tokens, the old stay");
+                    tracing::warn!(%url, %error, "JWKS fetch failed; keeping the previous keys");
                     self.failure = Some(error);
                 }
             }

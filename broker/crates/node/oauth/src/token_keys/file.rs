@@ -1,4 +1,4 @@
-//! Keys in a file, read again when it is written.
+//! Loads keys from a JWKS file and reloads them when it changes.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -11,14 +11,13 @@ use barnabas_security::sasl::TokenKeys;
 use super::TokenKeysError;
 use super::known::KnownKeys;
 
-/// Pause between two looks whether a file was written.
-const LOOK: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(super) struct KeysFile {
     path: PathBuf,
     keys: Arc<KnownKeys>,
-    /// When the file that was read last was written, and when its mode had changed.
+    /// The file's mtime and ctime at the last read.
     changed: Option<(SystemTime, i64)>,
 }
 
@@ -27,13 +26,13 @@ impl KeysFile {
         Self { path, keys, changed: None }
     }
 
-    /// Reads the file if it was written since the last call; returns whether it was. A file that
-    /// is no good is an error once, and the keys stay as they are.
+    /// Reloads the file if it has changed, and returns whether it had. An invalid file is reported
+    /// once, and the previous keys are kept.
     pub(super) fn refresh(&mut self) -> Result<bool, TokenKeysError> {
-        let unread = |source| TokenKeysError::Read { path: self.path.clone(), source };
-        let facts = std::fs::metadata(&self.path).map_err(unread)?;
-        // With the time of the inode: a file may become readable without being written.
-        let changed = (facts.modified().map_err(unread)?, facts.ctime());
+        let read_error = |source| TokenKeysError::Read { path: self.path.clone(), source };
+        let metadata = std::fs::metadata(&self.path).map_err(read_error)?;
+        // Include ctime, because a permission change can make the file readable.
+        let changed = (metadata.modified().map_err(read_error)?, metadata.ctime());
         if self.changed.replace(changed) == Some(changed) {
             return Ok(false);
         }
@@ -46,16 +45,16 @@ impl KeysFile {
     }
 }
 
-/// Takes over keys that are written while the node runs, until it ends.
+/// Reloads changed files until the node stops.
 pub(super) async fn watch(mut files: Vec<KeysFile>) {
     while !files.is_empty() {
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         machine::wait_for_disk(|| {
             for file in &mut files {
                 match file.refresh() {
                     Ok(false) => {}
-                    Ok(true) => tracing::info!(file = %file.path.display(), "new keys for tokens"),
-                    Err(error) => tracing::error!(%error, "the old keys for tokens stay"),
+                    Ok(true) => tracing::info!(file = %file.path.display(), "reloaded the JWKS"),
+                    Err(error) => tracing::error!(%error, "keeping the previous JWKS"),
                 }
             }
         });
@@ -70,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_read_when_it_was_written_and_the_old_keys_stay_if_it_is_no_good() {
+    fn reloads_changed_file_and_keeps_keys_if_invalid() {
         const KEYS: &str = r#"{"keys": [{"kty": "RSA", "n": "AQAB", "e": "AQAB"}]}"#;
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("keys.json");
@@ -83,7 +82,7 @@ mod tests {
             let file = std::fs::File::options().write(true).open(&path).unwrap();
             file.set_modified(written).unwrap();
         };
-        // {"alg":"RS256"}, {} and one byte: a key is there, and has not signed it.
+        // The token is {"alg":"RS256"}, {} and an invalid one-byte signature.
         let rules = TokenRules {
             audiences: Vec::new(),
             issuer: None,

@@ -1,4 +1,4 @@
-//! The keys of one listener, and where they are from.
+//! A listener's token verification keys and their source.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,51 +11,51 @@ use tokio::sync::Notify;
 
 use crate::issuer::IssuerPolicy;
 
-/// Where keys are from.
+/// The source of a JWKS.
 #[derive(Clone, Debug)]
 pub enum KeySource {
-    /// A file that somebody keeps up to date.
+    /// An externally maintained file.
     File(PathBuf),
-    /// The issuer itself.
+    /// The issuer's JWKS endpoint.
     Endpoint(Box<KeyEndpoint>),
 }
 
-/// An issuer that publishes its keys.
+/// The configuration of a JWKS endpoint.
 #[derive(Clone, Debug)]
 pub struct KeyEndpoint {
     /// `sasl.oauthbearer.jwks.endpoint.url`.
     pub url: Url,
-    /// A file with a token that the endpoint wants to see.
+    /// A file with a bearer token for the endpoint.
     pub token_file: Option<PathBuf>,
-    /// How often it is asked.
+    /// Refresh and retry intervals.
     pub intervals: RefreshIntervals,
-    /// Whom to trust; none for a connection without TLS.
+    /// TLS settings. `None` for plain HTTP.
     pub tls: Option<TlsSettings>,
     /// Allowed redirects and additional CAs.
     pub policy: IssuerPolicy,
 }
 
-/// The keys that sign the tokens of a listener's clients, as they were last read. Before that, no
-/// token is valid.
+/// The cached verification keys of a listener. All tokens are rejected until the first load.
 #[derive(Debug)]
 pub struct KnownKeys {
-    /// Where they are from.
+    /// The source of the keys.
     pub source: KeySource,
     keys: ArcSwap<TokenKeys>,
     missed: Notify,
 }
 
 impl KnownKeys {
-    /// Keys that were not read yet.
+    /// Creates an empty key cache.
     #[must_use]
     pub fn new(source: KeySource) -> Self {
         Self { source, keys: ArcSwap::default(), missed: Notify::new() }
     }
 
-    /// Checks a token. `now_s` is the time since 1970.
+    /// Validates a token. `now_s` is Unix time in seconds.
     ///
     /// # Errors
-    /// [`InvalidToken`]. If its key is not known, the issuer is asked for new keys soon.
+    ///
+    /// Fails if the token is invalid. An unknown key also schedules an early refresh.
     pub fn check(
         &self,
         rules: &TokenRules,
@@ -69,7 +69,7 @@ impl KnownKeys {
         checked
     }
 
-    /// Takes over keys, and says which of them are malformed, unless it was so before.
+    /// Replaces the keys. Logs malformed keys unless they were already reported.
     pub(super) fn set(&self, keys: TokenKeys) {
         let malformed = keys.malformed();
         if !malformed.is_empty() && malformed != self.keys.load().malformed() {
@@ -77,7 +77,7 @@ impl KnownKeys {
                 KeySource::File(path) => path.display().to_string(),
                 KeySource::Endpoint(endpoint) => endpoint.url.to_string(),
             };
-            tracing::warn!(%from, ?malformed, "keys for tokens are malformed and left out");
+            tracing::warn!(%from, ?malformed, "ignoring malformed keys in the JWKS");
         }
         self.keys.store(Arc::new(keys));
     }

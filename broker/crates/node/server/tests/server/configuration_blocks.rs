@@ -1,10 +1,10 @@
-//! The configurations of nodes that `docs/` shows are accepted.
+//! Checks that the node configuration examples in `docs/` are valid.
 
 use std::path::{Path, PathBuf};
 
 use barnabas_server::config::Settings;
 
-/// How files of clients begin.
+/// Prefixes that identify client configurations.
 const CLIENTS: [&str; 2] = ["security.protocol=", "sasl.mechanism="];
 
 #[test]
@@ -28,8 +28,8 @@ fn configurations_of_the_manual_are_accepted() {
     assert!(checked >= 10, "{checked} configurations");
 }
 
-/// The blocks of properties on a page.
+/// Extracts the `properties` code blocks of a page.
 fn blocks(page: &str) -> Vec<String> {
-    let begun = page.split("```properties\n").skip(1);
-    begun.filter_map(|rest| rest.split_once("```")).map(|(block, _)| block.to_owned()).collect()
+    let sections = page.split("```properties\n").skip(1);
+    sections.filter_map(|rest| rest.split_once("```")).map(|(block, _)| block.to_owned()).collect()
 }

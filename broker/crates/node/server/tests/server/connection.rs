@@ -1,4 +1,4 @@
-//! What a peer notices of connections: order, limits, patience, shutdown.
+//! Connection handling: ordering, limits, timeouts and shutdown.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,12 +19,12 @@ use tokio::time::timeout;
 
 use super::support::{listen, listen_with_tls, parts};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 struct Server {
     node: Arc<Node>,
     address: SocketAddr,
-    /// Of a listener that clients do not use.
+    /// The address of the inter-broker listener.
     internal: SocketAddr,
     stop: watch::Sender<bool>,
 }
@@ -52,13 +52,13 @@ struct Client {
 }
 
 impl Client {
-    async fn ask(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
+    async fn call(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
         self.stream.write_all(&request(version.min(4), correlation_id)).await.unwrap();
-        self.answer(version, correlation_id).await
+        self.receive(version, correlation_id).await
     }
 
-    async fn answer(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
-        let frame = timeout(PATIENCE, self.frame()).await.expect("an answer in time").unwrap();
+    async fn receive(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
+        let frame = timeout(TIMEOUT, self.frame()).await.expect("a response in time").unwrap();
         let mut decoder = Decoder::new(frame);
         let header = ResponseHeader::decode(&mut decoder, ApiKey::ApiVersions, version).unwrap();
         assert_eq!(header.correlation_id, correlation_id);
@@ -74,7 +74,7 @@ impl Client {
 
     /// Whether the broker closes the connection without sending another byte.
     async fn is_closed(&mut self) -> bool {
-        let read = timeout(PATIENCE, self.stream.read_u8()).await;
+        let read = timeout(TIMEOUT, self.stream.read_u8()).await;
         read.is_ok_and(|read| read.is_err())
     }
 }
@@ -87,7 +87,7 @@ fn request(version: i16, correlation_id: i32) -> Bytes {
     encode_request(version, correlation_id, Some("client"), &request).unwrap().bytes
 }
 
-/// A request with zeros behind it, which are ignored: `size` bytes without the length.
+/// A request padded with zeros to `size` bytes, excluding the length prefix.
 fn large_request(correlation_id: i32, size: usize) -> Vec<u8> {
     let mut frame = request(4, correlation_id).to_vec();
     frame.resize(4 + size, 0);
@@ -96,19 +96,19 @@ fn large_request(correlation_id: i32, size: usize) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn pipelined_requests_are_answered_in_order() {
+async fn responds_to_pipelined_requests_in_order() {
     let server = Server::start(Limits { max_in_flight: 4, ..Limits::default() });
     let mut client = server.connect().await;
     let mut requests = Vec::new();
     for id in 0..200 {
         requests.extend_from_slice(&request(3, id));
     }
-    // Cut at odd places: frames arrive in pieces and several at once.
+    // Split writes so that they do not align with frame boundaries.
     for piece in requests.chunks(37) {
         client.stream.write_all(piece).await.unwrap();
     }
     for id in 0..200 {
-        let response = client.answer(3, id).await;
+        let response = client.receive(3, id).await;
         assert_eq!(response.error_code, ErrorCode::NONE);
     }
 }
@@ -116,7 +116,7 @@ async fn pipelined_requests_are_answered_in_order() {
 #[tokio::test]
 async fn produce_is_advertised_from_version_0() {
     let server = Server::start(Limits::default());
-    let response = server.connect().await.ask(4, 1).await;
+    let response = server.connect().await.call(4, 1).await;
     let produce = response.api_keys.iter().find(|api| api.api_key == 0).unwrap();
     assert_eq!((produce.min_version, produce.max_version), (0, 13));
     let zero = |name| response.supported_features.iter().any(|f| f.name == name);
@@ -126,12 +126,12 @@ async fn produce_is_advertised_from_version_0() {
 #[tokio::test]
 async fn features_that_may_be_at_level_0_are_hidden_from_older_clients() {
     let server = Server::start(Limits::default());
-    let response = server.connect().await.ask(3, 1).await;
+    let response = server.connect().await.call(3, 1).await;
     assert!(response.supported_features.iter().all(|feature| feature.min_version > 0));
 }
 
 #[tokio::test]
-async fn bytes_behind_a_request_are_ignored() {
+async fn ignores_trailing_request_bytes() {
     let server = Server::start(Limits::default());
     let mut client = server.connect().await;
     let mut frame = request(4, 7).to_vec();
@@ -139,25 +139,25 @@ async fn bytes_behind_a_request_are_ignored() {
     let size = i32::try_from(frame.len() - 4).unwrap();
     frame[..4].copy_from_slice(&size.to_be_bytes());
     client.stream.write_all(&frame).await.unwrap();
-    assert_eq!(client.answer(4, 7).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.receive(4, 7).await.error_code, ErrorCode::NONE);
 }
 
 #[tokio::test]
-async fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
+async fn unsupported_api_versions_request_gets_v0_response() {
     let server = Server::start(Limits::default());
     let mut client = server.connect().await;
     let mut bytes = request(4, 9).to_vec();
     bytes[7] = 99;
     client.stream.write_all(&bytes).await.unwrap();
-    let response = client.answer(0, 9).await;
+    let response = client.receive(0, 9).await;
     assert_eq!(response.error_code, ErrorCode::UNSUPPORTED_VERSION);
     assert_eq!(response.api_keys.len(), 1);
     assert_eq!(response.api_keys[0].max_version, 4);
-    assert_eq!(client.ask(4, 10).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.call(4, 10).await.error_code, ErrorCode::NONE);
 }
 
 #[tokio::test]
-async fn frames_with_absurd_lengths_and_unknown_apis_close_the_connection() {
+async fn invalid_length_or_unknown_api_closes_connection() {
     let server = Server::start(Limits { max_frame_bytes: 1000, ..Limits::default() });
     let unknown_api = [0, 0, 0, 10, 0x7f, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
     let prefixes: [&[u8]; 4] = [&[0x7f, 255, 255, 255], &[255; 4], &[0, 0, 3, 233], &unknown_api];
@@ -172,36 +172,36 @@ async fn frames_with_absurd_lengths_and_unknown_apis_close_the_connection() {
 async fn connections_beyond_the_limit_of_an_address_are_closed() {
     let server = Server::start(Limits { max_connections_per_ip: 2, ..Limits::default() });
     let (mut first, mut second) = (server.connect().await, server.connect().await);
-    first.ask(3, 1).await;
-    second.ask(3, 1).await;
+    first.call(3, 1).await;
+    second.call(3, 1).await;
     assert!(server.connect().await.is_closed().await);
     drop(first);
-    // The place is free as soon as the broker has seen the end of the first connection.
+    // The slot is released once the broker detects the disconnect.
     let wait = async {
         while server.node.connections.admission.connections() > 1 {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, wait).await.unwrap();
-    server.connect().await.ask(3, 2).await;
+    timeout(TIMEOUT, wait).await.unwrap();
+    server.connect().await.call(3, 2).await;
 }
 
 #[tokio::test]
-async fn brokers_get_in_when_clients_have_taken_every_place() {
+async fn brokers_can_connect_at_client_connection_limit() {
     let limits = Limits { max_connections: 2, max_connections_per_ip: 2, ..Limits::default() };
     let server = Server::start(limits);
     let mut clients = [server.connect().await, server.connect().await];
     for client in &mut clients {
-        client.ask(3, 1).await;
+        client.call(3, 1).await;
     }
     assert!(server.connect().await.is_closed().await);
     let mut brokers = Vec::new();
     for _ in 0..3 {
         let mut broker = server.connect_as_broker().await;
-        broker.ask(3, 1).await;
+        broker.call(3, 1).await;
         brokers.push(broker);
     }
-    // They take no place of a client either.
+    // Broker connections do not use client slots.
     let [_first, second] = clients;
     drop(second);
     let wait = async {
@@ -209,8 +209,8 @@ async fn brokers_get_in_when_clients_have_taken_every_place() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, wait).await.unwrap();
-    server.connect().await.ask(3, 2).await;
+    timeout(TIMEOUT, wait).await.unwrap();
+    server.connect().await.call(3, 2).await;
 }
 
 #[tokio::test]
@@ -218,7 +218,7 @@ async fn idle_connections_are_closed() {
     let idle = Duration::from_millis(100);
     let server = Server::start(Limits { max_idle: idle, ..Limits::default() });
     let mut client = server.connect().await;
-    client.ask(3, 1).await;
+    client.call(3, 1).await;
     assert!(client.is_closed().await);
 }
 
@@ -243,10 +243,10 @@ async fn a_request_that_trickles_closes_its_connection() {
             pause.tick().await;
         }
     };
-    timeout(PATIENCE, trickle).await.expect("the broker hangs up");
+    timeout(TIMEOUT, trickle).await.expect("the broker disconnects");
 }
 
-/// TLS with a certificate that nobody looks at.
+/// TLS with a self-signed certificate that clients do not verify.
 pub(super) fn encryption(is_optional: bool) -> Encryption {
     let key = KeyPair::generate().unwrap();
     let params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
@@ -262,44 +262,44 @@ pub(super) fn encryption(is_optional: bool) -> Encryption {
 
 #[tokio::test]
 async fn a_tls_handshake_that_never_ends_closes_its_connection() {
-    let patience = Duration::from_millis(100);
-    let server = Server::start(Limits { max_handshake: patience, ..Limits::default() });
+    let limit = Duration::from_millis(100);
+    let server = Server::start(Limits { max_handshake: limit, ..Limits::default() });
     for is_optional in [false, true] {
         let address = listen_with_tls(&server.node, encryption(is_optional), &server.stop);
         // Nothing at all, and the beginning of a ClientHello.
-        for begun in [&[][..], &[22, 3, 1, 2, 0, 1]] {
+        for prefix in [&[][..], &[22, 3, 1, 2, 0, 1]] {
             let mut client = Client { stream: TcpStream::connect(address).await.unwrap() };
-            client.stream.write_all(begun).await.unwrap();
-            assert!(client.is_closed().await, "after {begun:?}, {is_optional}");
+            client.stream.write_all(prefix).await.unwrap();
+            assert!(client.is_closed().await, "after {prefix:?}, {is_optional}");
         }
     }
 }
 
 #[tokio::test]
-async fn half_requests_share_one_memory_and_keep_nobody_else_from_it() {
+async fn partial_requests_share_memory_budget_without_starving_others() {
     let server = Server::start(Limits::default());
     let large = large_request(1, 50 << 20);
     let (mut first, mut second) = (server.connect().await, server.connect().await);
     first.stream.write_all(&large[..25 << 20]).await.unwrap();
-    // What is not read fills the buffers between us.
+    // Unread data fills the socket buffers.
     let blocked = timeout(Duration::from_millis(500), second.stream.write_all(&large)).await;
-    assert!(blocked.is_err(), "more is read than there is memory for");
+    assert!(blocked.is_err(), "the broker read beyond its memory budget");
     assert!(server.node.connections.client_memory.used() <= 100 << 20);
     for size in [100, 60_000, 1 << 20] {
         let mut other = server.connect().await;
         other.stream.write_all(&large_request(2, size)).await.unwrap();
-        other.answer(4, 2).await;
+        other.receive(4, 2).await;
     }
     drop((first, second));
     let mut third = server.connect().await;
     third.stream.write_all(&large).await.unwrap();
-    third.answer(4, 1).await;
+    third.receive(4, 1).await;
     assert_eq!(server.node.connections.client_memory.used(), 0);
 }
 
 #[tokio::test]
-async fn who_stalls_makes_way_for_others_that_need_the_memory() {
-    let stall = PATIENCE / 2;
+async fn closes_stalled_connection_early_under_memory_pressure() {
+    let stall = TIMEOUT / 2;
     let server = Server::start(Limits { max_stall: stall, ..Limits::default() });
     let large = large_request(1, 50 << 20);
     let (mut first, mut second) = (server.connect().await, server.connect().await);
@@ -309,38 +309,38 @@ async fn who_stalls_makes_way_for_others_that_need_the_memory() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, taken).await.unwrap();
+    timeout(TIMEOUT, taken).await.unwrap();
     let served = async {
         second.stream.write_all(&large).await.unwrap();
-        second.answer(4, 1).await;
+        second.receive(4, 1).await;
     };
-    timeout(stall, served).await.expect("sooner than if nobody waited");
+    timeout(stall, served).await.expect("served before the normal stall timeout");
     assert!(first.is_closed().await);
 }
 
 #[tokio::test]
-async fn who_does_not_read_is_not_read_from() {
-    // Who is busy with what it has may take longer than somebody who sends a request.
+async fn applies_backpressure_to_client_that_does_not_read() {
+    // `max_stall` limits slow senders, not slow readers.
     let max_stall = Duration::from_millis(300);
     let server = Server::start(Limits { max_unsent_bytes: 10_000, max_stall, ..Limits::default() });
     let mut client = server.connect().await;
     let one = request(3, 7);
     let mut sent = 0;
-    // Ends when nobody takes the requests any more: all buffers between us are full.
+    // Write until the broker stops reading and the socket buffers are full.
     while let Ok(written) =
         timeout(Duration::from_millis(500), client.stream.write(&one[sent % one.len()..])).await
     {
         sent += written.unwrap();
-        assert!(sent < 100 << 20, "the broker reads on without being read from");
+        assert!(sent < 100 << 20, "the broker applied no backpressure");
     }
-    // The last request may be cut: what was sent whole is answered.
+    // The last request may be partial. Every complete request gets a response.
     for _ in 0..sent / one.len() {
-        client.answer(3, 7).await;
+        client.receive(3, 7).await;
     }
 }
 
 #[tokio::test]
-async fn an_honest_client_goes_on_among_a_thousand_idle_ones() {
+async fn serves_client_among_thousand_idle_connections() {
     let server = Server::start(Limits::default());
     let mut idle = Vec::new();
     for index in 0..1000 {
@@ -353,19 +353,19 @@ async fn an_honest_client_goes_on_among_a_thousand_idle_ones() {
     }
     let mut client = server.connect().await;
     for id in 0..100 {
-        assert_eq!(client.ask(3, id).await.error_code, ErrorCode::NONE);
+        assert_eq!(client.call(3, id).await.error_code, ErrorCode::NONE);
     }
     assert_eq!(server.node.connections.admission.connections(), 1001);
 }
 
 #[tokio::test]
-async fn shutdown_answers_what_was_asked_and_closes() {
+async fn shutdown_closes_connections_and_listener() {
     let server = Server::start(Limits::default());
     let mut client = server.connect().await;
-    client.ask(3, 1).await;
+    client.call(3, 1).await;
     server.stop.send(true).unwrap();
     assert!(client.is_closed().await);
-    let refused = timeout(PATIENCE, async {
+    let refused = timeout(TIMEOUT, async {
         while TcpStream::connect(server.address).await.is_ok() {
             tokio::task::yield_now().await;
         }
@@ -386,9 +386,9 @@ async fn the_limit_of_an_address_applies_to_clients_on_the_inter_broker_listener
         [(metadata.clone(), true), (metadata, false), (fetch(-1), false), (fetch(2), true)]
     {
         let mut peer = server.connect_as_broker().await;
-        assert_eq!(peer.ask(4, 0).await.error_code, ErrorCode::NONE);
+        assert_eq!(peer.call(4, 0).await.error_code, ErrorCode::NONE);
         peer.stream.write_all(&frame).await.unwrap();
-        let response = timeout(PATIENCE, peer.frame()).await.expect("a response or the end");
+        let response = timeout(TIMEOUT, peer.frame()).await.expect("a response or the end");
         assert_eq!(response.is_ok(), is_served, "connection {}", open.len());
         open.push(peer);
     }

@@ -1,4 +1,4 @@
-//! A broker with several log directories, of which some fail or are full.
+//! Brokers with multiple log directories, including failed and full directories.
 
 mod full;
 mod loss;
@@ -22,7 +22,7 @@ use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
-use super::support::{Alone, PATIENCE};
+use super::support::{StandaloneBroker, TIMEOUT};
 
 const DIRS: [&str; 2] = ["/a", "/b"];
 
@@ -31,15 +31,15 @@ fn id(index: usize) -> Uuid {
 }
 
 struct Broker {
-    alone: Alone,
+    inner: StandaloneBroker,
     disk: SimDisk,
 }
 
 impl Deref for Broker {
-    type Target = Alone;
+    type Target = StandaloneBroker;
 
-    fn deref(&self) -> &Alone {
-        &self.alone
+    fn deref(&self) -> &StandaloneBroker {
+        &self.inner
     }
 }
 
@@ -48,17 +48,17 @@ impl Broker {
         Self::start_on(disk, &DIRS).await
     }
 
-    /// With some of the directories only.
+    /// Starts a broker on the given log directories.
     async fn start_on(disk: SimDisk, paths: &[&str]) -> Self {
         let (shared, clock) = (Arc::new(disk.clone()), Arc::new(SystemClock::default()));
         let metadata = MetadataOptions::alone(shared, clock, "/metadata".into(), id(0));
         let dirs = paths.iter().enumerate().map(|(index, path)| (Path::new(*path), id(index)));
         let dirs: Vec<_> = dirs.collect();
-        Self { alone: Alone::start(&dirs, metadata).await, disk }
+        Self { inner: StandaloneBroker::start(&dirs, metadata).await, disk }
     }
 
     async fn create(&self, name: &str, partitions: i32) {
-        assert_eq!(self.alone.create(name, partitions).await, ErrorCode::NONE);
+        assert_eq!(self.inner.create(name, partitions).await, ErrorCode::NONE);
     }
 
     /// A partition in the directory.
@@ -90,7 +90,7 @@ impl Broker {
         })
     }
 
-    /// The watch of a reader at the end of a partition.
+    /// Registers a watch at the end of the partition, as an idle reader does.
     fn watch(replica: &Replica) -> Arc<Watch> {
         let (watch, read) = (Arc::default(), Self::read(replica).unwrap());
         assert!(replica.watch((&watch, LinePlace::default()), None, read.end_offset, &read));
@@ -103,7 +103,7 @@ impl Broker {
     }
 
     async fn stop(self) {
-        self.alone.stop().await;
+        self.inner.stop().await;
     }
 }
 
@@ -112,7 +112,7 @@ fn code<T>(result: Result<T, Fault>) -> ErrorCode {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
+async fn directory_failure_affects_only_its_partitions() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let (bad, good) = (broker.in_dir("/a"), broker.in_dir("/b"));
@@ -133,21 +133,21 @@ async fn a_failed_directory_takes_its_partitions_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn readers_of_an_idle_partition_learn_that_its_directory_has_failed() {
+async fn directory_failure_wakes_idle_readers() {
     let broker = Broker::start_on(SimDisk::new(1), &DIRS[..1]).await;
     broker.create("t", 2).await;
     let all = broker.node.replicas.partitions.all();
     let watch = Broker::watch(&all[0]);
     broker.fail("write", "/a/");
     assert_eq!(code(broker.produce(&all[1])), ErrorCode::KAFKA_STORAGE_ERROR);
-    tokio::time::timeout(PATIENCE, watch.changed()).await.unwrap();
+    tokio::time::timeout(TIMEOUT, watch.changed()).await.unwrap();
     assert_eq!(code(Broker::read(&all[0])), ErrorCode::KAFKA_STORAGE_ERROR);
     broker.disk.heal();
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn readers_of_an_idle_partition_learn_of_a_start_that_moved_in_a_call_that_failed() {
+async fn partially_failed_delete_records_wakes_idle_readers() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let replica = broker.in_dir("/a");
@@ -157,7 +157,7 @@ async fn readers_of_an_idle_partition_learn_of_a_start_that_moved_in_a_call_that
     broker.fail("write", "leader-epoch-checkpoint");
     assert_eq!(code(replica.delete_records(1)), ErrorCode::KAFKA_STORAGE_ERROR);
     assert_eq!(replica.log.start_offset(), 1);
-    tokio::time::timeout(PATIENCE, watch.changed()).await.unwrap();
+    tokio::time::timeout(TIMEOUT, watch.changed()).await.unwrap();
     broker.disk.heal();
     broker.stop().await;
 }
@@ -185,12 +185,12 @@ async fn a_sync_fails_if_the_directory_fails_before_it_starts() {
     broker.produce(&replica).unwrap();
     let dir = replica.dir();
     dir.take_offline(&std::io::Error::other("injected"));
-    assert_eq!(tokio::time::timeout(PATIENCE, dir.flush(replica.key, 1)).await, Ok(false));
+    assert_eq!(tokio::time::timeout(TIMEOUT, dir.flush(replica.key, 1)).await, Ok(false));
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_and_the_metadata_directory_are_not_done_without() {
+async fn failure_of_last_or_metadata_directory_is_fatal() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let soon = Duration::from_secs(10);
@@ -205,30 +205,30 @@ async fn the_last_and_the_metadata_directory_are_not_done_without() {
         Duration::from_millis(200),
         partitions.lost(Path::new("/metadata"), soon),
     );
-    assert!(never.await.is_err(), "one is left, and the controller knows");
+    assert!(never.await.is_err(), "one directory remains, and the failure was reported");
     broker.fail("write", "/b/");
     assert!(broker.produce(&broker.in_dir("/b")).is_err());
     assert_eq!(partitions.lost(Path::new("/metadata"), soon).await, DirectoryFailure::All);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_volume_refuses_records_until_there_is_space() {
+async fn a_full_volume_rejects_records_until_there_is_space() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let replica = broker.in_dir("/a");
     broker.disk.limit_capacity(400_000);
     let mut accepted = 0;
-    let refused = loop {
+    let rejected = loop {
         match broker.produce(&replica) {
             Ok(_) => accepted += 1,
             Err(fault) => break fault,
         }
     };
-    assert!(matches!(refused, Fault::NoSpace), "{refused}");
-    assert_eq!(refused.code(), ErrorCode::KAFKA_STORAGE_ERROR);
+    assert!(matches!(rejected, Fault::NoSpace), "{rejected}");
+    assert_eq!(rejected.code(), ErrorCode::KAFKA_STORAGE_ERROR);
     assert!(replica.dir().is_full() && !replica.is_offline());
     assert!(Broker::read(&replica).unwrap().range.is_some());
-    // The metadata has its reserve.
+    // The metadata log has reserved space.
     broker.create("more", 2).await;
     broker.disk.limit_capacity(1 << 30);
     broker.produce(&replica).unwrap();
@@ -243,11 +243,11 @@ async fn a_follower_stores_committed_offsets_on_a_full_volume() {
     broker.create("t", 2).await;
     broker.create("__consumer_offsets", 1).await;
     broker.disk.limit_capacity(400_000);
-    let of = |topic: &str| {
+    let replica_of = |topic: &str| {
         let image = broker.node.cluster.image.load();
         broker.node.replicas.partitions.named(&image, topic, 0).unwrap()
     };
-    let (records, offsets) = (of("t"), of("__consumer_offsets"));
+    let (records, offsets) = (replica_of("t"), replica_of("__consumer_offsets"));
     while broker.produce(&records).is_ok() {}
     let batch = Broker::batch(1000);
     let store = |replica: &Replica| replica.store(&batch, 0, broker.node.clock.as_ref());
@@ -257,7 +257,7 @@ async fn a_follower_stores_committed_offsets_on_a_full_volume() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_could_not_be_synced_for_want_of_space_is_synced_later() {
+async fn retries_sync_after_disk_full() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/a");
@@ -270,13 +270,13 @@ async fn what_could_not_be_synced_for_want_of_space_is_synced_later() {
     assert!(!replica.dir().flush(replica.key, 20).await);
     assert!(replica.log.recovery_point() < 20 && !replica.is_offline());
     broker.disk.heal();
-    // Nobody asks again.
+    // The sync is retried without another flush call.
     broker.until(|_| replica.log.recovery_point() == 20).await;
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_partition_that_found_no_space_is_opened_when_there_is_some() {
+async fn retries_opening_partition_after_disk_full() {
     let broker = Broker::start(SimDisk::new(1)).await;
     let kind = FaultKind::Full;
     for path in ["/a/t-", "/b/t-"] {
@@ -293,7 +293,7 @@ async fn a_partition_that_found_no_space_is_opened_when_there_is_some() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_controller_learns_where_replicas_are() {
+async fn reports_replica_directories_to_controller() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     for replica in broker.node.replicas.partitions.all() {
@@ -330,7 +330,7 @@ impl Broker {
         .await;
     }
 
-    /// Directories whose names begin like the partition's.
+    /// Lists the directories prefixed with the partition's name.
     fn directories(&self, path: &str, replica: &Replica) -> Vec<String> {
         let name = partition_of(replica).directory();
         let entries = self.disk.list(Path::new(path)).unwrap();
@@ -373,7 +373,7 @@ async fn a_replica_moves_to_another_directory_while_it_is_written() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_move_that_a_crash_interrupted_goes_on() {
+async fn resumes_move_after_crash() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/a");
@@ -391,7 +391,7 @@ async fn a_move_that_a_crash_interrupted_goes_on() {
     let broker = Broker::start(disk.clone()).await;
     assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.stop().await;
-    assert!(disk.metadata(&copy).unwrap().is_some(), "it may be all that is left");
+    assert!(disk.metadata(&copy).unwrap().is_some(), "the future replica may be the only copy");
     disk.heal();
     let broker = Broker::start(disk.restart(CrashKind::Kill, 1)).await;
     let replica = broker.node.replicas.partitions.get(&key).unwrap();
@@ -426,7 +426,7 @@ fn absent(path: &'static str) -> DiskFault {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_that_the_controller_knows_of_stands_in_for_a_log_that_is_lost() {
+async fn promotes_assigned_future_replica_if_log_is_lost() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/b");
@@ -443,7 +443,7 @@ async fn a_copy_that_the_controller_knows_of_stands_in_for_a_log_that_is_lost() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_topic_that_is_made_again_does_not_suffer_from_a_log_that_was_damaged() {
+async fn recreated_topic_is_unaffected_by_corrupt_old_log() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 1).await;
     let replica = broker.node.replicas.partitions.all().pop().unwrap();
@@ -465,7 +465,7 @@ async fn a_topic_that_is_made_again_does_not_suffer_from_a_log_that_was_damaged(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_topic_that_is_made_again_does_not_take_over_a_log_that_could_not_be_removed() {
+async fn recreated_topic_does_not_reuse_undeleted_log() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     broker.create("t", 1).await;
     let earlier = broker.in_dir("/a");
@@ -490,7 +490,7 @@ async fn a_topic_that_is_made_again_does_not_take_over_a_log_that_could_not_be_r
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_may_be_in_an_absent_directory_is_not_made_anew() {
+async fn does_not_recreate_replica_of_offline_directory() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let (lost, kept) = (broker.in_dir("/b"), broker.in_dir("/a"));
@@ -512,7 +512,7 @@ async fn what_may_be_in_an_absent_directory_is_not_made_anew() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_only_copy_waits_for_the_directory_that_was_taken_away() {
+async fn sole_replica_stays_offline_until_its_directory_returns() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/b");
@@ -528,7 +528,7 @@ async fn the_only_copy_waits_for_the_directory_that_was_taken_away() {
     };
     broker.until(|image| leader(image, key.partition) == -1).await;
     assert_eq!(leader(&broker.node.cluster.image.load(), 1 - key.partition), 1);
-    // What could not be opened is tried again now and then.
+    // Simulate the periodic retry of partitions that failed to open.
     let (partitions, image) =
         (&broker.node.replicas.partitions, broker.node.cluster.image.load_full());
     partitions.apply(&image, &partitions.failed_changes()).await;
@@ -541,7 +541,7 @@ async fn the_only_copy_waits_for_the_directory_that_was_taken_away() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_directories_of_a_partition_the_assigned_one_counts() {
+async fn prefers_assigned_directory_for_duplicate_partition() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/b");
@@ -584,7 +584,7 @@ async fn a_recovery_point_beyond_the_end_of_a_log_is_lowered_at_the_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_gap_that_a_killed_kafka_left_is_below_the_recovery_point_from_the_start() {
+async fn startup_moves_recovery_point_past_kafka_compaction_gap() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     let configs = [("cleanup.policy", "compact"), ("segment.index.bytes", "1200")];
     assert_eq!(broker.create_with("t", 1, &configs).await, ErrorCode::NONE);
@@ -608,6 +608,6 @@ async fn a_gap_that_a_killed_kafka_left_is_below_the_recovery_point_from_the_sta
     let path = Path::new("/a/recovery-point-offset-checkpoint");
     let mut stored = *b"0\n1\nt 0 0\n";
     broker.disk.open(path, OpenMode::Read).unwrap().read_at(&mut stored, 0).unwrap();
-    assert_eq!(&stored, b"0\n1\nt 0 3\n", "the next recovery would cut the log at the gap");
+    assert_eq!(&stored, b"0\n1\nt 0 3\n", "the next recovery would truncate the log at the gap");
     broker.stop().await;
 }

@@ -1,4 +1,4 @@
-//! Groups as clients see them: requests and answers as bytes, `__consumer_offsets` on a disk.
+//! Coordinator tests with encoded requests and `__consumer_offsets` on a simulated disk.
 
 mod broker;
 mod changes;

@@ -1,4 +1,4 @@
-//! A broker joins the cluster of its own controller, makes topics usable, leaves, and comes back.
+//! Registration, topic creation, shutdown and restart of a single-node cluster.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,33 +14,33 @@ use barnabas_server::lifecycle::{LifecycleError, Registration};
 use barnabas_storage::RealDisk;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::support::{Alone, registration};
+use super::support::{StandaloneBroker, registration};
 
 const DIR_ID: Uuid = Uuid([7; 16]);
 
-async fn start(dir: &Path) -> Alone {
+async fn start(dir: &Path) -> StandaloneBroker {
     start_with_snapshots_after(dir, u64::MAX).await
 }
 
-/// A broker that writes a snapshot of its metadata after so many bytes.
-async fn start_with_snapshots_after(dir: &Path, snapshot_bytes: u64) -> Alone {
+/// Starts a broker that takes a metadata snapshot every `snapshot_bytes`.
+async fn start_with_snapshots_after(dir: &Path, snapshot_bytes: u64) -> StandaloneBroker {
     let (disk, clock) = (Arc::new(RealDisk), Arc::new(SystemClock::default()));
     let metadata = MetadataOptions::alone(disk, clock, dir.to_path_buf(), DIR_ID);
     let metadata = MetadataOptions { snapshot_bytes, ..metadata };
-    let broker = Alone::start(&[(dir, DIR_ID)], metadata).await;
+    let broker = StandaloneBroker::start(&[(dir, DIR_ID)], metadata).await;
     assert_eq!(broker.node.monitoring.health.state(), BrokerState::Running);
     broker
 }
 
 /// Whether the broker leads the first partition of a topic.
-fn leads(broker: &Alone, topic: &str) -> bool {
+fn leads(broker: &StandaloneBroker, topic: &str) -> bool {
     let replica =
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), topic, 0);
     replica.is_some_and(|replica| replica.inspect(Partition::is_leader))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_topic_can_be_used_when_its_creation_is_answered() {
+async fn topic_is_usable_once_creation_returns() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     assert_eq!(broker.create("one", 2).await, ErrorCode::NONE);
@@ -49,7 +49,7 @@ async fn a_topic_can_be_used_when_its_creation_is_answered() {
     let held = broker.node.replicas.partitions.all();
     broker.delete("one").await;
     let leads = |replica: &Arc<Replica>| replica.inspect(Partition::is_leader);
-    assert!(!held.iter().any(leads), "who still holds a replica would wait for acknowledgements");
+    assert!(!held.iter().any(leads), "a stale replica handle would wait for acknowledgements");
     assert!(broker.node.cluster.image.load().topics.is_empty());
     assert!(broker.node.replicas.partitions.all().is_empty());
     broker.stop().await;
@@ -69,10 +69,10 @@ async fn a_broker_that_stopped_cleanly_leads_again_in_a_later_epoch() {
     broker.stop().await;
 }
 
-/// A topic that is made again after the last snapshot has the records of the second one, not of the
-/// one that the snapshot knows.
+/// A topic recreated after the last snapshot keeps its records, although the snapshot contains the
+/// old topic.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_topic_that_was_made_again_is_there_after_a_restart() {
+async fn recreated_topic_survives_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start_with_snapshots_after(dir.path(), 1).await;
     broker.create("t", 2).await;
@@ -80,7 +80,7 @@ async fn a_topic_that_was_made_again_is_there_after_a_restart() {
     let broker = start(dir.path()).await;
     broker.delete("t").await;
     broker.create("t", 2).await;
-    let replica = |broker: &Alone| {
+    let replica = |broker: &StandaloneBroker| {
         broker
             .node
             .replicas
@@ -99,12 +99,12 @@ async fn a_topic_that_was_made_again_is_there_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broker_whose_place_is_taken_leads_nothing_and_has_to_stop() {
+async fn replaced_broker_resigns_leadership_and_fails() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     broker.create("t", 2).await;
     assert!(leads(&broker, "t"));
-    // It stood still for a while, and another process with its id was started meanwhile.
+    // Simulate a pause during which another process registers with the same broker ID.
     let broker_epoch = broker.lifecycle.broker_epoch();
     let unreachable = Request::BrokerUnreachable { broker_id: 1, broker_epoch };
     broker.lifecycle.link().ask(unreachable).await.unwrap();

@@ -1,4 +1,4 @@
-//! Brokers in this process, as clients, other brokers and disks see them.
+//! Integration tests with in-process brokers.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! `docs/protocol.md` lists what is served, as it is.
+//! Checks `docs/protocol.md` against the route table.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use barnabas_server::api::ROUTES;
 use barnabas_wire::ApiKey;
 
 #[test]
-fn the_page_lists_what_is_served_and_nothing_else() {
+fn page_lists_exactly_the_served_apis() {
     let page = std::fs::read_to_string("../../../../docs/protocol.md").unwrap();
     let rows = rows(&page);
     let served: Vec<_> = ROUTES.iter().map(|route| route.key() as i16).collect();
@@ -28,7 +28,7 @@ fn the_page_lists_what_is_served_and_nothing_else() {
     }
 }
 
-/// The page says so. An API that is left out needs its reason there.
+/// The page makes this claim. Document any exception there.
 #[test]
 fn every_api_of_apache_kafka_is_served_in_all_stable_versions() {
     let served: Vec<_> = ROUTES.iter().map(|route| (route.key(), route.versions())).collect();

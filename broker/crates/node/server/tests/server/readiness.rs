@@ -1,4 +1,4 @@
-//! What the readiness of a running broker follows.
+//! Readiness of a running broker.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use barnabas_storage::SimDisk;
 use barnabas_wire::Uuid;
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 
-use super::support::Alone;
+use super::support::StandaloneBroker;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_response() {
@@ -17,7 +17,7 @@ async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_r
     let id = Uuid([7; 16]);
     let metadata = MetadataOptions::alone(disk, clock, "/metadata".into(), id);
     // This broker sends no heartbeats of its own once it runs.
-    let broker = Alone::start(&[(Path::new("/a"), id)], metadata).await;
+    let broker = StandaloneBroker::start(&[(Path::new("/a"), id)], metadata).await;
     assert!(broker.node.monitoring.health.is_ready());
     for want_fence in [true, false] {
         let request = BrokerHeartbeatRequest {

@@ -1,5 +1,4 @@
-//! The seams of access control and quotas, with every API of the table of routes; and what a
-//! connection has to do before it gets there.
+//! Authentication, authorization and quotas, across every API in the route table.
 
 mod absurd;
 mod access;

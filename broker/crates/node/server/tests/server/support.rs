@@ -1,4 +1,4 @@
-//! What the tests start: nodes in this process, whose metadata a real controller decides.
+//! Test fixtures: in-process nodes whose metadata is managed by a real controller.
 
 mod alone;
 mod connection;
@@ -18,7 +18,7 @@ use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::node::{Identity, NodeParts};
 
-pub(crate) use alone::{Alone, registration};
+pub(crate) use alone::{StandaloneBroker, registration};
 pub(crate) use connection::connection;
 pub(crate) use listener::{listen, listen_with_tls};
 pub(crate) use log::Log;
@@ -26,8 +26,8 @@ pub(crate) use member::Member;
 pub(crate) use page::Page;
 pub(crate) use quorum::{Quorum, TOKEN_SECRET};
 
-/// Longer than anything here takes on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+/// Generous enough for a busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Node 1 with Kafka's defaults and delegation tokens, and without log directories.
 pub(crate) fn parts() -> NodeParts {

@@ -17,24 +17,24 @@ use super::super::known::KeySource;
 use super::*;
 use crate::issuer::IssuerPolicy;
 
-/// An issuer in memory: what it answers, and what it was asked.
+/// An in-memory issuer that returns a fixed response and records requests.
 #[derive(Clone, Debug, Default)]
 struct Issuer {
-    answer: Arc<Mutex<String>>,
+    response: Arc<Mutex<String>>,
     requests: Arc<Mutex<Vec<String>>>,
     tls: Option<Arc<TlsListener>>,
 }
 
 impl Issuer {
-    fn answer(&self, status: &str, body: &str) {
+    fn set_response(&self, status: &str, body: &str) {
         let text = format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        *self.answer.lock().unwrap() = text;
+        *self.response.lock().unwrap() = text;
     }
 
     /// Publishes a key with this id, and no other.
     fn publish(&self, id: &str) {
         let key = format!(r#"{{"kty": "RSA", "kid": "{id}", "n": "AQAB", "e": "AQAB"}}"#);
-        self.answer("200 OK", &format!(r#"{{"keys": [{key}]}}"#));
+        self.set_response("200 OK", &format!(r#"{{"keys": [{key}]}}"#));
     }
 
     fn requests(&self) -> usize {
@@ -47,7 +47,8 @@ impl Dialer for Issuer {
         assert_eq!((host, port), ("localhost", if self.tls.is_some() { 443 } else { 80 }));
         let (near, far) = tokio::io::duplex(1 << 10);
         let tls = self.tls.clone();
-        let (answer, requests) = (self.answer.lock().unwrap().clone(), Arc::clone(&self.requests));
+        let (response, requests) =
+            (self.response.lock().unwrap().clone(), Arc::clone(&self.requests));
         tokio::spawn(async move {
             let mut far: Box<dyn Stream> = Box::new(far);
             if let Some(tls) = tls {
@@ -60,8 +61,8 @@ impl Dialer for Issuer {
                 request.push(far.read_u8().await.unwrap());
             }
             requests.lock().unwrap().push(String::from_utf8(request).unwrap());
-            // The client may have seen enough before the end.
-            let _ = far.write_all(answer.as_bytes()).await;
+            // The client may disconnect early.
+            let _ = far.write_all(response.as_bytes()).await;
             let _ = far.flush().await;
         });
         Box::pin(async { Ok(Box::new(near) as Box<dyn PeerStream>) })
@@ -100,8 +101,8 @@ fn with_tls(issuer: &Issuer, token_file: Option<PathBuf>, tls: Option<TlsSetting
     Endpoint::new(settings, keys, &machine).unwrap()
 }
 
-/// Whether the key of this id is known: it has signed none of the tokens that are shown here.
-fn knows(keys: &KnownKeys, id: &str) -> bool {
+/// Whether a key with this ID is loaded. Probes with a token that has an invalid signature.
+fn has_key(keys: &KnownKeys, id: &str) -> bool {
     let rules = TokenRules {
         audiences: Vec::new(),
         issuer: None,
@@ -118,23 +119,23 @@ fn knows(keys: &KnownKeys, id: &str) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_key_is_fetched_when_it_is_used_but_not_for_every_guess() {
+async fn unknown_key_triggers_rate_limited_refresh() {
     let issuer = Issuer::default();
     issuer.publish("a");
     let mut endpoint = endpoint(&issuer, None);
     let keys = Arc::clone(&endpoint.keys);
-    assert!(!knows(&keys, "a"));
+    assert!(!has_key(&keys, "a"));
     endpoint.refresh().await;
-    assert!(knows(&keys, "a"));
+    assert!(has_key(&keys, "a"));
     let running = tokio::spawn(endpoint.run());
     sleep(Duration::from_secs(60)).await;
     issuer.publish("b");
-    assert!(!knows(&keys, "b"));
+    assert!(!has_key(&keys, "b"));
     sleep(Duration::from_secs(1)).await;
-    assert!(knows(&keys, "b") && !knows(&keys, "a"));
+    assert!(has_key(&keys, "b") && !has_key(&keys, "a"));
     let before = issuer.requests();
     for guess in 0..50 {
-        assert!(!knows(&keys, &guess.to_string()));
+        assert!(!has_key(&keys, &guess.to_string()));
         sleep(Duration::from_millis(100)).await;
     }
     assert_eq!(issuer.requests(), before);
@@ -142,12 +143,12 @@ async fn a_new_key_is_fetched_when_it_is_used_but_not_for_every_guess() {
     assert_eq!(issuer.requests(), before + 1);
     issuer.publish("c");
     sleep(Duration::from_secs(3600)).await;
-    assert!(knows(&keys, "c"), "keys are fetched without a reason, too");
+    assert!(has_key(&keys, "c"), "keys are also refreshed periodically");
     running.abort();
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_issuer_that_fails_is_asked_again_and_the_old_keys_stay() {
+async fn failed_refresh_keeps_keys_and_retries() {
     let issuer = Issuer::default();
     issuer.publish("a");
     let mut endpoint = endpoint(&issuer, None);
@@ -161,29 +162,29 @@ async fn an_issuer_that_fails_is_asked_again_and_the_old_keys_stay() {
         ("200 OK", &big, "longer than"),
     ];
     for (status, body, reason) in failures {
-        issuer.answer(status, body);
+        issuer.set_response(status, body);
         endpoint.refresh().await;
         let failure = endpoint.failure.clone().expect(status);
         assert!(failure.contains(reason), "{failure}");
-        assert!(knows(&keys, "a"));
+        assert!(has_key(&keys, "a"));
     }
     issuer.publish("b");
     let running = tokio::spawn(endpoint.run());
-    // After four failures the pause is 8 s.
+    // The backoff is 8 s after four failures.
     sleep(Duration::from_secs(9)).await;
-    assert!(knows(&keys, "b"));
+    assert!(has_key(&keys, "b"));
     running.abort();
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_issuer_sees_the_token_that_is_in_the_file() {
+async fn sends_bearer_token_from_file() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("token");
     let issuer = Issuer::default();
     issuer.publish("a");
     let mut endpoint = endpoint(&issuer, Some(path.clone()));
     endpoint.refresh().await;
-    assert_eq!(issuer.requests(), 0, "there is no token to show");
+    assert_eq!(issuer.requests(), 0, "the token file does not exist");
     for token in ["one", "two"] {
         std::fs::write(&path, format!("{token}\n")).unwrap();
         endpoint.refresh().await;
@@ -192,15 +193,15 @@ async fn the_issuer_sees_the_token_that_is_in_the_file() {
     }
 }
 
-/// Writes an authority, and a key for a host that it vouches for.
+/// Writes a CA certificate, and a key and certificate for `host` signed by that CA.
 fn write_certificates(dir: &Path, host: &str) {
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
-    std::fs::write(dir.join("ca.pem"), authority.pem()).unwrap();
+    let ca = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
+    std::fs::write(dir.join("ca.pem"), ca.pem()).unwrap();
     let key = KeyPair::generate().unwrap();
     let params = CertificateParams::new(vec![host.to_owned()]).unwrap();
-    let certificate = params.signed_by(&key, &authority).unwrap();
+    let certificate = params.signed_by(&key, &ca).unwrap();
     std::fs::write(dir.join("key.pem"), key.serialize_pem() + &certificate.pem()).unwrap();
 }
 
@@ -213,22 +214,22 @@ fn settings(config: &str, file: &Path) -> TlsSettings {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_issuer_is_believed_only_with_a_certificate_for_its_host() {
+async fn verifies_issuer_certificate_and_host_name() {
     let [issuer, other, elsewhere] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     write_certificates(issuer.path(), "localhost");
     write_certificates(other.path(), "localhost");
     write_certificates(elsewhere.path(), "issuer.example.com");
-    for (shown, trusted, is_believed) in
+    for (presented, trusted, is_trusted) in
         [(&issuer, &issuer, true), (&issuer, &other, false), (&elsewhere, &elsewhere, false)]
     {
-        let key = settings("ssl.keystore.location", &shown.path().join("key.pem"));
+        let key = settings("ssl.keystore.location", &presented.path().join("key.pem"));
         let tls = Some(Arc::new(TlsListener::new(key).unwrap()));
         let issuer = Issuer { tls, ..Issuer::default() };
         issuer.publish("a");
         let tls = settings("ssl.truststore.location", &trusted.path().join("ca.pem"));
         let mut endpoint = with_tls(&issuer, None, Some(tls));
         endpoint.refresh().await;
-        assert_eq!(knows(&endpoint.keys, "a"), is_believed, "{:?}", endpoint.failure);
-        assert_eq!(issuer.requests(), usize::from(is_believed));
+        assert_eq!(has_key(&endpoint.keys, "a"), is_trusted, "{:?}", endpoint.failure);
+        assert_eq!(issuer.requests(), usize::from(is_trusted));
     }
 }

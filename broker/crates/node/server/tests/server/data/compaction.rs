@@ -24,14 +24,14 @@ fn record(server: &Server, key: &str, value: &str) -> Bytes {
     builder.build().to_bytes()
 }
 
-/// Offset and value of the records that a consumer gets, which goes on after each answer.
+/// Consumes to the end of the partition. Returns each record's offset and value.
 async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i64, String)> {
     let mut found = Vec::new();
     loop {
-        let response = client.ask(13, &fetch(&[(partition, offset)], 0, 0)).await;
-        let answer = &response.responses[0].partitions[0];
-        assert_eq!(answer.error_code, ErrorCode::NONE);
-        let records = answer.records.as_ref().and_then(|records| records.bytes().cloned());
+        let response = client.call(13, &fetch(&[(partition, offset)], 0, 0)).await;
+        let data = &response.responses[0].partitions[0];
+        assert_eq!(data.error_code, ErrorCode::NONE);
+        let records = data.records.as_ref().and_then(|records| records.bytes().cloned());
         let (records, before) = (records.unwrap_or_default(), offset);
         for batch in Batches::new(records) {
             let batch = batch.unwrap();
@@ -61,9 +61,9 @@ fn start_cleaner(server: &Server) {
     tokio::spawn(clean_logs(Arc::clone(partitions)));
 }
 
-async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
+async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     for _ in 0..2_000 {
-        if holds().await {
+        if condition().await {
             return;
         }
         tokio::time::sleep(Duration::from_millis(5)).await;
@@ -83,7 +83,7 @@ async fn consumers_get_the_newest_value_of_each_key_from_any_offset() {
     start_cleaner(&server);
     let checkpoint =
         server.node.replicas.partitions.dirs()[0].path.join("cleaner-offset-checkpoint");
-    until("the log is never compacted", async || checkpoint.exists()).await;
+    wait_until("the log is never compacted", async || checkpoint.exists()).await;
     let text = std::fs::read_to_string(checkpoint).unwrap();
     assert!(text.starts_with(&format!("0\n1\n{TOPIC} 0 ")), "{text}");
     let all = consume(&mut client, 0, 0).await;
@@ -98,7 +98,7 @@ async fn consumers_get_the_newest_value_of_each_key_from_any_offset() {
 }
 
 #[tokio::test]
-async fn a_log_that_cannot_be_read_holds_up_no_other() {
+async fn corrupt_log_does_not_block_compaction_of_others() {
     let server = Server::start(2, &COMPACTED).await;
     let mut client = server.connect().await;
     for number in 0..40 {
@@ -113,9 +113,11 @@ async fn a_log_that_cannot_be_read_holds_up_no_other() {
     bytes[70] ^= 1;
     std::fs::write(&log, bytes).unwrap();
     start_cleaner(&server);
-    until("the other one is never compacted", async || consume(&mut client, 1, 0).await.len() < 20)
-        .await;
-    until("the damaged log is never reported", async || {
+    wait_until("the intact log was not compacted", async || {
+        consume(&mut client, 1, 0).await.len() < 20
+    })
+    .await;
+    wait_until("the corrupt log was not reported", async || {
         server.node.replicas.partitions.cleaner.uncleanable() == 1
     })
     .await;

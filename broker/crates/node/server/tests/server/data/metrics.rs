@@ -1,4 +1,4 @@
-//! What dashboards find.
+//! Checks that the metrics used by dashboards are exported.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,8 +13,8 @@ use regex::Regex;
 
 use super::server::{Server, batch, fetch};
 
-/// What the dashboards that Strimzi brings for Kafka ask a broker for, the JVM's figures apart.
-const ASKED_FOR: &[&str] = &[
+/// The non-JVM broker metrics that Strimzi's Kafka dashboards query.
+const STRIMZI_METRICS: &[&str] = &[
     "kafka_cluster_partition_atminisr",
     "kafka_cluster_partition_replicascount",
     "kafka_cluster_partition_underminisr",
@@ -54,7 +54,7 @@ const ASKED_FOR: &[&str] = &[
     "process_open_fds",
 ];
 
-/// The metrics of nodes that the alerts and dashboards of the chart name.
+/// The node metrics that the chart's alerts and dashboards reference.
 fn named_in_the_chart() -> BTreeSet<String> {
     let chart = Path::new("../../../../charts/barnabas-operator");
     let dashboards = fs::read_dir(chart.join("dashboards")).unwrap();
@@ -72,30 +72,30 @@ fn named_in_the_chart() -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn everything_that_the_chart_asks_for_is_there() {
+async fn exports_all_metrics_used_by_chart() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
     server.node.monitoring.metrics.access.throttled("app", Duration::from_secs(1));
     let text = server.node.metrics();
-    let is_there = |name: &str| {
+    let is_exported = |name: &str| {
         let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
         text.lines().any(|line| line.starts_with(&family))
     };
     let named = named_in_the_chart();
     assert!(named.len() > 40, "the chart names metrics");
-    let missing: Vec<_> = named.iter().filter(|name| !is_there(name)).collect();
+    let missing: Vec<_> = named.iter().filter(|name| !is_exported(name)).collect();
     assert_eq!(missing, Vec::<&String>::new());
 }
 
 #[tokio::test]
-async fn everything_that_dashboards_ask_for_is_there() {
+async fn exports_all_metrics_used_by_strimzi_dashboards() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
     let text = server.node.metrics();
     let has = |start: &str| text.lines().any(|line| line.starts_with(start));
-    let missing: Vec<_> = ASKED_FOR
+    let missing: Vec<_> = STRIMZI_METRICS
         .iter()
         .filter(|name| !has(&format!("{name} ")) && !has(&format!("{name}{{")))
         .collect();
@@ -125,7 +125,7 @@ async fn errors_are_counted_by_api() {
 async fn the_local_time_of_a_fetch_ends_when_it_waits() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
-    client.ask(13, &fetch(&[(0, 0)], 1, 50)).await;
+    client.call(13, &fetch(&[(0, 0)], 1, 50)).await;
     let text = server.node.metrics();
     let sum = |name: &str| -> f64 {
         let start = format!("kafka_network_requestmetrics_{name}_sum{{request=\"Fetch\"}} ");
@@ -137,14 +137,14 @@ async fn the_local_time_of_a_fetch_ends_when_it_waits() {
 }
 
 #[tokio::test]
-async fn operators_see_which_software_is_connected() {
+async fn reports_client_software() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let request = ApiVersionsRequest {
         client_software_name: "java".to_owned(),
         client_software_version: "3.1.0".to_owned(),
     };
-    client.ask(3, &request).await;
+    client.call(3, &request).await;
     let expected = "kafka_server_socket_server_metrics_connections_software{\
          clientSoftwareName=\"java\",clientSoftwareVersion=\"3.1.0\",listener=\"PLAINTEXT\"} 1";
     assert!(server.node.metrics().lines().any(|line| line == expected));

@@ -31,7 +31,7 @@ async fn list(client: &mut Client, version: i16, timestamp: i64) -> (ErrorCode, 
     let topic = ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition] };
     let request =
         ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-    let response = client.ask(version, &request).await;
+    let response = client.call(version, &request).await;
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.offset, found.timestamp)
 }
@@ -40,13 +40,13 @@ async fn delete(client: &mut Client, offset: i64) -> (ErrorCode, i64) {
     let partition = DeleteRecordsPartition { partition_index: 0, offset };
     let topic = DeleteRecordsTopic { name: TOPIC.into(), partitions: vec![partition] };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 1000 };
-    let response = client.ask(2, &request).await;
+    let response = client.call(2, &request).await;
     let deleted = &response.topics[0].partitions[0];
     (deleted.error_code, deleted.low_watermark)
 }
 
 #[tokio::test]
-async fn the_ends_of_the_log_and_times_in_between() {
+async fn lists_earliest_latest_and_timestamp_offsets() {
     let (_server, mut client, start) = filled(&[]).await;
     let ok = ErrorCode::NONE;
     assert_eq!(list(&mut client, 7, -1).await, (ok, 20, -1));
@@ -58,12 +58,12 @@ async fn the_ends_of_the_log_and_times_in_between() {
     assert_eq!(list(&mut client, 11, -6).await, (ok, -1, -1));
     assert_eq!(list(&mut client, 7, start + 31).await, (ok, 8, start + 40));
     assert_eq!(list(&mut client, 7, start + 91).await, (ok, -1, -1));
-    // Before version 7 nobody knows -3.
+    // -3 (max timestamp) requires version 7.
     assert_eq!(list(&mut client, 6, -3).await.0, ErrorCode::UNSUPPORTED_VERSION);
 }
 
 #[tokio::test]
-async fn a_partition_that_is_named_twice_is_refused() {
+async fn rejects_duplicate_partition() {
     let server = Server::start(2, &[]).await;
     let mut client = server.connect().await;
     let partition = |partition_index| ListOffsetsPartition {
@@ -74,7 +74,7 @@ async fn a_partition_that_is_named_twice_is_refused() {
     let topic = |partitions| ListOffsetsTopic { name: TOPIC.into(), partitions };
     let topics = vec![topic(vec![partition(0), partition(1)]), topic(vec![partition(0)])];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
-    let response = client.ask(7, &request).await;
+    let response = client.call(7, &request).await;
     let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
     let codes: Vec<_> = partitions.map(|partition| partition.error_code).collect();
     let twice = ErrorCode::INVALID_REQUEST;
@@ -82,22 +82,22 @@ async fn a_partition_that_is_named_twice_is_refused() {
 }
 
 #[tokio::test]
-async fn an_epoch_ends_where_the_log_does() {
+async fn current_epoch_ends_at_log_end_offset() {
     let (_server, mut client, _) = filled(&[]).await;
     let partition = OffsetForLeaderPartition { leader_epoch: 0, ..Default::default() };
     let topic = OffsetForLeaderTopic { topic: TOPIC.into(), partitions: vec![partition] };
     let request = OffsetForLeaderEpochRequest { replica_id: -1, topics: vec![topic] };
-    let response = client.ask(4, &request).await;
+    let response = client.call(4, &request).await;
     let end = &response.topics[0].partitions[0];
     assert_eq!((end.error_code, end.leader_epoch, end.end_offset), (ErrorCode::NONE, 0, 20));
 }
 
 #[tokio::test]
-async fn deleted_records_are_gone_for_good() {
+async fn delete_records_advances_log_start_offset() {
     let (_server, mut client, _) = filled(&[]).await;
     assert_eq!(delete(&mut client, 7).await, (ErrorCode::NONE, 7));
     assert_eq!(list(&mut client, 7, -2).await, (ErrorCode::NONE, 7, -1));
-    let below = client.ask(13, &fetch(&[(0, 3)], 1, 0)).await;
+    let below = client.call(13, &fetch(&[(0, 3)], 1, 0)).await;
     let below = below.responses[0].partitions[0].error_code;
     assert_eq!(below, ErrorCode::OFFSET_OUT_OF_RANGE);
     assert_eq!(delete(&mut client, 21).await, (ErrorCode::OFFSET_OUT_OF_RANGE, -1));
@@ -106,20 +106,20 @@ async fn deleted_records_are_gone_for_good() {
 }
 
 #[tokio::test]
-async fn a_long_request_to_delete_records_is_answered_in_its_order() {
+async fn large_delete_records_response_keeps_request_order() {
     let (_server, mut client, _) = filled(&[]).await;
     let partition = |partition_index| DeleteRecordsPartition { partition_index, offset: 7 };
     let partitions = (0..2_500).rev().map(partition).collect();
     let topic = DeleteRecordsTopic { name: TOPIC.into(), partitions };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 10_000 };
-    let response = client.ask(2, &request).await;
-    let answers = response.topics[0].partitions.iter();
-    let answers = answers.map(|it| (it.partition_index, it.error_code, it.low_watermark));
+    let response = client.call(2, &request).await;
+    let results = response.topics[0].partitions.iter();
+    let results = results.map(|it| (it.partition_index, it.error_code, it.low_watermark));
     let expected = (0..2_500).rev().map(|index| match index {
         0 => (0, ErrorCode::NONE, 7),
         unknown => (unknown, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, -1),
     });
-    assert!(answers.eq(expected));
+    assert!(results.eq(expected));
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! What the page for developers shows of topics and records.
+//! Topics and records on the developer page.
 
 use barnabas_records::{BatchOptions, Codec};
 use barnabas_runtime::Clock;
@@ -18,8 +18,8 @@ async fn produce(server: &Server, codec: Codec, values: &[&[u8]]) {
     assert_eq!(produced.error_code, ErrorCode::NONE);
 }
 
-fn offsets(answer: &Value) -> Vec<i64> {
-    let records = answer["records"].as_array().unwrap().iter();
+fn offsets(response: &Value) -> Vec<i64> {
+    let records = response["records"].as_array().unwrap().iter();
     records.map(|record| record["offset"].as_i64().unwrap()).collect()
 }
 
@@ -44,7 +44,7 @@ async fn topics_and_their_newest_records_are_listed() {
 }
 
 #[tokio::test]
-async fn records_are_shown_up_to_a_number_and_a_size() {
+async fn limits_record_count_and_size() {
     let server = Server::start(1, &[]).await;
     let page = Page::of(&server.node).await;
     produce(&server, Codec::Zstd, &[b"a".as_slice(); 60]).await;
@@ -57,26 +57,26 @@ async fn records_are_shown_up_to_a_number_and_a_size() {
     let newest = page.json(RECORDS).await;
     assert_eq!(offsets(&newest), [62]);
     assert_eq!(newest["records"][0]["value"]["left_out"], 999_000);
-    // Small on the disk, and too large to be unpacked for a page.
+    // Small on disk, but exceeds the page's decompression limit.
     produce(&server, Codec::Gzip, &[&vec![0; 20 << 20]]).await;
     let newest = page.json(RECORDS).await;
     assert_eq!((offsets(&newest), &newest["is_partial"]), (vec![62, 61], &json!(true)));
 }
 
 #[tokio::test]
-async fn only_browsers_on_this_machine_and_no_other_site_get_an_answer() {
+async fn serves_only_local_same_origin_requests() {
     let server = Server::start(1, &[]).await;
     let page = Page::of(&server.node).await;
     assert!(page.address.ip().is_loopback());
     let own = format!("Host: {}", page.address);
     let own = own.as_str();
-    let document = page.ask("GET /", &[own, "Sec-Fetch-Site: cross-site"]).await;
+    let document = page.call("GET /", &[own, "Sec-Fetch-Site: cross-site"]).await;
     assert!(document.starts_with("HTTP/1.1 200"), "{document}");
     let (_, nonce) = document.split_once("script-src 'nonce-").unwrap();
     let nonce = nonce.split('\'').next().unwrap();
     assert!(document.contains(&format!("<script nonce=\"{nonce}\">")), "{document}");
-    let again = page.ask("GET /", &[own]).await;
-    assert!(!again.contains(nonce), "a script could know it beforehand");
+    let again = page.call("GET /", &[own]).await;
+    assert!(!again.contains(nonce), "the nonce was reused");
     for (request, headers, status) in [
         ("GET /", vec!["Host: example.com"], "403"),
         ("GET /", vec![], "403"),
@@ -85,10 +85,10 @@ async fn only_browsers_on_this_machine_and_no_other_site_get_an_answer() {
         ("GET /metrics", vec![own], "404"),
         ("POST /api/topics", vec![own, "Content-Length: 0"], "405"),
     ] {
-        let answer = page.ask(request, &headers).await;
-        assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{request}: {answer}");
+        let response = page.call(request, &headers).await;
+        assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{request}: {response}");
     }
-    let topics = page.ask("GET /api/topics", &[own]).await.to_lowercase();
+    let topics = page.call("GET /api/topics", &[own]).await.to_lowercase();
     assert!(topics.contains("cross-origin-resource-policy: same-origin"), "{topics}");
     assert!(!topics.contains("access-control-allow-origin"), "{topics}");
 }

@@ -14,7 +14,7 @@ fn plain(server: &Server, value: &[u8]) -> Bytes {
 }
 
 async fn stored(client: &mut Client, partition: i32) -> Bytes {
-    let response = client.ask::<FetchRequest>(12, &fetch(&[(partition, 0)], 1, 0)).await;
+    let response = client.call::<FetchRequest>(12, &fetch(&[(partition, 0)], 1, 0)).await;
     match response.responses[0].partitions[0].records.clone() {
         Some(Records::Inline(bytes)) => bytes,
         other => panic!("{other:?}"),
@@ -22,7 +22,7 @@ async fn stored(client: &mut Client, partition: i32) -> Bytes {
 }
 
 #[tokio::test]
-async fn offsets_follow_each_other_and_each_partition_has_its_own() {
+async fn assigns_consecutive_offsets_per_partition() {
     let server = Server::start(2, &[]).await;
     let mut client = server.connect().await;
     let now = server.clock.wall_ms();
@@ -35,7 +35,7 @@ async fn offsets_follow_each_other_and_each_partition_has_its_own() {
 }
 
 #[tokio::test]
-async fn what_is_stored_is_what_was_sent_but_for_offset_and_epoch() {
+async fn stores_batch_unchanged_except_offset_and_epoch() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let sent = plain(&server, b"value");
@@ -64,35 +64,36 @@ async fn pipelined_batches_of_an_idempotent_producer_are_appended_in_order() {
 }
 
 #[tokio::test]
-async fn a_repeated_batch_is_answered_as_the_first_time_and_a_gap_is_refused() {
+async fn deduplicates_retry_and_rejects_sequence_gap() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let now = server.clock.wall_ms();
-    let of = |base_sequence| {
+    let batch_at = |base_sequence| {
         let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
         batch(BatchOptions { producer, ..BatchOptions::default() }, now, &[b"x"])
     };
-    assert_eq!(client.produce(0, of(0)).await.base_offset, 0);
-    assert_eq!(client.produce(0, of(1)).await.base_offset, 1);
-    let repeated = client.produce(0, of(0)).await;
+    assert_eq!(client.produce(0, batch_at(0)).await.base_offset, 0);
+    assert_eq!(client.produce(0, batch_at(1)).await.base_offset, 1);
+    let repeated = client.produce(0, batch_at(0)).await;
     assert_eq!((repeated.error_code, repeated.base_offset), (ErrorCode::NONE, 0));
-    let gap = client.produce(0, of(3)).await;
+    let gap = client.produce(0, batch_at(3)).await;
     assert_eq!(gap.error_code, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
 #[tokio::test]
-async fn acks_0_gets_no_answer() {
+async fn acks_0_gets_no_response() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let silent = ProduceRequest { acks: 0, ..produce(0, plain(&server, b"first")) };
     client.send(9, &silent).await;
-    // The next answer belongs to the next request.
+    // The next response belongs to the next request.
     assert_eq!(client.produce(0, plain(&server, b"second")).await.base_offset, 1);
     let odd = ProduceRequest { acks: 2, ..produce(0, plain(&server, b"third")) };
-    let response = client.ask(9, &odd).await;
+    let response = client.call(9, &odd).await;
     let code = response.responses[0].partition_responses[0].error_code;
     assert_eq!(code, ErrorCode::INVALID_REQUIRED_ACKS);
-    // What fails ends the connection, after all that came before: the client looks for the leader.
+    // A failure with acks=0 closes the connection after the earlier responses, so that the client
+    // refreshes its metadata.
     let before = client.send(9, &produce(0, plain(&server, b"fourth"))).await;
     let elsewhere = ProduceRequest { acks: 0, ..produce(99, plain(&server, b"fifth")) };
     client.send(9, &elsewhere).await;
@@ -101,18 +102,18 @@ async fn acks_0_gets_no_answer() {
 }
 
 #[tokio::test]
-async fn refusals_say_why() {
+async fn invalid_batches_get_specific_errors() {
     let server = Server::start(1, &[("cleanup.policy", "compact")]).await;
     let mut client = server.connect().await;
     let now = server.clock.wall_ms();
     let mut builder = barnabas_records::BatchBuilder::new(BatchOptions::default());
     builder.append(now, Some(b"k"), None);
     builder.append(now, None, Some(b"v"));
-    let refused = client.produce(0, builder.build().to_bytes()).await;
-    assert_eq!(refused.error_code, ErrorCode::INVALID_RECORD);
-    assert_eq!(refused.base_offset, -1);
-    assert_eq!(refused.record_errors.len(), 1);
-    assert_eq!(refused.record_errors[0].batch_index, 1);
+    let rejected = client.produce(0, builder.build().to_bytes()).await;
+    assert_eq!(rejected.error_code, ErrorCode::INVALID_RECORD);
+    assert_eq!(rejected.base_offset, -1);
+    assert_eq!(rejected.record_errors.len(), 1);
+    assert_eq!(rejected.record_errors[0].batch_index, 1);
     let mut broken = plain(&server, b"value").to_vec();
     *broken.last_mut().unwrap() ^= 1;
     let corrupt = client.produce(0, broken.into()).await;
@@ -129,14 +130,14 @@ async fn zstd_needs_produce_version_7() {
     let mut client = server.connect().await;
     let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
     let request = produce(0, batch(options, server.clock.wall_ms(), &[b"value"]));
-    let old = client.ask(6, &request).await.responses[0].partition_responses[0].clone();
+    let old = client.call(6, &request).await.responses[0].partition_responses[0].clone();
     assert_eq!(old.error_code, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
-    let new = client.ask(7, &request).await.responses[0].partition_responses[0].clone();
+    let new = client.call(7, &request).await.responses[0].partition_responses[0].clone();
     assert_eq!(new.error_code, ErrorCode::NONE);
 }
 
 #[tokio::test]
-async fn the_topic_s_codec_and_clock_win() {
+async fn applies_topic_compression_and_timestamp_type() {
     let configs = [("compression.type", "gzip"), ("message.timestamp.type", "LogAppendTime")];
     let server = Server::start(1, &configs).await;
     let mut client = server.connect().await;
@@ -155,15 +156,15 @@ async fn topics_are_named_by_id_from_version_13() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let mut request = produce(0, plain(&server, b"value"));
-    let ok = client.ask(13, &request).await.responses[0].partition_responses[0].clone();
+    let ok = client.call(13, &request).await.responses[0].partition_responses[0].clone();
     assert_eq!(ok.error_code, ErrorCode::NONE);
     request.topic_data[0].topic_id = barnabas_wire::Uuid([3; 16]);
-    let unknown = client.ask(13, &request).await.responses[0].partition_responses[0].clone();
+    let unknown = client.call(13, &request).await.responses[0].partition_responses[0].clone();
     assert_eq!(unknown.error_code, ErrorCode::UNKNOWN_TOPIC_ID);
 }
 
 #[tokio::test]
-async fn flush_messages_1_syncs_before_the_answer() {
+async fn flush_messages_1_syncs_before_the_response() {
     let server = Server::start(1, &[("flush.messages", "1")]).await;
     let mut client = server.connect().await;
     let response = client.produce(0, plain(&server, b"value")).await;
@@ -173,14 +174,14 @@ async fn flush_messages_1_syncs_before_the_answer() {
 }
 
 #[tokio::test]
-async fn whoever_has_just_lost_a_partition_names_its_new_leader() {
+async fn former_leader_returns_new_leader() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
-    server.lose(0, 2).await;
+    server.lose_leadership(0, 2).await;
     let records = batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"]);
-    let refused =
-        client.ask(10, &produce(0, records)).await.responses[0].partition_responses[0].clone();
-    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
-    let leader = refused.current_leader;
+    let rejected =
+        client.call(10, &produce(0, records)).await.responses[0].partition_responses[0].clone();
+    assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    let leader = rejected.current_leader;
     assert_eq!((leader.leader_id, leader.leader_epoch), (2, 1));
 }

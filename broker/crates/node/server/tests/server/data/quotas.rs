@@ -1,4 +1,4 @@
-//! Clients that use more than they may.
+//! Client quota enforcement and metrics.
 
 use std::time::{Duration, Instant};
 
@@ -19,12 +19,12 @@ use barnabas_wire::{ErrorCode, Records, encode_request};
 use bytes::Bytes;
 
 use super::server::{Server, TOPIC, batch, fetch, produce};
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
-/// Sets a quota of every client id, or address; none removes it.
+/// Sets the default quota for client IDs or IP addresses. `None` removes it.
 fn set(server: &Server, key: &str, limit: Option<f64>) {
-    let is_of_address = key == quota::CONNECTION_CREATION_RATE;
-    let entity_type = if is_of_address { quota::IP } else { quota::CLIENT_ID };
+    let is_ip_quota = key == quota::CONNECTION_CREATION_RATE;
+    let entity_type = if is_ip_quota { quota::IP } else { quota::CLIENT_ID };
     let default = EntityData { entity_type: entity_type.into(), entity_name: None };
     let record = ClientQuotaRecord {
         entity: vec![default],
@@ -51,48 +51,48 @@ fn bytes(response: &FetchResponse) -> usize {
 }
 
 #[tokio::test]
-async fn who_produces_too_much_is_answered_at_once_and_then_not_heard_for_a_while() {
+async fn throttled_produce_responds_then_mutes_connection() {
     const WAIT: Duration = Duration::from_millis(200);
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let request = produce(0, records(&server));
     let size = encode_request(9, 1, Some("test"), &request).unwrap().bytes.len() - 4;
-    // The quota counts over ten seconds at least.
+    // The rate is measured over at least ten seconds.
     let limit = size as f64 / (Duration::from_secs(10) + WAIT).as_secs_f64();
     set(&server, quota::PRODUCER_BYTE_RATE, Some(limit));
     let started = Instant::now();
-    let response = client.ask(9, &request).await;
+    let response = client.call(9, &request).await;
     assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
     assert_eq!(u128::from(response.throttle_time_ms.unsigned_abs()), WAIT.as_millis());
-    let next = client.ask(12, &MetadataRequest::default()).await;
+    let next = client.call(12, &MetadataRequest::default()).await;
     assert!(started.elapsed() >= WAIT);
-    assert_eq!(next.throttle_time_ms, 0, "it has produced nothing");
+    assert_eq!(next.throttle_time_ms, 0, "Metadata does not use the produce quota");
 }
 
 #[tokio::test]
-async fn who_fetches_too_much_gets_no_records_until_it_may() {
+async fn throttled_fetch_returns_no_records() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     assert_eq!(client.produce(0, records(&server)).await.error_code, ErrorCode::NONE);
-    // One batch is more than the quota allows in its whole window: it is sent all the same.
+    // The first batch is sent even though it exceeds the quota for the entire window.
     set(&server, quota::CONSUMER_BYTE_RATE, Some(100.0));
     let request = FetchRequest { session_epoch: 0, ..fetch(&[(0, 0)], 1, 0) };
-    let first = client.ask(13, &request).await;
+    let first = client.call(13, &request).await;
     assert!(bytes(&first) > 5_000 && first.throttle_time_ms == 0, "{first:?}");
     let next = FetchRequest { session_id: first.session_id, session_epoch: 1, ..request.clone() };
-    let throttled = client.ask(13, &next).await;
+    let throttled = client.call(13, &next).await;
     assert_eq!((bytes(&throttled), throttled.error_code), (0, ErrorCode::NONE));
-    assert_eq!(throttled.session_id, first.session_id, "the session goes on");
+    assert_eq!(throttled.session_id, first.session_id, "the session is kept");
     assert!(throttled.throttle_time_ms > 1_000, "{throttled:?}");
     set(&server, quota::CONSUMER_BYTE_RATE, None);
     let mut client = server.connect().await;
     let next = FetchRequest { session_epoch: 2, topics: Vec::new(), ..next };
-    let response = client.ask(13, &next).await;
+    let response = client.call(13, &next).await;
     assert!(bytes(&response) > 5_000 && response.throttle_time_ms == 0, "{response:?}");
 }
 
-/// What the metrics say about the clients of these tests; none if they do not mention them.
-fn shown(server: &Server, name: &str) -> Option<f64> {
+/// Returns a quota metric of the test client, if exported.
+fn quota_metric(server: &Server, name: &str) -> Option<f64> {
     let start = format!("kafka_server_{name}{{client_id=\"test\",user=\"\"}} ");
     let text = server.node.metrics();
     let value = text.lines().find_map(|line| line.strip_prefix(&start));
@@ -100,51 +100,51 @@ fn shown(server: &Server, name: &str) -> Option<f64> {
 }
 
 #[tokio::test]
-async fn operators_see_who_produces_too_much() {
+async fn exports_produce_quota_metrics() {
     let server = Server::start(1, &[]).await;
     let request = produce(0, records(&server));
-    server.connect().await.ask(9, &request).await;
-    assert_eq!(shown(&server, "produce_byte_rate"), None, "there is no quota");
+    server.connect().await.call(9, &request).await;
+    assert_eq!(quota_metric(&server, "produce_byte_rate"), None, "there is no quota");
     set(&server, quota::PRODUCER_BYTE_RATE, Some(400.0));
-    let throttled = server.connect().await.ask(9, &request).await;
+    let throttled = server.connect().await.call(9, &request).await;
     assert!(throttled.throttle_time_ms > 0, "{throttled:?}");
     let waited_ms = f64::from(throttled.throttle_time_ms);
-    assert_eq!(shown(&server, "produce_throttle_time"), Some(waited_ms));
-    assert!(shown(&server, "produce_byte_rate") > Some(400.0));
-    assert_eq!(shown(&server, "fetch_throttle_time"), None, "there is no such quota");
+    assert_eq!(quota_metric(&server, "produce_throttle_time"), Some(waited_ms));
+    assert!(quota_metric(&server, "produce_byte_rate") > Some(400.0));
+    assert_eq!(quota_metric(&server, "fetch_throttle_time"), None, "there is no such quota");
     set(&server, quota::PRODUCER_BYTE_RATE, None);
-    assert_eq!(shown(&server, "produce_byte_rate"), None);
+    assert_eq!(quota_metric(&server, "produce_byte_rate"), None);
 }
 
 #[tokio::test]
-async fn operators_see_who_fetches_too_much_and_what_was_sent() {
+async fn exports_fetch_quota_metrics() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     assert_eq!(client.produce(0, records(&server)).await.error_code, ErrorCode::NONE);
     set(&server, quota::CONSUMER_BYTE_RATE, Some(100.0));
-    // The first answer counts as much as the quota allows in its window.
-    client.ask(13, &fetch(&[(0, 0)], 1, 0)).await;
-    assert_eq!(shown(&server, "fetch_throttle_time"), Some(0.0));
-    let throttled = client.ask(13, &fetch(&[(0, 0)], 1, 0)).await;
+    // The charge for the first response is capped at the quota for one window.
+    client.call(13, &fetch(&[(0, 0)], 1, 0)).await;
+    assert_eq!(quota_metric(&server, "fetch_throttle_time"), Some(0.0));
+    let throttled = client.call(13, &fetch(&[(0, 0)], 1, 0)).await;
     assert!(throttled.throttle_time_ms > 0, "{throttled:?}");
     let waited_ms = f64::from(throttled.throttle_time_ms);
-    assert_eq!(shown(&server, "fetch_throttle_time"), Some(waited_ms));
-    let sent = shown(&server, "fetch_byte_rate").unwrap();
-    assert!((50.0..150.0).contains(&sent), "{sent}: the second answer had no records");
+    assert_eq!(quota_metric(&server, "fetch_throttle_time"), Some(waited_ms));
+    let sent = quota_metric(&server, "fetch_byte_rate").unwrap();
+    assert!((50.0..150.0).contains(&sent), "{sent}: the second response had no records");
 }
 
 #[tokio::test]
-async fn operators_see_who_needs_too_much_time() {
+async fn exports_request_quota_metrics() {
     let server = Server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
-    let response = server.connect().await.ask(12, &MetadataRequest::default()).await;
+    let response = server.connect().await.call(12, &MetadataRequest::default()).await;
     assert_eq!(response.throttle_time_ms, 1_000);
-    assert_eq!(shown(&server, "request_throttle_time"), Some(1_000.0));
-    assert!(shown(&server, "request_request_time") > Some(0.0));
+    assert_eq!(quota_metric(&server, "request_throttle_time"), Some(1_000.0));
+    assert!(quota_metric(&server, "request_request_time") > Some(0.0));
 }
 
 #[tokio::test]
-async fn requests_that_are_sent_at_once_do_not_share_a_wait() {
+async fn pipelined_requests_are_throttled_separately() {
     let server = Server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
     let (mut client, request) = (server.connect().await, MetadataRequest::default());
@@ -160,17 +160,17 @@ async fn followers_are_not_throttled() {
     let server = Server::start(1, &[]).await;
     set(&server, quota::REQUEST_PERCENTAGE, Some(1e-9));
     let follower = FetchRequest { replica_id: 2, ..fetch(&[(0, 0)], 1, 0) };
-    let response = server.connect().await.ask(13, &follower).await;
+    let response = server.connect().await.call(13, &follower).await;
     assert_eq!(response.throttle_time_ms, 0);
     let unknown = FetchRequest { session_id: 7, session_epoch: 1, ..follower };
-    let refused = server.connect().await.ask(13, &unknown).await;
-    assert_eq!(refused.error_code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
-    assert_eq!(refused.throttle_time_ms, 0);
-    let consumer = server.connect().await.ask(13, &fetch(&[(0, 0)], 1, 0)).await;
-    assert_eq!(consumer.throttle_time_ms, 1_000, "a sample is the longest wait for request time");
+    let rejected = server.connect().await.call(13, &unknown).await;
+    assert_eq!(rejected.error_code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
+    assert_eq!(rejected.throttle_time_ms, 0);
+    let consumer = server.connect().await.call(13, &fetch(&[(0, 0)], 1, 0)).await;
+    assert_eq!(consumer.throttle_time_ms, 1_000, "request throttling is capped at one sample");
 }
 
-/// Creates a topic over a new connection; the error, and for how long the client is throttled.
+/// Creates a topic on a new connection. Returns the error code and throttle time.
 async fn create(server: &Server, version: i16, name: &str) -> (ErrorCode, i32) {
     let topic = CreatableTopic {
         name: name.into(),
@@ -180,21 +180,21 @@ async fn create(server: &Server, version: i16, name: &str) -> (ErrorCode, i32) {
     };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
-    let response = server.connect().await.ask(version, &request).await;
+    let response = server.connect().await.call(version, &request).await;
     (response.topics[0].error_code, response.throttle_time_ms)
 }
 
 #[tokio::test]
-async fn who_creates_too_many_partitions_is_refused_until_it_may_again() {
+async fn mutation_quota_rejects_topic_creation() {
     let server = Server::start(1, &[]).await;
     // One in 1,000 s.
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
-    assert_eq!(create(&server, 7, "first").await, (ErrorCode::NONE, 0), "the budget was whole");
+    assert_eq!(create(&server, 7, "first").await, (ErrorCode::NONE, 0), "the quota was unused");
     let (error, throttle_ms) = create(&server, 7, "second").await;
     assert_eq!(error, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
     assert!(throttle_ms > 0);
     assert!(server.node.cluster.image.load().topics.by_name("second").is_none());
-    // Clients that do not know this error are served, and wait.
+    // Older versions lack this error, so they succeed and are throttled.
     let (error, longer_ms) = create(&server, 5, "third").await;
     assert_eq!(error, ErrorCode::NONE);
     assert!(longer_ms > throttle_ms, "{longer_ms} after {throttle_ms}");
@@ -202,41 +202,41 @@ async fn who_creates_too_many_partitions_is_refused_until_it_may_again() {
     assert_eq!(create(&server, 7, "second").await, (ErrorCode::NONE, 0));
 }
 
-/// Gives [`TOPIC`] two partitions; answers as [`create`] does.
+/// Expands [`TOPIC`] to two partitions. Returns the error code and throttle time.
 async fn grow(server: &Server, version: i16) -> (ErrorCode, i32) {
     let topic = CreatePartitionsTopic { name: TOPIC.into(), count: 2, assignments: None };
     let request =
         CreatePartitionsRequest { topics: vec![topic], timeout_ms: 10_000, validate_only: false };
-    let response = server.connect().await.ask(version, &request).await;
+    let response = server.connect().await.call(version, &request).await;
     (response.results[0].error_code, response.throttle_time_ms)
 }
 
-/// Deletes [`TOPIC`]; answers as [`create`] does.
+/// Deletes [`TOPIC`]. Returns the error code and throttle time.
 async fn delete(server: &Server, version: i16) -> (ErrorCode, i32) {
     let request = DeleteTopicsRequest {
         topic_names: vec![TOPIC.into()],
         timeout_ms: 10_000,
         ..DeleteTopicsRequest::default()
     };
-    let response = server.connect().await.ask(version, &request).await;
+    let response = server.connect().await.call(version, &request).await;
     (response.responses[0].error_code, response.throttle_time_ms)
 }
 
 #[tokio::test]
-async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
+async fn mutation_quota_rejects_adding_and_deleting_partitions() {
     let server = Server::start(1, &[]).await;
     let partitions = || {
         let image = server.node.cluster.image.load();
         image.topics.by_name(TOPIC).map(|topic| topic.partitions.len())
     };
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
-    assert_eq!(create(&server, 7, "first").await, (ErrorCode::NONE, 0), "the budget was whole");
+    assert_eq!(create(&server, 7, "first").await, (ErrorCode::NONE, 0), "the quota was unused");
     for (error, throttle_ms) in [grow(&server, 3).await, delete(&server, 5).await] {
         assert_eq!(error, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
         assert!(throttle_ms > 0);
     }
     assert_eq!(partitions(), Some(1));
-    // Clients that do not know this error are served, and wait.
+    // Older versions lack this error, so they succeed and are throttled.
     let (error, throttle_ms) = grow(&server, 2).await;
     assert_eq!((error, partitions()), (ErrorCode::NONE, Some(2)));
     assert!(throttle_ms > 0);
@@ -245,46 +245,46 @@ async fn who_has_created_too_many_partitions_can_neither_add_nor_delete_any() {
     assert!(longer_ms > throttle_ms, "{longer_ms} after {throttle_ms}");
 }
 
-/// Asks for a missing topic. The controller decides only after the answer.
-async fn demand_late(server: &Server, name: &str) {
+/// Triggers topic auto-creation, delaying the controller until after the response.
+async fn auto_create_delayed(server: &Server, name: &str) {
     let topic = MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() };
-    let asked = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
+    let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
     let _paused = server.quorum.pause().await;
-    server.connect().await.ask(9, &asked).await;
+    server.connect().await.call(9, &request).await;
 }
 
 #[tokio::test]
-async fn a_topic_that_is_created_on_demand_counts_also_if_nobody_waits_for_it() {
+async fn background_auto_creation_uses_mutation_quota() {
     let server = Server::start(1, &[]).await;
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
-    demand_late(&server, "late").await;
+    auto_create_delayed(&server, "late").await;
     assert_eq!(create(&server, 7, "next").await.0, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
 }
 
 #[tokio::test]
-async fn a_topic_that_is_refused_after_the_answer_does_not_count() {
+async fn failed_auto_creation_refunds_mutation_quota() {
     let server = Server::start(1, &[]).await;
     assert_eq!(create(&server, 7, "a.b").await.0, ErrorCode::NONE);
     set(&server, quota::CONTROLLER_MUTATION_RATE, Some(1e-3));
-    // The controller refuses a name that differs from another only in this.
-    demand_late(&server, "a_b").await;
+    // The controller rejects this name, because it collides with `a.b`.
+    auto_create_delayed(&server, "a_b").await;
     let created = async {
         while create(&server, 7, "next").await.0 != ErrorCode::NONE {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, created).await.expect("the quota is free again");
+    tokio::time::timeout(TIMEOUT, created).await.expect("the quota is free again");
 }
 
 #[tokio::test]
-async fn who_connects_too_often_is_hung_up_on() {
+async fn connection_rate_quota_closes_connections() {
     let server = Server::start(1, &[]).await;
     // One in ten seconds.
     set(&server, quota::CONNECTION_CREATION_RATE, Some(0.1));
     let mut client = server.connect().await;
-    client.ask(12, &MetadataRequest::default()).await;
+    client.call(12, &MetadataRequest::default()).await;
     assert!(server.connect().await.is_closed().await);
-    client.ask(12, &MetadataRequest::default()).await;
+    client.call(12, &MetadataRequest::default()).await;
     set(&server, quota::CONNECTION_CREATION_RATE, None);
-    server.connect().await.ask(12, &MetadataRequest::default()).await;
+    server.connect().await.call(12, &MetadataRequest::default()).await;
 }

@@ -1,4 +1,4 @@
-//! A broker of one topic, and a client that speaks any version.
+//! A broker with one topic, and a client for any API version.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -71,8 +71,8 @@ impl Server {
         Self { node, clock, quorum, address, _member: member, _stop: stop, _dir: dir }
     }
 
-    /// Another broker leads a partition from now on, which clients cannot see yet.
-    pub(super) async fn lose(&self, partition_id: i32, leader: i32) {
+    /// Moves leadership of a partition without updating the metadata that clients see.
+    pub(super) async fn lose_leadership(&self, partition_id: i32, leader: i32) {
         let change = PartitionChangeRecord {
             partition_id,
             topic_id: TOPIC_ID,
@@ -98,7 +98,7 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) async fn ask<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
+    pub(super) async fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
         self.send(version, request).await;
         self.receive::<R>(version, self.correlation_id).await
     }
@@ -108,7 +108,7 @@ impl Client {
         self.send_while(version, request, async {}).await
     }
 
-    /// The same, with something that happens when half of it is sent.
+    /// Like [`Self::send`], but runs `meanwhile` after sending half of the frame.
     pub(super) async fn send_while<R: Request>(
         &mut self,
         version: i16,
@@ -134,12 +134,12 @@ impl Client {
         R::Response::decode(&mut decoder, version).unwrap()
     }
 
-    /// Waits until the broker hangs up; whether it did so without another word.
+    /// Whether the broker closes the connection without sending more data.
     pub(super) async fn is_closed(&mut self) -> bool {
         matches!(self.stream.read(&mut [0]).await, Ok(0) | Err(_))
     }
 
-    /// Hangs up without a word.
+    /// Closes the connection.
     pub(super) fn reset(self) {
         drop(self.stream);
     }
@@ -149,7 +149,7 @@ impl Client {
         partition: i32,
         records: Bytes,
     ) -> PartitionProduceResponse {
-        let response = self.ask(9, &produce(partition, records)).await;
+        let response = self.call(9, &produce(partition, records)).await;
         response.responses[0].partition_responses[0].clone()
     }
 }

@@ -1,4 +1,4 @@
-//! How the broker describes topics to clients.
+//! DescribeTopicPartitions.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_topic_partitions::{
@@ -8,7 +8,7 @@ use barnabas_wire::api::describe_topic_partitions::{
 use super::server::{Server, TOPIC};
 
 #[tokio::test]
-async fn a_name_that_no_topic_can_have_is_not_looked_for_again() {
+async fn distinguishes_invalid_from_unknown_topic() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let topic = |name: &str| TopicRequest { name: name.to_owned() };
@@ -18,13 +18,13 @@ async fn a_name_that_no_topic_can_have_is_not_looked_for_again() {
         response_partition_limit: 10,
         ..DescribeTopicPartitionsRequest::default()
     };
-    let response = client.ask(0, &request).await;
+    let response = client.call(0, &request).await;
     let codes: Vec<ErrorCode> = response.topics.iter().map(|topic| topic.error_code).collect();
     let expected = [ErrorCode::INVALID_TOPIC_EXCEPTION, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION];
     assert_eq!(codes, expected);
 }
 
-/// Asks page by page; returns the names and numbers of partitions of each topic on each page.
+/// Reads all pages. Returns the topic names and partition counts on each page.
 async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String, usize)>> {
     let server = Server::start(3, &[]).await;
     let mut client = server.connect().await;
@@ -33,7 +33,7 @@ async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String
         DescribeTopicPartitionsRequest { topics, response_partition_limit, cursor: None };
     let mut pages = Vec::new();
     loop {
-        let response = client.ask(0, &request).await;
+        let response = client.call(0, &request).await;
         let page = response.topics.into_iter();
         let page = page.map(|topic| (topic.name.unwrap_or_default(), topic.partitions.len()));
         pages.push(page.collect());
@@ -44,7 +44,7 @@ async fn pages(names: &[&str], response_partition_limit: i32) -> Vec<Vec<(String
 }
 
 #[tokio::test]
-async fn topics_that_are_missing_take_room_on_a_page_too() {
+async fn unknown_topics_count_toward_page_limit() {
     let entry = |name: &str, partitions| (name.to_owned(), partitions);
     let found = pages(&["c", "a", "b", TOPIC], 2).await;
     let expected = [

@@ -1,4 +1,4 @@
-//! A full volume: transactions end, and the controller is told.
+//! On a full volume, transactions still complete and the controller is notified.
 
 use barnabas_partitions::{Fault, Replica, Source, SpaceReport};
 use barnabas_records::{
@@ -9,7 +9,7 @@ use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::{Broker, id};
-use crate::support::PATIENCE;
+use crate::support::TIMEOUT;
 
 fn data(base_offset: i64) -> EncodedBatch {
     let producer = ProducerFields { id: 7, epoch: 0, base_sequence: 0 };
@@ -19,7 +19,7 @@ fn data(base_offset: i64) -> EncodedBatch {
     builder.build()
 }
 
-/// An abort marker, so much later than the data that it rolls the segment.
+/// An abort marker whose timestamp is late enough to roll the segment.
 fn marker(base_offset: i64) -> EncodedBatch {
     let producer = ProducerFields { id: 7, epoch: 0, base_sequence: -1 };
     let options = BatchOptions { base_offset, producer, transactional: true, ..options() };
@@ -59,7 +59,7 @@ async fn a_leader_appends_a_marker_on_a_full_volume() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     assert_eq!(broker.create_with("t", 1, &[("segment.ms", "1000")]).await, ErrorCode::NONE);
     let replica = broker.in_dir("/a");
-    // Before the first append, which learns how much space there is.
+    // Set the limit before the first append, which reads the free space.
     broker.disk.limit_capacity(400_000);
     broker.append(&replica, data(0), Origin::Replication).unwrap();
     broker.fill().await;
@@ -101,7 +101,7 @@ async fn the_space_report_follows_the_volume_without_appends() {
     let until = async |expected: SpaceReport| {
         let reported =
             async { while broker.node.replicas.partitions.space_report().await != expected {} };
-        tokio::time::timeout(PATIENCE, reported).await.unwrap();
+        tokio::time::timeout(TIMEOUT, reported).await.unwrap();
     };
     broker.fill().await;
     until(SpaceReport { full: vec![id(0)], spacious: Vec::new() }).await;

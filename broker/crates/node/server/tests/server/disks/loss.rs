@@ -1,4 +1,4 @@
-//! A broker starts with a log that is incomplete or damaged.
+//! Startup with an incomplete or corrupt log.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -21,10 +21,10 @@ use super::{Broker, id};
 /// A broker that exists in the metadata only.
 const OTHER: i32 = 2;
 
-type Damage = fn(&SimDisk);
+type InjectLoss = fn(&SimDisk);
 
 /// Each kind of loss, and the log end offset that it leaves.
-const LOSSES: [(&str, Damage, i64); 5] = [
+const LOSSES: [(&str, InjectLoss, i64); 5] = [
     ("first segment", |disk| remove_segment(disk, 0), 3),
     ("middle segment", |disk| remove_segment(disk, 1), 3),
     ("last segment", |disk| remove_segment(disk, 2), 2),
@@ -146,7 +146,7 @@ async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_only_replica_comes_back_with_the_records_that_are_left() {
+async fn sole_replica_recovers_with_remaining_records() {
     for (why, lose, end) in LOSSES {
         let disk = stopped(&[1]).await;
         lose(&disk);
@@ -174,13 +174,13 @@ async fn the_last_leader_is_elected_once_its_files_are_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_with_a_damaged_log_is_not_elected() {
+async fn a_replica_with_a_corrupt_log_is_not_elected() {
     let disk = stopped(&[1, OTHER]).await;
     let segment = disk.open(Path::new("/a/t-0/00000000000000000002.log"), OpenMode::Write);
     // The length of the batch.
     segment.unwrap().write_at(&[IoSlice::new(&[0xff; 4])], 8).unwrap();
     let broker = start(&disk).await;
-    broker.assert_lost("damaged");
+    broker.assert_lost("corrupt");
     broker.stop().await;
 }
 

@@ -1,4 +1,4 @@
-//! A broker without listeners: requests are frames.
+//! A test broker that receives request frames directly, without sockets.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -27,8 +27,8 @@ pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
 const OFFSETS_ID: Uuid = Uuid([8; 16]);
 const DIR_ID: Uuid = Uuid([9; 16]);
 
-/// Properties that make groups quick.
-const QUICK: [(&str, &str); 5] = [
+/// Short delays and timeouts for group tests.
+const SHORT_TIMEOUTS: [(&str, &str); 5] = [
     ("group.initial.rebalance.delay.ms", "0"),
     ("group.min.session.timeout.ms", "50"),
     ("group.share.assignment.interval.ms", "0"),
@@ -45,17 +45,17 @@ pub(super) struct Broker {
 }
 
 impl Broker {
-    /// A broker on an empty disk that leads all of `__consumer_offsets` alone.
+    /// Starts an empty broker that is the only replica of `__consumer_offsets`.
     pub(super) async fn start() -> Self {
         Self::with(vec![NODE]).await
     }
 
-    /// One whose `__consumer_offsets` has these replicas; the first leads, all are in sync.
+    /// Starts a broker with these in-sync replicas for `__consumer_offsets`. The first leads.
     pub(super) async fn with(replicas: Vec<i32>) -> Self {
         Self::new(metadata(&replicas)).await
     }
 
-    /// One that reaches other brokers, and itself, by `dialer`.
+    /// Starts a broker that uses `dialer` for all outgoing connections.
     pub(super) async fn with_dialer(dialer: Arc<dyn Dialer>) -> Self {
         let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
         let parts = NodeParts { dialer, ..node_parts(&disk) };
@@ -64,7 +64,7 @@ impl Broker {
         Self::serve(disk, quorum, member)
     }
 
-    /// One whose clients may do only what ACLs of the metadata allow.
+    /// Starts a broker that enforces ACLs.
     pub(super) async fn with_acls() -> Self {
         let (disk, quorum) = (SimDisk::new(1), Quorum::start().await);
         let mut guarded = node(&disk);
@@ -75,7 +75,7 @@ impl Broker {
         Self::serve(disk, quorum, member)
     }
 
-    /// One that knows no `__consumer_offsets` yet.
+    /// Starts a broker before `__consumer_offsets` exists.
     pub(super) async fn without_offsets_topic() -> Self {
         Self::new(vec![register(NODE)]).await
     }
@@ -94,15 +94,15 @@ impl Broker {
         Self { node, disk, connection, quorum, member }
     }
 
-    /// What is left after kill -9, started again.
-    pub(super) async fn killed(self) -> Self {
+    /// Simulates `kill -9` and a restart.
+    pub(super) async fn crash_and_restart(self) -> Self {
         let (disk, quorum) = self.kill();
         let member = Member::join(node(&disk), &quorum).await;
         Self::serve(disk, quorum, member)
     }
 
-    /// As [`Self::killed`]; it hears of the last change of the metadata later than of all others.
-    pub(super) async fn killed_and_behind(self) -> Self {
+    /// Like [`Self::crash_and_restart`], but applies the last metadata change separately.
+    pub(super) async fn crash_and_restart_lagging(self) -> Self {
         let (disk, quorum) = self.kill();
         let member = Member::join_behind(node(&disk), &quorum).await;
         Self::serve(disk, quorum, member)
@@ -144,12 +144,12 @@ impl Broker {
         self.apply(vec![MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id })]).await;
     }
 
-    /// Sends a request as its bytes and reads the answer from its bytes.
-    pub(super) async fn ask<R: Request>(&self, version: i16, request: &R) -> R::Response {
+    /// Encodes and sends a request, and decodes the response.
+    pub(super) async fn call<R: Request>(&self, version: i16, request: &R) -> R::Response {
         let frame = encode_request(version, 5, Some("app"), request).expect("encodable");
         let pending = self.connection.start(frame.bytes.slice(4..)).expect("the API is served");
-        let answered = pending.await.expect("answerable");
-        let outgoing = answered.outgoing.expect("an answer");
+        let handled = pending.await.expect("handled");
+        let outgoing = handled.outgoing.expect("a response");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
         let header = ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
         assert_eq!(header.correlation_id, 5);
@@ -175,7 +175,7 @@ fn node_parts(disk: &SimDisk) -> NodeParts {
     let path = Path::new("/data");
     disk.create_dir(path).expect("a directory");
     let dir = LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).expect("the directory opens");
-    NodeParts { properties: properties(&QUICK), dirs: vec![Arc::new(dir)], ..parts() }
+    NodeParts { properties: properties(&SHORT_TIMEOUTS), dirs: vec![Arc::new(dir)], ..parts() }
 }
 
 fn register(broker_id: i32) -> MetadataRecord {

@@ -1,4 +1,4 @@
-//! What the audit logs about changes that the broker makes itself.
+//! Audit logging of changes that the broker handles without the controller.
 
 use barnabas_net::{ConnectionContext, ListenerRole};
 use barnabas_server::access::Principal;
@@ -16,10 +16,10 @@ use barnabas_wire::api::write_txn_markers::{
 use barnabas_wire::{ErrorCode, encode_request};
 
 use super::broker::{Broker, TOPIC};
-use super::client::{GROUP, commit, loaded, newest};
+use super::client::{GROUP, commit, newest, wait_until_loaded};
 use crate::support::{Log, connection};
 
-/// The only line of the audit: who has changed what.
+/// Asserts that the audit log has exactly one entry, for this change.
 fn assert_audited(log: &Log, api: &str, what: &str) {
     let lines = log.lines("barnabas_server::audit");
     let [line] = lines.as_slice() else { panic!("{lines:?}") };
@@ -30,9 +30,9 @@ fn assert_audited(log: &Log, api: &str, what: &str) {
 }
 
 #[tokio::test]
-async fn deleted_offsets_and_groups_are_audited_and_what_was_refused_is_not() {
+async fn audits_only_successful_offset_and_group_deletions() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let log = Log::start();
     let topic = |name: &str| OffsetDeleteRequestTopic {
@@ -43,36 +43,36 @@ async fn deleted_offsets_and_groups_are_audited_and_what_was_refused_is_not() {
     };
     let topics = vec![topic(TOPIC), topic("ghost")];
     let mut request = OffsetDeleteRequest { group_id: GROUP.into(), topics };
-    assert_eq!(broker.ask(0, &request).await.error_code, ErrorCode::NONE);
+    assert_eq!(broker.call(0, &request).await.error_code, ErrorCode::NONE);
     request.group_id = "ghost".into();
-    assert_eq!(broker.ask(0, &request).await.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(broker.call(0, &request).await.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
     assert_audited(&log, "OffsetDelete", "g: t-0");
     drop(log);
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let log = Log::start();
     let request = DeleteGroupsRequest { groups_names: vec![GROUP.into(), "ghost".into()] };
-    broker.ask(newest::<DeleteGroupsRequest>(), &request).await;
+    broker.call(newest::<DeleteGroupsRequest>(), &request).await;
     assert_audited(&log, "DeleteGroups", "g");
 }
 
 #[tokio::test]
 async fn moves_of_replicas_to_another_directory_are_audited() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let log = Log::start();
     let dir = |path: &str| AlterReplicaLogDir {
         path: path.into(),
         topics: vec![AlterReplicaLogDirTopic { name: TOPIC.into(), partitions: vec![1, 99] }],
     };
     let request = AlterReplicaLogDirsRequest { dirs: vec![dir("/data"), dir("/ghost")] };
-    broker.ask(newest::<AlterReplicaLogDirsRequest>(), &request).await;
+    broker.call(newest::<AlterReplicaLogDirsRequest>(), &request).await;
     assert_audited(&log, "AlterReplicaLogDirs", "/data: t-1");
 }
 
 #[tokio::test]
-async fn an_aborted_transaction_is_audited_and_one_that_ends_as_usual_is_not() {
+async fn audits_abort_markers_but_not_commit_markers() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let log = Log::start();
     let marker = |producer_id, transaction_result| WritableTxnMarker {
         producer_id,
@@ -81,15 +81,15 @@ async fn an_aborted_transaction_is_audited_and_one_that_ends_as_usual_is_not() {
         ..WritableTxnMarker::default()
     };
     let request = WriteTxnMarkersRequest { markers: vec![marker(7, true), marker(8, false)] };
-    let answer = broker.ask(newest::<WriteTxnMarkersRequest>(), &request).await;
-    assert_eq!(answer.markers[1].topics[0].partitions[0].error_code, ErrorCode::NONE);
+    let response = broker.call(newest::<WriteTxnMarkersRequest>(), &request).await;
+    assert_eq!(response.markers[1].topics[0].partitions[0].error_code, ErrorCode::NONE);
     assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
 }
 
 #[tokio::test]
 async fn on_the_inter_broker_listener_only_the_abort_of_an_administrator_is_audited() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let session = api::service(&broker.node).connect(ConnectionContext {
         is_internal: true,
         ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)

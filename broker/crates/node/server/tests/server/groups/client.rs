@@ -1,4 +1,4 @@
-//! The requests of a consumer.
+//! Request helpers for the classic consumer protocol.
 
 use barnabas_wire::api::heartbeat::HeartbeatRequest;
 use barnabas_wire::api::join_group::{
@@ -40,10 +40,10 @@ pub(super) fn join_request(member_id: &str) -> JoinGroupRequest {
     }
 }
 
-/// Waits until all groups are loaded; clients try again.
-pub(super) async fn loaded(broker: &Broker) {
+/// Waits until the coordinator has loaded all groups.
+pub(super) async fn wait_until_loaded(broker: &Broker) {
     for _ in 0..500 {
-        let listed = broker.ask(5, &ListGroupsRequest::default()).await;
+        let listed = broker.call(5, &ListGroupsRequest::default()).await;
         if listed.error_code != ErrorCode::COORDINATOR_LOAD_IN_PROGRESS {
             return;
         }
@@ -52,12 +52,12 @@ pub(super) async fn loaded(broker: &Broker) {
     panic!("the groups were not loaded");
 }
 
-/// Both halves of KIP-394.
+/// Joins the group with the two-step protocol of KIP-394.
 pub(super) async fn join(broker: &Broker) -> JoinGroupResponse {
     let version = newest::<JoinGroupRequest>();
-    let first = broker.ask(version, &join_request("")).await;
+    let first = broker.call(version, &join_request("")).await;
     assert_eq!(first.error_code, ErrorCode::MEMBER_ID_REQUIRED);
-    broker.ask(version, &join_request(&first.member_id)).await
+    broker.call(version, &join_request(&first.member_id)).await
 }
 
 pub(super) fn sync_request(joined: &JoinGroupResponse) -> SyncGroupRequest {
@@ -77,7 +77,7 @@ pub(super) fn sync_request(joined: &JoinGroupResponse) -> SyncGroupRequest {
 }
 
 pub(super) async fn sync(broker: &Broker, joined: &JoinGroupResponse) {
-    let response = broker.ask(5, &sync_request(joined)).await;
+    let response = broker.call(5, &sync_request(joined)).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(response.assignment, joined.member_id);
 }
@@ -89,14 +89,14 @@ pub(super) async fn heartbeat(broker: &Broker, joined: &JoinGroupResponse) -> Er
         member_id: joined.member_id.clone(),
         ..HeartbeatRequest::default()
     };
-    broker.ask(newest::<HeartbeatRequest>(), &request).await.error_code
+    broker.call(newest::<HeartbeatRequest>(), &request).await.error_code
 }
 
 pub(super) async fn leave(broker: &Broker, member_id: &str) -> ErrorCode {
     let members = vec![MemberIdentity { member_id: member_id.into(), ..Default::default() }];
     let request =
         LeaveGroupRequest { group_id: GROUP.into(), members, ..LeaveGroupRequest::default() };
-    let response = broker.ask(newest::<LeaveGroupRequest>(), &request).await;
+    let response = broker.call(newest::<LeaveGroupRequest>(), &request).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     response.members[0].error_code
 }
@@ -116,7 +116,7 @@ pub(super) async fn commit(broker: &Broker, group: &str, topic: &str, offset: i6
         }],
         ..OffsetCommitRequest::default()
     };
-    broker.ask(8, &request).await.topics[0].partitions[0].error_code
+    broker.call(8, &request).await.topics[0].partitions[0].error_code
 }
 
 /// Version 8: several groups, topics by name.
@@ -138,7 +138,7 @@ pub(super) async fn fetch_response(
         require_stable,
         ..OffsetFetchRequest::default()
     };
-    broker.ask(8, &request).await.groups.remove(0)
+    broker.call(8, &request).await.groups.remove(0)
 }
 
 pub(super) async fn committed(broker: &Broker, group: &str) -> i64 {

@@ -15,7 +15,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use futures::FutureExt;
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
-use super::client::{GROUP, loaded, newest};
+use super::client::{GROUP, newest, wait_until_loaded};
 use crate::support::records;
 
 /// A broker with this level of `group.version`.
@@ -23,11 +23,11 @@ async fn start(feature_level: i16) -> Broker {
     ready(Broker::start().await, feature_level).await
 }
 
-/// Gives the broker this level, and waits until it has loaded its groups.
+/// Sets `group.version` and waits for the groups to load.
 async fn ready(broker: Broker, feature_level: i16) -> Broker {
     let feature = FeatureLevelRecord { name: "group.version".to_owned(), feature_level };
     broker.apply(vec![feature.into()]).await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     broker
 }
 
@@ -51,11 +51,11 @@ fn next(member_epoch: i32) -> ConsumerGroupHeartbeatRequest {
     }
 }
 
-async fn beat(
+async fn heartbeat(
     broker: &Broker,
     request: &ConsumerGroupHeartbeatRequest,
 ) -> ConsumerGroupHeartbeatResponse {
-    broker.ask(newest::<ConsumerGroupHeartbeatRequest>(), request).await
+    broker.call(newest::<ConsumerGroupHeartbeatRequest>(), request).await
 }
 
 async fn commit(broker: &Broker, epoch: i32) -> ErrorCode {
@@ -74,30 +74,30 @@ async fn commit(broker: &Broker, epoch: i32) -> ErrorCode {
         }],
         ..OffsetCommitRequest::default()
     };
-    let response = broker.ask(newest::<OffsetCommitRequest>(), &request).await;
+    let response = broker.call(newest::<OffsetCommitRequest>(), &request).await;
     response.topics[0].partitions[0].error_code
 }
 
 #[tokio::test]
 async fn a_member_keeps_its_partitions_when_the_coordinator_restarts() {
     let broker = start(1).await;
-    let joined = beat(&broker, &first()).await;
+    let joined = heartbeat(&broker, &first()).await;
     assert_eq!(joined.error_code, ErrorCode::NONE);
     let all = TopicPartitions { topic_id: TOPIC_ID, partitions: vec![0, 1] };
     assert_eq!(joined.assignment.expect("an assignment").topic_partitions, [all]);
     let epoch = joined.member_epoch;
     assert_eq!(commit(&broker, epoch).await, ErrorCode::NONE);
     assert_eq!(commit(&broker, epoch + 1).await, ErrorCode::STALE_MEMBER_EPOCH);
-    let broker = broker.killed().await;
-    loaded(&broker).await;
-    let again = beat(&broker, &next(epoch)).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
+    let again = heartbeat(&broker, &next(epoch)).await;
     assert_eq!((again.error_code, again.member_epoch), (ErrorCode::NONE, epoch));
     assert!(again.assignment.is_none(), "nothing has changed");
     let request = ConsumerGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..ConsumerGroupDescribeRequest::default()
     };
-    let described = broker.ask(newest::<ConsumerGroupDescribeRequest>(), &request).await.groups;
+    let described = broker.call(newest::<ConsumerGroupDescribeRequest>(), &request).await.groups;
     assert_eq!((described[0].group_state.as_str(), described[0].group_epoch), ("Stable", epoch));
     assert_eq!(described[0].members[0].client_host, "/10.0.0.9");
     assert_eq!(described[1].error_code, ErrorCode::GROUP_ID_NOT_FOUND);
@@ -111,8 +111,8 @@ async fn a_pattern_is_matched_with_all_topics() {
         subscribed_topic_regex: Some(format!("{TOPIC}|other")),
         ..first()
     };
-    let epoch = beat(&broker, &pattern).await.member_epoch;
-    let response = beat(&broker, &next(epoch)).await;
+    let epoch = heartbeat(&broker, &pattern).await.member_epoch;
+    let response = heartbeat(&broker, &next(epoch)).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     let assignment = response.assignment.expect("the topics that match");
     assert_eq!(assignment.topic_partitions[0].topic_id, TOPIC_ID);
@@ -136,8 +136,8 @@ async fn a_pattern_matches_only_topics_that_the_member_may_describe() {
             subscribed_topic_regex: Some(format!("{TOPIC}|{name}")),
             ..first()
         };
-        let epoch = beat(&broker, &pattern).await.member_epoch;
-        let response = beat(&broker, &next(epoch)).await;
+        let epoch = heartbeat(&broker, &pattern).await.member_epoch;
+        let response = heartbeat(&broker, &next(epoch)).await;
         assert_eq!(response.error_code, ErrorCode::NONE);
         let assigned = response.assignment.expect("the topics that match").topic_partitions;
         let assigned: BTreeSet<Uuid> = assigned.iter().map(|topic| topic.topic_id).collect();
@@ -147,9 +147,9 @@ async fn a_pattern_matches_only_topics_that_the_member_may_describe() {
 }
 
 #[tokio::test]
-async fn without_the_feature_nobody_joins() {
+async fn rejects_join_if_feature_is_disabled() {
     let broker = start(0).await;
-    assert_eq!(beat(&broker, &first()).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(heartbeat(&broker, &first()).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
 }
 
 /// The other replica never fetches, so every write waits.
@@ -165,8 +165,8 @@ async fn a_leave_takes_effect_before_it_waits_for_earlier_writes() {
             .unwrap();
         shard.peek(|core| core.describe_consumer_group(GROUP)).unwrap().unwrap().members.len()
     };
-    assert!(beat(&broker, &first()).now_or_never().is_none());
+    assert!(heartbeat(&broker, &first()).now_or_never().is_none());
     assert_eq!(members(), 1);
-    assert!(beat(&broker, &next(-1)).now_or_never().is_none());
+    assert!(heartbeat(&broker, &next(-1)).now_or_never().is_none());
     assert_eq!(members(), 0);
 }

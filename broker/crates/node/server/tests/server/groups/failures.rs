@@ -1,4 +1,4 @@
-//! The answers that clients get when the coordinator cannot serve them.
+//! Error responses of the group coordinator.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -26,7 +26,7 @@ use bytes::Bytes;
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
 use super::client::{
-    GROUP, commit, committed, fetch_response, join, join_request, loaded, newest, sync,
+    GROUP, commit, committed, fetch_response, join, join_request, newest, sync, wait_until_loaded,
 };
 use crate::support::Log;
 
@@ -36,20 +36,20 @@ async fn find(broker: &Broker, key_type: i8) -> (ErrorCode, i32) {
         coordinator_keys: vec![GROUP.into()],
         ..FindCoordinatorRequest::default()
     };
-    let found = broker.ask(newest::<FindCoordinatorRequest>(), &request).await;
+    let found = broker.call(newest::<FindCoordinatorRequest>(), &request).await;
     (found.coordinators[0].error_code, found.coordinators[0].node_id)
 }
 
 #[tokio::test]
-async fn before_there_is_a_topic_nobody_coordinates() {
+async fn coordinator_is_unavailable_without_offsets_topic() {
     let broker = Broker::without_offsets_topic().await;
     assert_eq!(find(&broker, 0).await, (ErrorCode::COORDINATOR_NOT_AVAILABLE, -1));
-    let joined = broker.ask(9, &join_request("")).await;
+    let joined = broker.call(9, &join_request("")).await;
     assert_eq!(joined.error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE);
 }
 
 #[tokio::test]
-async fn a_coordinator_of_an_unknown_type_is_refused_for_good() {
+async fn unknown_coordinator_type_is_not_retriable() {
     let broker = Broker::start().await;
     let (error, _) = find(&broker, 3).await;
     assert!(error != ErrorCode::NONE && !error.is_retriable());
@@ -59,14 +59,14 @@ async fn a_coordinator_of_an_unknown_type_is_refused_for_good() {
 async fn another_brokers_groups_are_not_served() {
     let broker = Broker::with(vec![OTHER_NODE, NODE]).await;
     assert_eq!(find(&broker, 0).await, (ErrorCode::NONE, OTHER_NODE));
-    let joined = broker.ask(9, &join_request("")).await;
+    let joined = broker.call(9, &join_request("")).await;
     assert_eq!(joined.error_code, ErrorCode::NOT_COORDINATOR);
 }
 
 #[tokio::test]
-async fn offsets_of_partitions_that_do_not_exist_are_refused() {
+async fn offsets_of_partitions_that_do_not_exist_are_rejected() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let partition = |partition_index| OffsetCommitRequestPartition {
         partition_index,
         committed_offset: 1,
@@ -81,7 +81,7 @@ async fn offsets_of_partitions_that_do_not_exist_are_refused() {
         }],
         ..OffsetCommitRequest::default()
     };
-    let response = broker.ask(8, &request).await;
+    let response = broker.call(8, &request).await;
     assert_eq!(response.topics.len(), 1);
     let codes = response.topics[0].partitions.iter().map(|it| (it.partition_index, it.error_code));
     let codes: BTreeMap<i32, ErrorCode> = codes.collect();
@@ -90,9 +90,9 @@ async fn offsets_of_partitions_that_do_not_exist_are_refused() {
 }
 
 #[tokio::test]
-async fn deleting_offsets_of_partitions_that_do_not_exist_is_refused() {
+async fn deleting_offsets_of_partitions_that_do_not_exist_is_rejected() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let partition = |partition_index| OffsetDeleteRequestPartition { partition_index };
     let request = OffsetDeleteRequest {
@@ -102,7 +102,7 @@ async fn deleting_offsets_of_partitions_that_do_not_exist_is_refused() {
             partitions: vec![partition(99), partition(0)],
         }],
     };
-    let response = broker.ask(0, &request).await;
+    let response = broker.call(0, &request).await;
     assert_eq!((response.error_code, response.topics.len()), (ErrorCode::NONE, 1));
     let codes = response.topics[0].partitions.iter().map(|it| (it.partition_index, it.error_code));
     let codes: BTreeMap<i32, ErrorCode> = codes.collect();
@@ -111,7 +111,7 @@ async fn deleting_offsets_of_partitions_that_do_not_exist_is_refused() {
 }
 
 #[tokio::test]
-async fn clients_cannot_write_to_the_topic_of_offsets() {
+async fn clients_cannot_write_to_offsets_topic() {
     let broker = Broker::start().await;
     let request = ProduceRequest {
         acks: 1,
@@ -122,23 +122,23 @@ async fn clients_cannot_write_to_the_topic_of_offsets() {
         }],
         ..ProduceRequest::default()
     };
-    let response = broker.ask(9, &request).await;
+    let response = broker.call(9, &request).await;
     let code = response.responses[0].partition_responses[0].error_code;
     assert_eq!(code, ErrorCode::INVALID_TOPIC_EXCEPTION);
 }
 
 #[tokio::test]
-async fn junk_in_the_topic_of_offsets_keeps_no_group_from_being_served() {
+async fn loading_skips_unknown_records() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
     let clock = broker.node.clock.as_ref();
     let offsets = broker.node.replicas.partitions.all();
     for replica in offsets.iter().filter(|replica| replica.topic() == OFFSETS_TOPIC) {
         replica.produce(&junk(&broker), false, true, clock).expect("it leads");
     }
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 3);
 }
 
@@ -149,18 +149,18 @@ fn junk(broker: &Broker) -> Bytes {
     builder.build().to_bytes()
 }
 
-/// A broker with a stable member, and the request of a second one that waits for the first.
+/// Returns a broker with one stable member, and a second member's join request that will block.
 async fn with_a_waiting_member() -> (Broker, JoinGroupRequest) {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let first = join(&broker).await;
     sync(&broker, &first).await;
-    let second = broker.ask(9, &join_request("")).await;
+    let second = broker.call(9, &join_request("")).await;
     (broker, join_request(&second.member_id))
 }
 
-/// Sends `request`, waits until it is parked, then does `then`; returns the answer.
-async fn answer_after(
+/// Sends `request`, runs `then` once the join is pending, and returns its error code.
+async fn join_error_after(
     broker: &Broker,
     request: &JoinGroupRequest,
     then: impl Future<Output = ()>,
@@ -171,42 +171,42 @@ async fn answer_after(
         }
         then.await;
     };
-    tokio::join!(broker.ask(9, request), parked).0.error_code
+    tokio::join!(broker.call(9, request), parked).0.error_code
 }
 
 async fn describe(broker: &Broker) -> String {
     let request = DescribeGroupsRequest { groups: vec![GROUP.into()], ..Default::default() };
-    broker.ask(5, &request).await.groups.remove(0).group_state
+    broker.call(5, &request).await.groups.remove(0).group_state
 }
 
 #[tokio::test]
-async fn a_waiting_member_is_answered_when_the_coordinator_moves() {
+async fn pending_join_fails_when_coordinator_moves() {
     let (broker, request) = with_a_waiting_member().await;
-    let error = answer_after(&broker, &request, broker.lose_leadership()).await;
+    let error = join_error_after(&broker, &request, broker.lose_leadership()).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
-    let after = broker.ask(9, &join_request("")).await;
+    let after = broker.call(9, &join_request("")).await;
     assert_eq!(after.error_code, ErrorCode::NOT_COORDINATOR);
 }
 
 #[tokio::test]
-async fn nobody_who_waits_keeps_the_broker_from_stopping() {
+async fn pending_join_does_not_block_shutdown() {
     let (broker, request) = with_a_waiting_member().await;
     let stop = async { broker.node.coordinators.groups.stop() };
-    let error = answer_after(&broker, &request, stop).await;
+    let error = join_error_after(&broker, &request, stop).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
 }
 
 #[tokio::test]
-async fn an_answer_waits_for_the_other_replicas() {
+async fn commit_waits_for_replication() {
     let broker = Broker::with(vec![NODE, OTHER_NODE]).await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     // The other replica is in sync and never fetches.
     let error = commit(&broker, GROUP, TOPIC, 1).await;
     assert_eq!(error, ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    // A consumer must not start behind the commit if that is lost, nor before it if it is not.
+    // The commit may or may not survive, so neither offset is safe for a consumer to start from.
     let consumer = fetch_response(&broker, GROUP, true).await;
     assert_eq!(consumer.error_code, ErrorCode::NOT_COORDINATOR);
-    // Who watches the lag sees what is committed, without waiting.
+    // Without `require_stable`, lag monitors get the last replicated offset immediately.
     let watcher = fetch_response(&broker, GROUP, false).await;
     assert_eq!(watcher.error_code, ErrorCode::NONE);
     assert_eq!(watcher.topics[0].partitions[0].committed_offset, -1);
@@ -215,7 +215,7 @@ async fn an_answer_waits_for_the_other_replicas() {
 #[tokio::test]
 async fn groups_are_not_served_from_a_log_directory_that_failed() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     let failure = std::io::Error::other("the disk is gone");
     broker.node.replicas.partitions.dirs()[0].take_offline(&failure);
@@ -226,17 +226,17 @@ async fn groups_are_not_served_from_a_log_directory_that_failed() {
         }],
         ..OffsetFetchRequest::default()
     };
-    let found = broker.ask(newest::<OffsetFetchRequest>(), &request).await;
+    let found = broker.call(newest::<OffsetFetchRequest>(), &request).await;
     assert_eq!(found.groups[0].error_code, ErrorCode::NOT_COORDINATOR);
     assert_eq!(commit(&broker, GROUP, TOPIC, 2).await, ErrorCode::NOT_COORDINATOR);
 }
 
 #[tokio::test]
-async fn what_a_request_names_again_is_answered_once() {
+async fn deduplicates_repeated_request_entries() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 3).await, ErrorCode::NONE);
-    let asked = |partition_indexes: Vec<i32>| {
+    let group_request = |partition_indexes: Vec<i32>| {
         let name = TOPIC.into();
         let topic = OffsetFetchRequestTopics { name, partition_indexes, ..Default::default() };
         OffsetFetchRequestGroup {
@@ -245,21 +245,21 @@ async fn what_a_request_names_again_is_answered_once() {
             ..OffsetFetchRequestGroup::default()
         }
     };
-    let groups = vec![asked(vec![0; 100]), asked(vec![0, 1])];
+    let groups = vec![group_request(vec![0; 100]), group_request(vec![0, 1])];
     let request = OffsetFetchRequest { groups, ..OffsetFetchRequest::default() };
-    let found = broker.ask(8, &request).await.groups;
+    let found = broker.call(8, &request).await.groups;
     assert_eq!((found.len(), found[0].error_code), (1, ErrorCode::NONE));
     let offsets = found[0].topics.iter().flat_map(|topic| &topic.partitions);
     let offsets = offsets.map(|it| (it.partition_index, it.committed_offset));
     assert!(offsets.eq([(0, 3), (1, -1)]), "{found:?}");
     let request = DescribeGroupsRequest { groups: vec![GROUP.into(); 100], ..Default::default() };
-    assert_eq!(broker.ask(5, &request).await.groups.len(), 1);
+    assert_eq!(broker.call(5, &request).await.groups.len(), 1);
 }
 
 #[tokio::test]
-async fn offsets_of_topics_that_are_not_there_are_refused() {
+async fn rejects_offsets_of_unknown_topics() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let error = commit(&broker, GROUP, "missing", 1).await;
     assert_eq!(error, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     let all = OffsetFetchRequest {
@@ -269,14 +269,14 @@ async fn offsets_of_topics_that_are_not_there_are_refused() {
         }],
         ..OffsetFetchRequest::default()
     };
-    let found = broker.ask(newest::<OffsetFetchRequest>(), &all).await;
+    let found = broker.call(newest::<OffsetFetchRequest>(), &all).await;
     assert!(found.groups[0].topics.is_empty());
 }
 
 #[tokio::test]
 async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     broker.elect(-1).await;
     let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
@@ -292,7 +292,7 @@ async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() 
 #[tokio::test]
 async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
     broker.elect(-1).await;
     let replicas = broker.node.replicas.partitions.all();
@@ -306,6 +306,8 @@ async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), reported).await.expect("the damage is logged");
+    tokio::time::timeout(Duration::from_secs(20), reported)
+        .await
+        .expect("the corruption is logged");
     assert_eq!(commit(&broker, GROUP, TOPIC, 2).await, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
 }

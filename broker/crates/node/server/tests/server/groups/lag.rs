@@ -1,4 +1,4 @@
-//! What people see of groups in the metrics.
+//! Group and consumer lag metrics.
 
 use barnabas_metrics::LagMeter;
 use barnabas_records::{BatchBuilder, BatchOptions};
@@ -8,7 +8,7 @@ use barnabas_wire::ErrorCode;
 use serde_json::json;
 
 use super::broker::{Broker, TOPIC};
-use super::client::{commit, join, loaded, sync};
+use super::client::{commit, join, sync, wait_until_loaded};
 use crate::support::Page;
 
 fn has(broker: &Broker, expected: &str) -> bool {
@@ -28,9 +28,9 @@ fn produce_two(broker: &Broker) {
 }
 
 #[tokio::test]
-async fn a_group_lags_behind_until_it_commits_the_end() {
+async fn lag_follows_committed_offset() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     produce_two(&broker);
     let mut meter = LagMeter::default();
     for (offset, lag) in [(0, 2), (2, 0)] {
@@ -45,7 +45,7 @@ async fn a_group_lags_behind_until_it_commits_the_end() {
 #[tokio::test]
 async fn the_page_for_developers_shows_the_lag() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let page = Page::of(&broker.node).await;
     assert_eq!(page.json("/api/groups").await, json!({"groups": [], "is_partial": false}));
     produce_two(&broker);
@@ -55,9 +55,9 @@ async fn the_page_for_developers_shows_the_lag() {
 }
 
 #[tokio::test]
-async fn series_go_with_topics_and_with_groups() {
+async fn removes_series_of_deleted_topics_and_moved_groups() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, "reader", TOPIC, 0).await, ErrorCode::NONE);
     let mut meter = LagMeter::default();
     let of_topic = format!("{{consumergroup=\"reader\",topic=\"{TOPIC}\"");
@@ -75,7 +75,7 @@ async fn series_go_with_topics_and_with_groups() {
 #[tokio::test]
 async fn groups_and_rebalances_are_counted() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let joined = join(&broker).await;
     sync(&broker, &joined).await;
     let metrics = "kafka_server_group_coordinator_metrics";

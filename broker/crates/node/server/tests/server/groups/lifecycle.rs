@@ -1,4 +1,4 @@
-//! What a group goes through.
+//! The lifecycle of a classic group.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use barnabas_wire::api::list_groups::ListGroupsRequest;
 
 use super::broker::{Broker, NODE, TOPIC, TOPIC_ID};
 use super::client::{
-    GROUP, commit, committed, heartbeat, join, join_request, leave, loaded, newest, sync,
-    sync_request,
+    GROUP, commit, committed, heartbeat, join, join_request, leave, newest, sync, sync_request,
+    wait_until_loaded,
 };
 
 async fn describe(broker: &Broker) -> DescribedGroup {
     let request = DescribeGroupsRequest { groups: vec![GROUP.into()], ..Default::default() };
-    broker.ask(newest::<DescribeGroupsRequest>(), &request).await.groups.remove(0)
+    broker.call(newest::<DescribeGroupsRequest>(), &request).await.groups.remove(0)
 }
 
 #[tokio::test]
@@ -34,11 +34,11 @@ async fn a_consumer_finds_its_coordinator_and_works() {
         coordinator_keys: vec![GROUP.into()],
         ..FindCoordinatorRequest::default()
     };
-    let found = broker.ask(newest::<FindCoordinatorRequest>(), &request).await;
+    let found = broker.call(newest::<FindCoordinatorRequest>(), &request).await;
     let coordinator = &found.coordinators[0];
     assert_eq!(coordinator.error_code, ErrorCode::NONE);
     assert_eq!((coordinator.node_id, coordinator.port), (NODE, 9092));
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let joined = join(&broker).await;
     assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
     sync(&broker, &joined).await;
@@ -54,7 +54,7 @@ async fn a_consumer_finds_its_coordinator_and_works() {
 #[tokio::test]
 async fn a_second_member_waits_for_the_first() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let first = join(&broker).await;
     sync(&broker, &first).await;
     let second = join(&broker);
@@ -62,7 +62,7 @@ async fn a_second_member_waits_for_the_first() {
         while heartbeat(&broker, &first).await != ErrorCode::REBALANCE_IN_PROGRESS {
             tokio::task::yield_now().await;
         }
-        broker.ask(9, &join_request(&first.member_id)).await
+        broker.call(9, &join_request(&first.member_id)).await
     };
     let (second, again) = tokio::join!(second, again);
     assert_eq!((second.generation_id, again.generation_id), (2, 2));
@@ -74,26 +74,26 @@ async fn a_second_member_waits_for_the_first() {
 #[tokio::test]
 async fn groups_and_offsets_survive_kill_9() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let joined = join(&broker).await;
     sync(&broker, &joined).await;
     assert_eq!(commit(&broker, "simple", TOPIC, 42).await, ErrorCode::NONE);
     let before = describe(&broker).await;
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!(describe(&broker).await, before);
     assert_eq!(heartbeat(&broker, &joined).await, ErrorCode::NONE);
-    let again = broker.ask(5, &sync_request(&joined)).await;
+    let again = broker.call(5, &sync_request(&joined)).await;
     assert_eq!(again.assignment, joined.member_id);
     assert_eq!(committed(&broker, "simple").await, 42);
 }
 
-/// Its compaction leaves a gap where the last record of a segment was outdated, and it may be
-/// killed before it notes that all of this is on the disk.
+/// Kafka's compaction leaves a gap if it removes the last record of a segment, and Kafka may be
+/// killed before it checkpoints the recovery point.
 #[tokio::test]
-async fn offsets_behind_what_apache_kafka_compacted_survive_kill_9() {
+async fn offsets_after_kafka_compaction_gap_survive_crash() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     let image = broker.node.cluster.image.load_full();
     let partition = partition_for(&image, GROUP).unwrap();
@@ -106,20 +106,20 @@ async fn offsets_behind_what_apache_kafka_compacted_survive_kill_9() {
     assert_eq!(commit(&broker, GROUP, TOPIC, 7).await, ErrorCode::NONE);
     broker.disk.open(&path, OpenMode::Write).unwrap().truncate(size).unwrap();
     OffsetCheckpoint::Cleaner.store(&broker.disk, Path::new("/data"), &cleaned).unwrap();
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 7);
 }
 
 #[tokio::test]
-async fn a_silent_member_is_forgotten() {
+async fn session_timeout_removes_member() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let mut request = join_request("");
     request.session_timeout_ms = 60;
-    let first = broker.ask(9, &request).await;
+    let first = broker.call(9, &request).await;
     request.member_id = first.member_id;
-    let joined = broker.ask(9, &request).await;
+    let joined = broker.call(9, &request).await;
     sync(&broker, &joined).await;
     for _ in 0..200 {
         if describe(&broker).await.group_state == "Empty" {
@@ -134,17 +134,17 @@ async fn a_silent_member_is_forgotten() {
 #[tokio::test]
 async fn groups_are_listed_and_deleted() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     for group in ["a", "b", "c", "d"] {
         assert_eq!(commit(&broker, group, TOPIC, 1).await, ErrorCode::NONE);
     }
     let list = ListGroupsRequest { states_filter: vec!["empty".into()], ..Default::default() };
-    let listed = broker.ask(newest::<ListGroupsRequest>(), &list).await;
+    let listed = broker.call(newest::<ListGroupsRequest>(), &list).await;
     let mut names: Vec<_> = listed.groups.iter().map(|group| group.group_id.as_str()).collect();
     names.sort_unstable();
     assert_eq!(names, ["a", "b", "c", "d"]);
     let delete = DeleteGroupsRequest { groups_names: vec!["a".into(), "ghost".into()] };
-    let deleted = broker.ask(newest::<DeleteGroupsRequest>(), &delete).await;
+    let deleted = broker.call(newest::<DeleteGroupsRequest>(), &delete).await;
     let codes: Vec<_> = deleted.results.iter().map(|result| result.error_code).collect();
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::GROUP_ID_NOT_FOUND]);
     assert_eq!(committed(&broker, "a").await, -1);
@@ -152,21 +152,21 @@ async fn groups_are_listed_and_deleted() {
 }
 
 #[tokio::test]
-async fn offsets_go_with_their_topic() {
+async fn topic_deletion_removes_offsets() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 7).await, ErrorCode::NONE);
     broker.delete_topic().await;
     assert_eq!(committed(&broker, GROUP).await, -1);
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, -1);
 }
 
 #[tokio::test]
-async fn a_group_does_not_notice_that_its_coordinator_leads_on_in_a_new_epoch() {
+async fn group_survives_leader_epoch_bump() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let joined = join(&broker).await;
     broker.elect(NODE).await;
     sync(&broker, &joined).await;
@@ -180,9 +180,9 @@ fn first_partition(broker: &Broker) -> Arc<Replica> {
     found.find(|replica| replica.key.partition == 0).expect("it is open")
 }
 
-/// A broker that starts goes through metadata in which it led earlier.
+/// At startup, a broker replays metadata from its earlier leader epochs.
 #[tokio::test]
-async fn metadata_of_the_past_takes_no_leader_epoch_from_a_log() {
+async fn stale_metadata_does_not_truncate_leader_epochs() {
     let broker = Broker::start().await;
     let replica = first_partition(&broker);
     let append = || {
@@ -202,14 +202,14 @@ async fn metadata_of_the_past_takes_no_leader_epoch_from_a_log() {
     append();
     let epochs = replica.log.epochs();
     assert_eq!(epochs.iter().map(|entry| entry.start_offset).collect::<Vec<_>>(), [0, 1]);
-    let broker = broker.killed_and_behind().await;
+    let broker = broker.crash_and_restart_lagging().await;
     assert_eq!(first_partition(&broker).log.epochs(), epochs);
 }
 
 #[tokio::test]
 async fn offsets_are_loaded_from_a_compacted_log() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     for offset in 0..40 {
         for group in ["g", "h"] {
             assert_eq!(commit(&broker, group, TOPIC, offset).await, ErrorCode::NONE);
@@ -233,8 +233,8 @@ async fn offsets_are_loaded_from_a_compacted_log() {
     }
     let kept: u64 =
         broker.node.replicas.partitions.all().iter().map(|replica| replica.log.size()).sum();
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!((committed(&broker, "g").await, committed(&broker, "h").await), (39, 39));
     assert!(kept < 4_000, "{kept} bytes for two offsets");
 }

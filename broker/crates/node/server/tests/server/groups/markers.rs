@@ -25,13 +25,13 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, committed};
 use super::peers::{Received, Requests, THIRD_NODE, with_peers};
-use super::producers::{COMMIT, V1, add_partition, end, ended, init, settled};
+use super::producers::{COMMIT, V1, add_partition, end, ended, init, with_retries};
 use crate::support::records;
 
 const REMOTE: &str = "remote";
 const REMOTE_ID: Uuid = Uuid([3; 16]);
 
-/// A coordinator with one shard. Its marker for a commit is on the way to [`OTHER_NODE`].
+/// A coordinator with one shard and a commit marker in flight to [`OTHER_NODE`].
 async fn committing() -> (Broker, Requests, Producer, Received) {
     let (broker, mut requests) = with_peers().await;
     broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[NODE])).await;
@@ -53,10 +53,10 @@ async fn commit_another(broker: &Broker) -> i64 {
         ..InitProducerIdRequest::default()
     };
     let init = async || {
-        let response = broker.ask(4, &request).await;
+        let response = broker.call(4, &request).await;
         if response.error_code == ErrorCode::NONE { Ok(response) } else { Err(response.error_code) }
     };
-    let producer_id = settled(init).await.unwrap().producer_id;
+    let producer_id = with_retries(init).await.unwrap().producer_id;
     let topic = AddPartitionsToTxnTopic { name: REMOTE.into(), partitions: vec![0] };
     let add = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: id(),
@@ -64,10 +64,10 @@ async fn commit_another(broker: &Broker) -> i64 {
         v3_and_below_topics: vec![topic],
         ..AddPartitionsToTxnRequest::default()
     };
-    broker.ask(3, &add).await;
+    broker.call(3, &add).await;
     let end =
         EndTxnRequest { transactional_id: id(), producer_id, producer_epoch: 0, committed: true };
-    assert_eq!(broker.ask(3, &end).await.error_code, ErrorCode::NONE);
+    assert_eq!(broker.call(3, &end).await.error_code, ErrorCode::NONE);
     producer_id
 }
 
@@ -136,7 +136,7 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
     let replica =
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), TOPIC, 0).unwrap();
     let before = replica.log.end_offset();
-    let response = broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
+    let response = broker.call(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     let is_appended = replica.log.end_offset() > before;
     let error_code = response.markers[0].topics[0].partitions[0].error_code;
     assert_eq!(error_code == ErrorCode::NONE, is_appended, "{error_code:?}");
@@ -192,7 +192,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
             ..TxnOffsetCommitRequest::default()
         };
         assert_eq!(
-            broker.ask(3, &request).await.topics[0].partitions[0].error_code,
+            broker.call(3, &request).await.topics[0].partitions[0].error_code,
             ErrorCode::NONE
         );
     };
@@ -202,7 +202,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
         let late = requests.next().await;
         elect(&broker, state_id, THIRD_NODE).await;
         let coordinators = async {
-            // If the second request asks the new coordinator, it gets its response first.
+            // If the second request queries the new coordinator, respond to it first.
             let pause = Duration::from_millis(200);
             if let Ok(second) = tokio::time::timeout(pause, requests.next()).await {
                 second.respond(&verified);
@@ -221,7 +221,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
         topics,
         ..Default::default()
     };
-    broker.ask(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
+    broker.call(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     assert_eq!(committed(&broker, GROUP).await, 9);
 }
 

@@ -1,4 +1,4 @@
-//! Other brokers, played by the test: it receives each request and decides when to respond.
+//! Mock peer brokers. The test receives each request and decides when to respond.
 
 use std::io;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::{mpsc, oneshot};
 
 use super::broker::{Broker, OTHER_NODE};
-use super::client::loaded;
+use super::client::wait_until_loaded;
 use crate::support::records;
 
 pub(super) const THIRD_NODE: i32 = 3;
@@ -39,7 +39,7 @@ pub(super) async fn with_peers() -> (Broker, Requests) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let broker = Broker::with_dialer(Arc::new(Peers(sender))).await;
     broker.apply(vec![records::broker(THIRD_NODE, "host", THIRD_PORT).into()]).await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     (broker, Requests(receiver))
 }
 
@@ -83,7 +83,7 @@ impl Dialer for Peers {
 async fn serve(mut client: DuplexStream, to: i32, test: mpsc::UnboundedSender<Received>) {
     while let Ok(size) = client.read_i32().await {
         let mut frame = vec![0; usize::try_from(size).expect("a length")];
-        client.read_exact(&mut frame).await.expect("a whole request");
+        client.read_exact(&mut frame).await.expect("a complete request");
         let (response, responded) = oneshot::channel();
         let received = Received { to, frame: frame.into(), response };
         if received.open().0.api_key == ApiKey::ApiVersions {

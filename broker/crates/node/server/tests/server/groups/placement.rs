@@ -1,5 +1,5 @@
-//! Which partition of `__consumer_offsets` a group is in, when Apache Kafka or the first releases
-//! had the cluster before.
+//! Mapping of groups to `__consumer_offsets` partitions in clusters created by Apache Kafka or by
+//! early releases.
 
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_groups::Placement;
@@ -10,7 +10,7 @@ use barnabas_storage::Origin;
 
 use super::broker::{Broker, OTHER_NODE};
 
-/// Its hash is negative: the two ways lead to different partitions.
+/// Has a negative hash, so the two placements select different partitions.
 const GROUP: &str = "orders";
 
 async fn register(broker: &Broker, features: [&str; 3]) {
@@ -50,7 +50,7 @@ fn is_placed_by(broker: &Broker, placement: Placement) -> bool {
 }
 
 #[tokio::test]
-async fn brokers_of_apache_kafka_that_have_not_started_yet_decide_nothing() {
+async fn kafka_registrations_do_not_determine_placement() {
     let broker = Broker::start().await;
     register(&broker, ["group.version", "kraft.version", "metadata.version"]).await;
     assert!(is_placed_by(&broker, Placement::Absolute));
@@ -58,15 +58,19 @@ async fn brokers_of_apache_kafka_that_have_not_started_yet_decide_nothing() {
 }
 
 #[tokio::test]
-async fn groups_that_began_during_an_upgrade_stay_where_they_are() {
+async fn keeps_legacy_placement_during_upgrade() {
     let broker = Broker::start().await;
     register(&broker, ["metadata.version", "kraft.version", "group.version"]).await;
     assert!(is_placed_by(&broker, Placement::Masked));
-    assert_eq!(level(&broker).await, Placement::Masked.level(), "the next to start may have none");
+    assert_eq!(
+        level(&broker).await,
+        Placement::Masked.level(),
+        "the next broker may hold no groups"
+    );
 }
 
 #[tokio::test]
-async fn groups_that_were_removed_do_not_show_where_others_are() {
+async fn deleted_groups_do_not_determine_placement() {
     let broker = Broker::start().await;
     append(&broker, Placement::Masked, Some(b"of the first releases"), 1);
     append(&broker, Placement::Absolute, Some(b"of Apache Kafka"), 2);

@@ -1,5 +1,4 @@
-//! Transactional producers: the answers they get, and what consumers see of their records and
-//! offsets.
+//! Transactional producers: responses, and the visibility of their records and offsets.
 
 use std::time::Duration;
 
@@ -28,7 +27,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use futures::future::join_all;
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
-use super::client::{GROUP, fetch_response, loaded};
+use super::client::{GROUP, fetch_response, wait_until_loaded};
 use crate::support::records;
 
 const ID: &str = "payments";
@@ -59,7 +58,7 @@ async fn start() -> Broker {
 /// Makes a broker the coordinator of all transactions.
 pub(super) async fn coordinate_transactions(broker: &Broker) {
     broker.apply(records::topic("__transaction_state", STATE_ID, STATE_PARTITIONS, &[NODE])).await;
-    loaded(broker).await;
+    wait_until_loaded(broker).await;
 }
 
 /// Begins a transaction with a record in partition 0.
@@ -75,19 +74,19 @@ pub(super) async fn end_transaction(broker: &Broker, producer: Producer, committ
     ended(broker).await;
 }
 
-/// Asks again for as long as the broker says that this may help.
-pub(super) async fn settled<T>(
-    ask: impl AsyncFn() -> Result<T, ErrorCode>,
+/// Retries while the error is retriable.
+pub(super) async fn with_retries<T>(
+    call: impl AsyncFn() -> Result<T, ErrorCode>,
 ) -> Result<T, ErrorCode> {
     for _ in 0..5_000 {
-        match ask().await {
+        match call().await {
             Err(error) if error.is_retriable() => {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
-            answer => return answer,
+            result => return result,
         }
     }
-    panic!("no answer that lasts");
+    panic!("retries exhausted");
 }
 
 async fn init_once(broker: &Broker, timeout_ms: i32) -> Result<Producer, ErrorCode> {
@@ -96,13 +95,13 @@ async fn init_once(broker: &Broker, timeout_ms: i32) -> Result<Producer, ErrorCo
         transaction_timeout_ms: timeout_ms,
         ..InitProducerIdRequest::default()
     };
-    let response = broker.ask(5, &request).await;
+    let response = broker.call(5, &request).await;
     let producer = Producer { id: response.producer_id, epoch: response.producer_epoch };
     if response.error_code == ErrorCode::NONE { Ok(producer) } else { Err(response.error_code) }
 }
 
 pub(super) async fn init(broker: &Broker) -> Producer {
-    settled(async || init_once(broker, TIMEOUT_MS).await).await.unwrap()
+    with_retries(async || init_once(broker, TIMEOUT_MS).await).await.unwrap()
 }
 
 fn produce_request(broker: &Broker, producer: Producer, base_sequence: i32) -> ProduceRequest {
@@ -135,7 +134,7 @@ async fn produce(
     sequence: i32,
 ) -> ErrorCode {
     let request = produce_request(broker, producer, sequence);
-    let response = broker.ask(versions.produce, &request).await;
+    let response = broker.call(versions.produce, &request).await;
     response.responses[0].partition_responses[0].error_code
 }
 
@@ -151,26 +150,26 @@ pub(super) async fn end(
         producer_epoch: producer.epoch,
         committed,
     };
-    let response = broker.ask(versions.end, &request).await;
+    let response = broker.call(versions.end, &request).await;
     let next = Producer { id: response.producer_id, epoch: response.producer_epoch };
     if response.error_code == ErrorCode::NONE { Ok(next) } else { Err(response.error_code) }
 }
 
-/// Where partition 0 ends for a consumer that reads what is committed, or everything.
+/// Returns the end offset of partition 0 at an isolation level.
 async fn end_offset(broker: &Broker, isolation_level: i8) -> i64 {
     offset_at(broker, isolation_level, -1).await.1
 }
 
-/// The first offset from a time on in partition 0, for such a consumer.
+/// Looks up an offset of partition 0 by timestamp.
 async fn offset_at(broker: &Broker, isolation_level: i8, timestamp: i64) -> (ErrorCode, i64) {
-    let asked = ListOffsetsPartition { timestamp, ..ListOffsetsPartition::default() };
-    let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions: vec![asked] }];
+    let partition = ListOffsetsPartition { timestamp, ..ListOffsetsPartition::default() };
+    let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition] }];
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics, timeout_ms: 0 };
-    let found = broker.ask(7, &request).await.topics.remove(0).partitions.remove(0);
+    let found = broker.call(7, &request).await.topics.remove(0).partitions.remove(0);
     (found.error_code, found.offset)
 }
 
-/// Waits until no transaction keeps consumers from reading all records.
+/// Waits until the last stable offset reaches the high watermark.
 async fn stable(broker: &Broker) -> i64 {
     for _ in 0..5_000 {
         let end_offset = [end_offset(broker, 1).await, end_offset(broker, 0).await];
@@ -191,7 +190,7 @@ pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &s
         v3_and_below_topics: vec![topic],
         ..AddPartitionsToTxnRequest::default()
     };
-    let response = broker.ask(3, &request).await;
+    let response = broker.call(3, &request).await;
     response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
 }
 
@@ -199,7 +198,7 @@ pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &s
 pub(super) async fn ended(broker: &Broker) -> String {
     let request = DescribeTransactionsRequest { transactional_ids: vec![ID.into()] };
     for _ in 0..5_000 {
-        let described = broker.ask(0, &request).await.transaction_states.remove(0);
+        let described = broker.call(0, &request).await.transaction_states.remove(0);
         let is_loaded = described.error_code == ErrorCode::NONE;
         if is_loaded && !described.transaction_state.starts_with("Prepare") {
             return described.transaction_state;
@@ -217,13 +216,13 @@ async fn a_transactional_id_has_a_coordinator() {
         coordinator_keys: vec![ID.into()],
         ..FindCoordinatorRequest::default()
     };
-    let found = broker.ask(4, &request).await.coordinators.remove(0);
+    let found = broker.call(4, &request).await.coordinators.remove(0);
     assert_eq!((found.error_code, found.node_id), (ErrorCode::NONE, NODE));
 }
 
 /// The first batch waits for the coordinator. A client sends the next ones meanwhile.
 #[tokio::test]
-async fn batches_that_are_sent_at_once_are_appended_in_their_order() {
+async fn appends_pipelined_batches_in_order() {
     let broker = start().await;
     let mut producer = init(&broker).await;
     for (round, result) in [COMMIT, ABORT, COMMIT].into_iter().enumerate() {
@@ -241,12 +240,16 @@ async fn batches_that_are_sent_at_once_are_appended_in_their_order() {
 }
 
 #[tokio::test]
-async fn a_search_by_time_finds_nothing_of_an_open_transaction() {
+async fn timestamp_lookup_hides_open_transaction() {
     let broker = start().await;
     let producer = init(&broker).await;
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
     assert_eq!(offset_at(&broker, 1, 0).await, (ErrorCode::NONE, -1));
-    assert_eq!(offset_at(&broker, 0, 0).await, (ErrorCode::NONE, 0), "who reads everything");
+    assert_eq!(
+        offset_at(&broker, 0, 0).await,
+        (ErrorCode::NONE, 0),
+        "read_uncommitted sees the record"
+    );
     end(&broker, V2, producer, COMMIT).await.unwrap();
     stable(&broker).await;
     assert_eq!(offset_at(&broker, 1, 0).await, (ErrorCode::NONE, 0));
@@ -267,11 +270,11 @@ async fn an_old_client_has_to_add_a_partition_first() {
 }
 
 #[tokio::test]
-async fn offsets_join_a_transaction_only_by_their_own_requests() {
+async fn rejects_adding_offsets_topic_directly() {
     let broker = start().await;
     let producer = init(&broker).await;
-    let refused = add_partition(&broker, producer, OFFSETS_TOPIC).await;
-    assert_eq!(refused, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    let rejected = add_partition(&broker, producer, OFFSETS_TOPIC).await;
+    assert_eq!(rejected, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
 }
 
 #[tokio::test]
@@ -279,8 +282,8 @@ async fn a_new_producer_fences_the_one_before() {
     let broker = start().await;
     let first = init(&broker).await;
     assert_eq!(produce(&broker, V2, first, 0).await, ErrorCode::NONE);
-    let refused = init_once(&broker, TIMEOUT_MS).await;
-    assert_eq!(refused, Err(ErrorCode::CONCURRENT_TRANSACTIONS));
+    let rejected = init_once(&broker, TIMEOUT_MS).await;
+    assert_eq!(rejected, Err(ErrorCode::CONCURRENT_TRANSACTIONS));
     let second = init(&broker).await;
     assert_eq!(second, Producer { epoch: first.epoch + 2, ..first });
     assert_eq!(stable(&broker).await, 2);
@@ -296,8 +299,8 @@ async fn a_committed_transaction_is_completed_by_the_next_process() {
     let producer = init(&broker).await;
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
     end(&broker, V2, producer, COMMIT).await.unwrap();
-    let broker = broker.killed().await;
-    let again = settled(async || end(&broker, V2, producer, COMMIT).await).await;
+    let broker = broker.crash_and_restart().await;
+    let again = with_retries(async || end(&broker, V2, producer, COMMIT).await).await;
     assert_eq!(again, Ok(Producer { epoch: producer.epoch + 1, ..producer }));
     assert_eq!(ended(&broker).await, "CompleteCommit");
     assert_eq!(end_offset(&broker, 1).await, end_offset(&broker, 0).await);
@@ -306,10 +309,10 @@ async fn a_committed_transaction_is_completed_by_the_next_process() {
 #[tokio::test]
 async fn a_transaction_that_takes_too_long_is_aborted() {
     let broker = start().await;
-    let producer = settled(async || init_once(&broker, 100).await).await.unwrap();
+    let producer = with_retries(async || init_once(&broker, 100).await).await.unwrap();
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
     assert_eq!(stable(&broker).await, 2);
-    let late = settled(async || end(&broker, V2, producer, COMMIT).await).await;
+    let late = with_retries(async || end(&broker, V2, producer, COMMIT).await).await;
     assert_eq!(late, Err(ErrorCode::PRODUCER_FENCED));
     assert_eq!(ended(&broker).await, "CompleteAbort");
     let too_long = init_once(&broker, i32::MAX).await;
@@ -317,7 +320,7 @@ async fn a_transaction_that_takes_too_long_is_aborted() {
 }
 
 #[tokio::test]
-async fn offsets_count_when_the_transaction_is_committed() {
+async fn offsets_become_visible_on_commit() {
     for versions in [V1, V2] {
         let broker = start().await;
         let mut producer = init(&broker).await;
@@ -330,9 +333,9 @@ async fn offsets_count_when_the_transaction_is_committed() {
                     producer_epoch: producer.epoch,
                     group_id: GROUP.into(),
                 };
-                let refused = commit_offset(&broker, versions, producer, offset).await;
-                assert_eq!(refused, ErrorCode::INVALID_TXN_STATE);
-                assert_eq!(broker.ask(3, &request).await.error_code, ErrorCode::NONE);
+                let rejected = commit_offset(&broker, versions, producer, offset).await;
+                assert_eq!(rejected, ErrorCode::INVALID_TXN_STATE);
+                assert_eq!(broker.call(3, &request).await.error_code, ErrorCode::NONE);
             }
             let committed = commit_offset(&broker, versions, producer, offset).await;
             assert_eq!(committed, ErrorCode::NONE);
@@ -365,7 +368,7 @@ async fn commit_offset(
         }],
         ..TxnOffsetCommitRequest::default()
     };
-    broker.ask(versions.offsets, &request).await.topics[0].partitions[0].error_code
+    broker.call(versions.offsets, &request).await.topics[0].partitions[0].error_code
 }
 
 /// The offset of the group, as soon as it is stable.
@@ -376,15 +379,15 @@ async fn committed_offset(broker: &Broker) -> i64 {
         let is_stable = partition.error_code == ErrorCode::NONE;
         if is_stable { Ok(partition.committed_offset) } else { Err(partition.error_code) }
     };
-    settled(fetch).await.unwrap()
+    with_retries(fetch).await.unwrap()
 }
 
-/// KAFKA-21181: the partition has another leader, and its coordinator has not heard of that yet.
+/// KAFKA-21181: leadership has moved, but the coordinator has not processed the change yet.
 #[tokio::test]
-async fn a_coordinator_that_was_replaced_knows_nothing() {
+async fn replaced_coordinator_returns_not_coordinator() {
     let broker = start().await;
-    let stranger = Producer { id: 99, epoch: 0 };
-    let unknown = settled(async || end(&broker, V2, stranger, COMMIT).await).await;
+    let unknown_producer = Producer { id: 99, epoch: 0 };
+    let unknown = with_retries(async || end(&broker, V2, unknown_producer, COMMIT).await).await;
     assert_eq!(unknown, Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING));
     let image = broker.node.cluster.image.load_full();
     let mut delta = Delta::new(&image);
@@ -399,24 +402,24 @@ async fn a_coordinator_that_was_replaced_knows_nothing() {
     }
     let (next, changes) = delta.finish(Provenance::default());
     broker.node.replicas.partitions.apply(&next, &changes).await;
-    let late = end(&broker, V2, stranger, COMMIT).await;
+    let late = end(&broker, V2, unknown_producer, COMMIT).await;
     assert_eq!(late, Err(ErrorCode::NOT_COORDINATOR));
 }
 
-/// CVE-2018-17196: who names no transactional id has no right to one.
+/// CVE-2018-17196: omitting the transactional ID must not bypass its authorization.
 #[tokio::test]
 async fn records_of_a_transaction_need_its_id() {
     let broker = start().await;
     let producer = init(&broker).await;
     let request =
         ProduceRequest { transactional_id: None, ..produce_request(&broker, producer, 0) };
-    let response = broker.ask(V2.produce, &request).await;
+    let response = broker.call(V2.produce, &request).await;
     let error = response.responses[0].partition_responses[0].error_code;
     assert_eq!(error, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }
 
 #[tokio::test]
-async fn a_request_has_the_transaction_of_one_producer() {
+async fn rejects_request_with_multiple_transactional_producers() {
     let broker = start().await;
     let producer = init(&broker).await;
     let others = [
@@ -428,7 +431,7 @@ async fn a_request_has_the_transaction_of_one_producer() {
         let mut second = produce_request(&broker, other, 0).topic_data.remove(0).partition_data;
         second[0].index = 1;
         request.topic_data[0].partition_data.extend(second);
-        let response = broker.ask(V2.produce, &request).await;
+        let response = broker.call(V2.produce, &request).await;
         let partitions = response.responses[0].partition_responses.iter();
         let errors: Vec<ErrorCode> = partitions.map(|partition| partition.error_code).collect();
         assert_eq!(errors, [ErrorCode::INVALID_PRODUCER_ID_MAPPING; 2], "{other:?}");
@@ -442,7 +445,7 @@ async fn listed(broker: &Broker, pattern: &str) -> Result<usize, ErrorCode> {
         transactional_id_pattern: Some(pattern.into()),
         ..ListTransactionsRequest::default()
     };
-    let response = broker.ask(2, &request).await;
+    let response = broker.call(2, &request).await;
     let count = response.transaction_states.len();
     if response.error_code == ErrorCode::NONE { Ok(count) } else { Err(response.error_code) }
 }
@@ -452,11 +455,11 @@ async fn transactional_ids_are_listed_by_a_pattern_that_is_not_too_large() {
     let broker = start().await;
     init(&broker).await;
     for (pattern, count) in [("", 1), ("pay.*", 1), ("pay", 0)] {
-        let found = settled(async || listed(&broker, pattern).await).await;
+        let found = with_retries(async || listed(&broker, pattern).await).await;
         assert_eq!(found, Ok(count), "{pattern}");
     }
     for pattern in ["(", "(a{1000}){1000}"] {
-        let refused = listed(&broker, pattern).await;
-        assert_eq!(refused, Err(ErrorCode::INVALID_REGULAR_EXPRESSION), "{pattern}");
+        let rejected = listed(&broker, pattern).await;
+        assert_eq!(rejected, Err(ErrorCode::INVALID_REGULAR_EXPRESSION), "{pattern}");
     }
 }

@@ -24,13 +24,13 @@ use barnabas_wire::api::share_group_heartbeat::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, OTHER_NODE, TOPIC, TOPIC_ID};
-use super::client::{GROUP, loaded, newest};
+use super::client::{GROUP, newest, wait_until_loaded};
 use super::share_coordinator::{END, ShareCoordinator};
 use crate::support::{Log, records};
 
 const STATE_ID: Uuid = Uuid([6; 16]);
 
-/// A broker with this level of `share.version`, and the share coordinator that it asks.
+/// Starts a broker at this `share.version`, with a mock share coordinator.
 async fn start(feature_level: i16) -> (Broker, Arc<ShareCoordinator>) {
     let coordinator = Arc::new(ShareCoordinator::default());
     let broker = Broker::with_dialer(Arc::clone(&coordinator) as _).await;
@@ -38,11 +38,11 @@ async fn start(feature_level: i16) -> (Broker, Arc<ShareCoordinator>) {
     let mut metadata = records::topic(SHARE_STATE_TOPIC, STATE_ID, 3, &[OTHER_NODE]);
     metadata.push(feature.into());
     broker.apply(metadata).await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     (broker, coordinator)
 }
 
-async fn beat(broker: &Broker, member_epoch: i32) -> ShareGroupHeartbeatResponse {
+async fn heartbeat(broker: &Broker, member_epoch: i32) -> ShareGroupHeartbeatResponse {
     let request = ShareGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: "m".into(),
@@ -50,14 +50,14 @@ async fn beat(broker: &Broker, member_epoch: i32) -> ShareGroupHeartbeatResponse
         subscribed_topic_names: (member_epoch == 0).then(|| vec![TOPIC.to_owned()]),
         ..ShareGroupHeartbeatRequest::default()
     };
-    broker.ask(newest::<ShareGroupHeartbeatRequest>(), &request).await
+    broker.call(newest::<ShareGroupHeartbeatRequest>(), &request).await
 }
 
 /// Sends heartbeats until the member has all partitions; returns its epoch.
 async fn join(broker: &Broker) -> i32 {
     let mut epoch = 0;
     for _ in 0..500 {
-        let response = beat(broker, epoch).await;
+        let response = heartbeat(broker, epoch).await;
         assert_eq!(response.error_code, ErrorCode::NONE);
         epoch = response.member_epoch;
         let assignment = response.assignment.unwrap_or_default();
@@ -70,11 +70,11 @@ async fn join(broker: &Broker) -> i32 {
     panic!("the member gets no partitions");
 }
 
-/// Where the group is in its partitions, and how much is left.
+/// Returns the index, start offset and lag of each partition.
 async fn offsets(broker: &Broker) -> Vec<(i32, i64, i64)> {
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: GROUP.into(), topics: None };
     let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
-    let response = broker.ask(newest::<DescribeShareGroupOffsetsRequest>(), &request).await;
+    let response = broker.call(newest::<DescribeShareGroupOffsetsRequest>(), &request).await;
     assert_eq!(response.groups[0].error_code, ErrorCode::NONE);
     let partitions = response.groups[0].topics.iter().flat_map(|topic| &topic.partitions);
     partitions.map(|it| (it.partition_index, it.start_offset, it.lag)).collect()
@@ -87,7 +87,7 @@ async fn alter(broker: &Broker, start_offset: i64) -> (ErrorCode, Vec<ErrorCode>
         partitions: vec![partition],
     };
     let request = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic] };
-    let response = broker.ask(newest::<AlterShareGroupOffsetsRequest>(), &request).await;
+    let response = broker.call(newest::<AlterShareGroupOffsetsRequest>(), &request).await;
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     (response.error_code, partitions.map(|it| it.error_code).collect())
 }
@@ -97,20 +97,20 @@ async fn a_member_gets_partitions_with_state_and_keeps_them_when_the_coordinator
     let (broker, coordinator) = start(1).await;
     let epoch = join(&broker).await;
     assert_eq!(coordinator.states.lock().unwrap().len(), 2);
-    let broker = broker.killed().await;
-    loaded(&broker).await;
-    let again = beat(&broker, epoch).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
+    let again = heartbeat(&broker, epoch).await;
     assert_eq!((again.error_code, again.member_epoch), (ErrorCode::NONE, epoch));
     assert!(again.assignment.is_none(), "nothing has changed");
     let request = ShareGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..ShareGroupDescribeRequest::default()
     };
-    let described = broker.ask(newest::<ShareGroupDescribeRequest>(), &request).await.groups;
+    let described = broker.call(newest::<ShareGroupDescribeRequest>(), &request).await.groups;
     assert_eq!((described[0].group_state.as_str(), described[0].group_epoch), ("Stable", epoch));
     assert_eq!(described[0].members[0].client_host, "/10.0.0.9");
     assert_eq!(described[1].error_code, ErrorCode::GROUP_ID_NOT_FOUND);
-    let listed = broker.ask(newest::<ListGroupsRequest>(), &ListGroupsRequest::default()).await;
+    let listed = broker.call(newest::<ListGroupsRequest>(), &ListGroupsRequest::default()).await;
     assert_eq!(listed.groups[0].group_type, "share");
 }
 
@@ -121,13 +121,13 @@ async fn offsets_are_changed_and_deleted_with_the_state() {
     join(&broker).await;
     assert_eq!(offsets(&broker).await, [(0, -1, -1), (1, -1, -1)]);
     assert_eq!(alter(&broker, 4).await, (ErrorCode::NON_EMPTY_GROUP, Vec::new()));
-    assert_eq!(beat(&broker, -1).await.error_code, ErrorCode::NONE);
+    assert_eq!(heartbeat(&broker, -1).await.error_code, ErrorCode::NONE);
     assert_eq!(alter(&broker, 4).await, (ErrorCode::NONE, vec![ErrorCode::NONE]));
     assert_eq!(offsets(&broker).await, [(0, -1, -1), (1, 4, END - 4 - 1)]);
     let topics = [TOPIC, "ghost"]
         .map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: name.to_owned() });
     let request = DeleteShareGroupOffsetsRequest { group_id: GROUP.into(), topics: topics.into() };
-    let response = broker.ask(newest::<DeleteShareGroupOffsetsRequest>(), &request).await;
+    let response = broker.call(newest::<DeleteShareGroupOffsetsRequest>(), &request).await;
     let mut errors: Vec<_> =
         response.responses.iter().map(|it| (it.topic_name.as_str(), it.error_code)).collect();
     errors.sort_unstable_by_key(|(name, _)| *name);
@@ -136,9 +136,9 @@ async fn offsets_are_changed_and_deleted_with_the_state() {
     assert!(offsets(&broker).await.is_empty());
     assert!(coordinator.states.lock().unwrap().is_empty());
     let request = DeleteShareGroupOffsetsRequest { group_id: "ghost".into(), ..request };
-    let refused = broker.ask(newest::<DeleteShareGroupOffsetsRequest>(), &request).await;
-    assert_eq!(refused.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
-    assert_eq!(refused.error_message.as_deref(), Some("Group ghost not found."));
+    let rejected = broker.call(newest::<DeleteShareGroupOffsetsRequest>(), &request).await;
+    assert_eq!(rejected.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(rejected.error_message.as_deref(), Some("Group ghost not found."));
     let audited = log.lines("barnabas_server::audit");
     let expected = [
         r#"api="AlterShareGroupOffsets" what="g: t-1" errors="""#,
@@ -152,16 +152,16 @@ async fn offsets_are_changed_and_deleted_with_the_state() {
 async fn a_deleted_group_leaves_no_state() {
     let (broker, coordinator) = start(1).await;
     join(&broker).await;
-    assert_eq!(beat(&broker, -1).await.error_code, ErrorCode::NONE);
+    assert_eq!(heartbeat(&broker, -1).await.error_code, ErrorCode::NONE);
     let request = DeleteGroupsRequest { groups_names: vec![GROUP.into()] };
-    let response = broker.ask(newest::<DeleteGroupsRequest>(), &request).await;
+    let response = broker.call(newest::<DeleteGroupsRequest>(), &request).await;
     assert_eq!(response.results[0].error_code, ErrorCode::NONE);
     assert!(coordinator.states.lock().unwrap().is_empty());
-    assert_eq!(beat(&broker, 1).await.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(heartbeat(&broker, 1).await.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
 }
 
 #[tokio::test]
-async fn without_the_feature_nobody_joins() {
+async fn rejects_join_if_feature_is_disabled() {
     let (broker, _) = start(0).await;
-    assert_eq!(beat(&broker, 0).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(heartbeat(&broker, 0).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
 }

@@ -1,4 +1,4 @@
-//! The other brokers as the group coordinator of a share group sees them.
+//! Mock peers for the group coordinator of a share group.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,13 +19,13 @@ use barnabas_wire::{
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
-/// Where every log ends.
+/// The end offset of every partition.
 pub(super) const END: i64 = 10;
 
-/// The first offset of each partition with state. A start that is left to the leader stays -1.
+/// The start offset of each initialized partition, or -1 if the leader is to choose it.
 type States = Arc<Mutex<BTreeMap<(Uuid, i32), i64>>>;
 
-/// Whoever is called keeps states in memory, and leads all partitions.
+/// A mock peer that keeps share state in memory and leads all partitions.
 #[derive(Debug, Default)]
 pub(super) struct ShareCoordinator {
     pub states: States,
@@ -42,16 +42,16 @@ impl Dialer for ShareCoordinator {
 async fn serve(mut client: DuplexStream, states: States) {
     while let Ok(size) = client.read_i32().await {
         let mut frame = vec![0; usize::try_from(size).expect("a length")];
-        client.read_exact(&mut frame).await.expect("a whole request");
+        client.read_exact(&mut frame).await.expect("a complete request");
         let mut decoder = Decoder::new(frame.into());
         let header = RequestHeader::decode(&mut decoder).expect("a header");
-        let response = answer(&header, &mut decoder, &states);
+        let response = handle(&header, &mut decoder, &states);
         client.write_all(&response.bytes).await.expect("the client reads");
     }
 }
 
-fn answer(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame {
-    let mut states = states.lock().expect("no test panicked");
+fn handle(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame {
+    let mut states = states.lock().expect("lock not poisoned");
     match header.api_key {
         ApiKey::ApiVersions => respond(header, &versions()),
         ApiKey::InitializeShareGroupState => {
@@ -62,7 +62,7 @@ fn answer(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame 
             respond(header, &summary(read(header, body), &states))
         }
         ApiKey::ListOffsets => respond(header, &ends(read(header, body))),
-        other => panic!("a group coordinator does not ask for {other}"),
+        other => panic!("unexpected request {other}"),
     }
 }
 
@@ -98,9 +98,9 @@ fn initialize(
     let mut results = Vec::new();
     for topic in request.topics {
         let topic_id = topic.topic_id;
-        let partitions = topic.partitions.into_iter().map(|asked| {
-            states.insert((topic_id, asked.partition), asked.start_offset);
-            PartitionResult { partition: asked.partition, ..PartitionResult::default() }
+        let partitions = topic.partitions.into_iter().map(|data| {
+            states.insert((topic_id, data.partition), data.start_offset);
+            PartitionResult { partition: data.partition, ..PartitionResult::default() }
         });
         results.push(InitializeStateResult { topic_id, partitions: partitions.collect() });
     }
@@ -115,9 +115,9 @@ fn delete(
     let mut results = Vec::new();
     for topic in request.topics {
         let topic_id = topic.topic_id;
-        let partitions = topic.partitions.into_iter().map(|asked| {
-            states.remove(&(topic_id, asked.partition));
-            PartitionResult { partition: asked.partition, ..PartitionResult::default() }
+        let partitions = topic.partitions.into_iter().map(|data| {
+            states.remove(&(topic_id, data.partition));
+            PartitionResult { partition: data.partition, ..PartitionResult::default() }
         });
         results.push(DeleteStateResult { topic_id, partitions: partitions.collect() });
     }
@@ -131,9 +131,9 @@ fn summary(
     use read_share_group_state_summary::{PartitionResult, ReadStateSummaryResult};
     let topics = request.topics.into_iter().map(|topic| {
         let topic_id = topic.topic_id;
-        let partitions = topic.partitions.into_iter().map(|asked| PartitionResult {
-            partition: asked.partition,
-            start_offset: states.get(&(topic_id, asked.partition)).copied().unwrap_or(-1),
+        let partitions = topic.partitions.into_iter().map(|data| PartitionResult {
+            partition: data.partition,
+            start_offset: states.get(&(topic_id, data.partition)).copied().unwrap_or(-1),
             delivery_complete_count: 1,
             ..PartitionResult::default()
         });
@@ -145,8 +145,8 @@ fn summary(
 fn ends(request: ListOffsetsRequest) -> ListOffsetsResponse {
     let topics = request.topics.into_iter().map(|topic| {
         let partitions =
-            topic.partitions.iter().map(|asked| list_offsets::ListOffsetsPartitionResponse {
-                partition_index: asked.partition_index,
+            topic.partitions.iter().map(|data| list_offsets::ListOffsetsPartitionResponse {
+                partition_index: data.partition_index,
                 error_code: ErrorCode::NONE,
                 offset: END,
                 ..list_offsets::ListOffsetsPartitionResponse::default()

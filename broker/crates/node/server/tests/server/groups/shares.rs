@@ -26,7 +26,7 @@ use barnabas_wire::api::share_fetch::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
-use super::client::{GROUP, loaded, newest};
+use super::client::{GROUP, newest, wait_until_loaded};
 use super::producers::{
     ABORT, COMMIT, begin_transaction, coordinate_transactions, end_transaction,
 };
@@ -49,7 +49,7 @@ async fn start() -> Broker {
     broker
 }
 
-/// Has the group begin at an offset, as its coordinator does.
+/// Initializes the share state at an offset, as the group coordinator does.
 async fn initialize(broker: &Broker, state_epoch: i32, start_offset: i64) {
     initialize_in(broker, TOPIC_ID, NewState { partition: 0, state_epoch, start_offset }).await;
 }
@@ -60,7 +60,7 @@ async fn initialize_in(broker: &Broker, topic_id: Uuid, state: NewState) {
         topics: vec![InitializeStateData { topic_id, partitions: vec![state] }],
     };
     loop {
-        let response = broker.ask(newest::<InitializeShareGroupStateRequest>(), &request).await;
+        let response = broker.call(newest::<InitializeShareGroupStateRequest>(), &request).await;
         match response.results[0].partitions[0].error_code {
             ErrorCode::NONE => return,
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => {
@@ -71,7 +71,7 @@ async fn initialize_in(broker: &Broker, topic_id: Uuid, state: NewState) {
     }
 }
 
-/// Produces a batch of so many records.
+/// Produces one batch with the given number of records.
 async fn produce(broker: &Broker, records: usize) {
     produce_to(broker, (TOPIC, TOPIC_ID, 0), records).await;
 }
@@ -92,30 +92,30 @@ async fn produce_to(broker: &Broker, (topic, topic_id, index): (&str, Uuid, i32)
         }],
         ..ProduceRequest::default()
     };
-    let response = broker.ask(newest::<ProduceRequest>(), &request).await;
+    let response = broker.call(newest::<ProduceRequest>(), &request).await;
     assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NONE);
 }
 
-/// What a member gets when it says this of its records, each as first and last offset with a type.
+/// Sends a ShareFetch. Each acknowledgement is a first offset, last offset and type.
 async fn fetch(
     broker: &Broker,
     member: &str,
     epoch: i32,
-    said: &[(i64, i64, i8)],
+    acks: &[(i64, i64, i8)],
 ) -> PartitionData {
-    let request = request(member, epoch, said);
-    let mut response = broker.ask(newest::<ShareFetchRequest>(), &request).await;
+    let request = request(member, epoch, acks);
+    let mut response = broker.call(newest::<ShareFetchRequest>(), &request).await;
     assert_eq!(response.error_code, ErrorCode::NONE, "{:?}", response.error_message);
     response.responses.remove(0).partitions.remove(0)
 }
 
-fn request(member: &str, epoch: i32, said: &[(i64, i64, i8)]) -> ShareFetchRequest {
+fn request(member: &str, epoch: i32, acks: &[(i64, i64, i8)]) -> ShareFetchRequest {
     let batch = |(first_offset, last_offset, kind): &(i64, i64, i8)| AcknowledgementBatch {
         first_offset: *first_offset,
         last_offset: *last_offset,
         acknowledge_types: vec![*kind],
     };
-    let acknowledgement_batches = said.iter().map(batch).collect();
+    let acknowledgement_batches = acks.iter().map(batch).collect();
     ShareFetchRequest {
         group_id: Some(GROUP.into()),
         member_id: Some(member.into()),
@@ -132,7 +132,7 @@ fn request(member: &str, epoch: i32, said: &[(i64, i64, i8)]) -> ShareFetchReque
     }
 }
 
-/// The last request of a member.
+/// Closes a member's share session.
 async fn leave(broker: &Broker, member: &str) -> ErrorCode {
     let last = ShareAcknowledgeRequest {
         group_id: Some(GROUP.into()),
@@ -140,17 +140,17 @@ async fn leave(broker: &Broker, member: &str) -> ErrorCode {
         share_session_epoch: -1,
         ..ShareAcknowledgeRequest::default()
     };
-    broker.ask(newest::<ShareAcknowledgeRequest>(), &last).await.error_code
+    broker.call(newest::<ShareAcknowledgeRequest>(), &last).await.error_code
 }
 
-/// First and last offset of what a member has now, with the count of deliveries.
+/// Returns the first offset, last offset and delivery count of each acquired range.
 fn acquired(partition: &PartitionData) -> Vec<(i64, i64, i16)> {
     let acquired = partition.acquired_records.iter();
     acquired.map(|run| (run.first_offset, run.last_offset, run.delivery_count)).collect()
 }
 
 #[tokio::test]
-async fn members_share_a_partition_and_a_new_leader_goes_on() {
+async fn members_share_partition_and_state_survives_restart() {
     let broker = start().await;
     produce(&broker, 3).await;
     produce(&broker, 2).await;
@@ -158,19 +158,19 @@ async fn members_share_a_partition_and_a_new_leader_goes_on() {
     assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(3, 4, 1)]);
     let next = fetch(&broker, "a", 1, &[(0, 1, ACCEPT), (2, 2, RELEASE)]).await;
     assert_eq!(next.acknowledge_error_code, ErrorCode::NONE);
-    assert_eq!(acquired(&next), [(2, 2, 2)], "it was given back");
+    assert_eq!(acquired(&next), [(2, 2, 2)], "the record was released");
     for (kind, records) in [("Accept", 2), ("Release", 1), ("Reject", 0)] {
         let counted = "kafka_server_sharegroupmetrics_recordacknowledgements_total";
         let counted = format!("{counted}{{ackType=\"{kind}\"}} {records}");
         assert!(broker.node.metrics().lines().any(|line| line == counted), "{counted}");
     }
-    let broker = broker.killed().await;
+    let broker = broker.crash_and_restart().await;
     assert_eq!(acquired(&fetch(&broker, "c", 0, &[]).await), [(2, 2, 2)]);
     assert_eq!(acquired(&fetch(&broker, "c", 1, &[]).await), [(3, 4, 1)]);
 }
 
 #[tokio::test]
-async fn members_are_sent_away_from_a_leader_whose_disk_has_failed() {
+async fn offline_directory_returns_not_leader() {
     let broker = start().await;
     produce(&broker, 1).await;
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(0, 0, 1)]);
@@ -178,13 +178,13 @@ async fn members_are_sent_away_from_a_leader_whose_disk_has_failed() {
         replica.dir().take_offline(&std::io::Error::other("broken"));
     }
     for (member, epoch) in [("a", 1), ("b", 0)] {
-        let refusal = fetch(&broker, member, epoch, &[]).await.error_code;
-        assert_eq!(refusal, ErrorCode::NOT_LEADER_OR_FOLLOWER, "{member}");
+        let rejection = fetch(&broker, member, epoch, &[]).await.error_code;
+        assert_eq!(rejection, ErrorCode::NOT_LEADER_OR_FOLLOWER, "{member}");
     }
 }
 
 #[tokio::test]
-async fn a_group_that_reads_what_is_committed_gets_no_other_records() {
+async fn read_committed_skips_aborted_and_open_transactions() {
     let broker = start().await;
     coordinate_transactions(&broker).await;
     let isolation = ConfigRecord {
@@ -202,16 +202,16 @@ async fn a_group_that_reads_what_is_committed_gets_no_other_records() {
     let open = begin_transaction(&broker).await;
     assert_eq!(acquired(&fetch(&broker, "a", 0, &[]).await), [(2, 2, 1)]);
     let brief = ShareFetchRequest { max_wait_ms: 50, ..request("a", 1, &[]) };
-    let answer = broker.ask(newest::<ShareFetchRequest>(), &brief).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
-    let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
-    assert!(partitions.all(|it| it.acquired_records.is_empty()), "it is open: {answer:?}");
+    let response = broker.call(newest::<ShareFetchRequest>(), &brief).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
+    let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    assert!(partitions.all(|it| it.acquired_records.is_empty()), "it is open: {response:?}");
     end_transaction(&broker, open, COMMIT).await;
     assert_eq!(acquired(&fetch(&broker, "a", 2, &[]).await), [(4, 4, 1)]);
 }
 
 #[tokio::test]
-async fn records_that_a_member_had_for_too_long_are_counted() {
+async fn counts_acquisition_lock_timeouts() {
     let broker = start().await;
     let brief = ConfigRecord {
         resource_type: GROUPS,
@@ -241,17 +241,17 @@ async fn await_metric(broker: &Broker, expected: &str) {
 }
 
 #[tokio::test]
-async fn the_metrics_say_how_many_records_are_left() {
+async fn exports_share_group_lag() {
     let broker = start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     let partition = AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 };
     let topic = AlterShareGroupOffsetsRequestTopic {
         topic_name: TOPIC.into(),
         partitions: vec![partition],
     };
-    let begin = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic] };
-    let begun = broker.ask(newest::<AlterShareGroupOffsetsRequest>(), &begin).await;
-    assert_eq!(begun.responses[0].partitions[0].error_code, ErrorCode::NONE);
+    let alter = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic] };
+    let altered = broker.call(newest::<AlterShareGroupOffsetsRequest>(), &alter).await;
+    assert_eq!(altered.responses[0].partitions[0].error_code, ErrorCode::NONE);
     produce(&broker, 3).await;
     fetch(&broker, "a", 0, &[]).await;
     // The second and the third are done, the first is not.
@@ -270,20 +270,20 @@ async fn the_metrics_say_how_many_records_are_left() {
 }
 
 #[tokio::test]
-async fn who_waits_for_more_than_an_answer_holds_gets_a_full_one_at_once() {
+async fn full_response_does_not_wait_for_min_bytes() {
     let broker = start().await;
     // More than 800 KB each.
     produce(&broker, 60_000).await;
     produce(&broker, 60_000).await;
     let greedy = ShareFetchRequest { min_bytes: 2 << 20, ..request("a", 0, &[]) };
-    let answer = broker.ask(newest::<ShareFetchRequest>(), &greedy);
-    let answer = tokio::time::timeout(Duration::from_secs(30), answer).await;
-    let answer = answer.expect("no need to wait for a minute");
-    assert_eq!(acquired(&answer.responses[0].partitions[0]), [(0, 59_999, 1)]);
+    let response = broker.call(newest::<ShareFetchRequest>(), &greedy);
+    let response = tokio::time::timeout(Duration::from_secs(30), response).await;
+    let response = response.expect("no need to wait for a minute");
+    assert_eq!(acquired(&response.responses[0].partitions[0]), [(0, 59_999, 1)]);
 }
 
 #[tokio::test]
-async fn who_fetches_too_much_gets_its_records_and_is_throttled() {
+async fn throttled_fetch_still_returns_acquired_records() {
     let broker = start().await;
     produce(&broker, 1).await;
     produce(&broker, 1).await;
@@ -296,16 +296,16 @@ async fn who_fetches_too_much_gets_its_records_and_is_throttled() {
     };
     broker.apply(vec![limit.into()]).await;
     let version = newest::<ShareFetchRequest>();
-    let first = broker.ask(version, &request("a", 0, &[])).await;
+    let first = broker.call(version, &request("a", 0, &[])).await;
     assert_eq!(acquired(&first.responses[0].partitions[0]), [(0, 0, 1)]);
-    assert_eq!(first.throttle_time_ms, 0, "it has to be sent some time");
-    let next = broker.ask(version, &request("a", 1, &[(0, 0, ACCEPT)])).await;
-    assert_eq!(acquired(&next.responses[0].partitions[0]), [(1, 1, 1)], "they are locked for it");
+    assert_eq!(first.throttle_time_ms, 0, "the first batch is always allowed");
+    let next = broker.call(version, &request("a", 1, &[(0, 0, ACCEPT)])).await;
+    assert_eq!(acquired(&next.responses[0].partitions[0]), [(1, 1, 1)], "already acquired");
     assert!(next.throttle_time_ms > 1_000, "{next:?}");
 }
 
 #[tokio::test]
-async fn an_answer_leaves_records_of_many_partitions_to_the_next() {
+async fn limits_partitions_with_records_per_response() {
     let broker = start().await;
     let (name, topic_id, partitions) = ("wide", Uuid([5; 16]), 70);
     broker.apply(records::topic(name, topic_id, partitions, &[NODE])).await;
@@ -313,18 +313,18 @@ async fn an_answer_leaves_records_of_many_partitions_to_the_next() {
         let state = NewState { partition, state_epoch: 1, start_offset: 0 };
         initialize_in(&broker, topic_id, state).await;
     }
-    let asked = (0..partitions).map(|partition_index| FetchPartition {
+    let requested = (0..partitions).map(|partition_index| FetchPartition {
         partition_index,
         acknowledgement_batches: Vec::new(),
     });
-    // All partitions are loaded while there is nothing to get.
+    // Load all partitions while they are empty.
     let mut next = ShareFetchRequest {
         max_wait_ms: 500,
         max_records: 1_000,
-        topics: vec![FetchTopic { topic_id, partitions: asked.collect() }],
+        topics: vec![FetchTopic { topic_id, partitions: requested.collect() }],
         ..request("a", 0, &[])
     };
-    assert!(broker.ask(newest::<ShareFetchRequest>(), &next).await.responses.is_empty());
+    assert!(broker.call(newest::<ShareFetchRequest>(), &next).await.responses.is_empty());
     for partition in 0..partitions {
         produce_to(&broker, (name, topic_id, partition), 1).await;
     }
@@ -332,9 +332,9 @@ async fn an_answer_leaves_records_of_many_partitions_to_the_next() {
     let mut found = Vec::new();
     while i32::try_from(found.len()).unwrap() < partitions {
         next.share_session_epoch += 1;
-        let answer = broker.ask(newest::<ShareFetchRequest>(), &next).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE);
-        let with_records = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        let response = broker.call(newest::<ShareFetchRequest>(), &next).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        let with_records = response.responses.iter().flat_map(|topic| &topic.partitions);
         let with_records: Vec<i32> = with_records.map(|it| it.partition_index).collect();
         assert!(with_records.len() <= 64, "each has an open file");
         found.extend(with_records);
@@ -355,19 +355,19 @@ async fn a_fetch_ends_with_the_first_loaded_partitions_that_reach_min_bytes() {
             initialize_in(&broker, topic_id, state).await;
             produce_to(&broker, (name, topic_id, partition), 100).await;
         }
-        let asked = (0..3).map(|partition_index| FetchPartition {
+        let requested = (0..3).map(|partition_index| FetchPartition {
             partition_index,
             acknowledgement_batches: Vec::new(),
         });
         let mut next = ShareFetchRequest {
             min_bytes,
             max_records: 1_000,
-            topics: vec![FetchTopic { topic_id, partitions: asked.collect() }],
+            topics: vec![FetchTopic { topic_id, partitions: requested.collect() }],
             ..request("a", 0, &[])
         };
         let mut counts = Vec::new();
         while counts.iter().sum::<usize>() < 3 {
-            let response = broker.ask(newest::<ShareFetchRequest>(), &next).await;
+            let response = broker.call(newest::<ShareFetchRequest>(), &next).await;
             assert_eq!(response.error_code, ErrorCode::NONE);
             let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
             let count = partitions.filter(|it| !it.acquired_records.is_empty()).count();
@@ -381,20 +381,20 @@ async fn a_fetch_ends_with_the_first_loaded_partitions_that_reach_min_bytes() {
 }
 
 #[tokio::test]
-async fn only_its_member_acknowledges_a_record() {
+async fn only_acquiring_member_can_acknowledge() {
     let broker = start().await;
     produce(&broker, 1).await;
     produce(&broker, 1).await;
     fetch(&broker, "a", 0, &[]).await;
     fetch(&broker, "b", 0, &[]).await;
     produce(&broker, 1).await;
-    let refused = fetch(&broker, "b", 1, &[(0, 0, ACCEPT)]).await;
-    assert_eq!(refused.acknowledge_error_code, ErrorCode::INVALID_RECORD_STATE);
-    assert_eq!((refused.error_code, acquired(&refused)), (ErrorCode::NONE, vec![(2, 2, 1)]));
+    let rejected = fetch(&broker, "b", 1, &[(0, 0, ACCEPT)]).await;
+    assert_eq!(rejected.acknowledge_error_code, ErrorCode::INVALID_RECORD_STATE);
+    assert_eq!((rejected.error_code, acquired(&rejected)), (ErrorCode::NONE, vec![(2, 2, 1)]));
 }
 
 #[tokio::test]
-async fn a_member_that_leaves_gives_its_records_back() {
+async fn leaving_releases_acquired_records() {
     let broker = start().await;
     produce(&broker, 2).await;
     fetch(&broker, "a", 0, &[]).await;
@@ -404,12 +404,12 @@ async fn a_member_that_leaves_gives_its_records_back() {
 }
 
 #[tokio::test]
-async fn a_member_that_was_there_for_a_moment_leaves_nothing_behind() {
+async fn short_lived_member_leaves_no_stale_state() {
     let broker = start().await;
     produce(&broker, 3).await;
     let brief = ShareFetchRequest { max_wait_ms: 0, ..request("a", 0, &[]) };
-    let answer = broker.ask(newest::<ShareFetchRequest>(), &brief).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
+    let response = broker.call(newest::<ShareFetchRequest>(), &brief).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(leave(&broker, "a").await, ErrorCode::NONE);
     // The partition may be loaded only now, when an administrator sets its offset.
     tokio::time::sleep(Duration::from_millis(50)).await;
@@ -418,13 +418,13 @@ async fn a_member_that_was_there_for_a_moment_leaves_nothing_behind() {
 }
 
 #[tokio::test]
-async fn a_partition_that_cannot_be_loaded_goes_with_its_last_member() {
+async fn evicts_unloadable_partition_when_last_member_leaves() {
     let broker = start().await;
     let mut brief = ShareFetchRequest { max_wait_ms: 0, ..request("a", 0, &[]) };
-    // The group has not begun there.
+    // The group has no state for this partition.
     brief.topics[0].partitions[0].partition_index = 1;
-    let answer = broker.ask(newest::<ShareFetchRequest>(), &brief).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
+    let response = broker.call(newest::<ShareFetchRequest>(), &brief).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(leave(&broker, "a").await, ErrorCode::NONE);
     for _ in 0..1_000 {
         if broker.node.coordinators.share_partitions.is_empty() {
@@ -432,7 +432,7 @@ async fn a_partition_that_cannot_be_loaded_goes_with_its_last_member() {
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("clients can make the broker keep more and more");
+    panic!("the share partition was not evicted");
 }
 
 #[tokio::test]
@@ -445,15 +445,15 @@ async fn an_unknown_partition_does_not_end_the_wait_of_a_member() {
         tokio::time::sleep(Duration::from_millis(50)).await;
         produce(&broker, 1).await;
     };
-    let (answer, ()) = tokio::join!(broker.ask(newest::<ShareFetchRequest>(), &request), later);
-    let partitions = &answer.responses[0].partitions;
+    let (response, ()) = tokio::join!(broker.call(newest::<ShareFetchRequest>(), &request), later);
+    let partitions = &response.responses[0].partitions;
     let codes: Vec<_> = partitions.iter().map(|partition| partition.error_code).collect();
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION]);
     assert_eq!(acquired(&partitions[0]), [(0, 0, 1)]);
 }
 
 #[tokio::test]
-async fn a_member_hears_that_another_broker_leads() {
+async fn not_leader_error_includes_new_leader() {
     let broker = start().await;
     produce(&broker, 1).await;
     fetch(&broker, "a", 0, &[]).await;
@@ -464,8 +464,8 @@ async fn a_member_hears_that_another_broker_leads() {
         ..PartitionChangeRecord::default()
     });
     broker.apply(vec![moved]).await;
-    let refused = fetch(&broker, "a", 1, &[(0, 0, ACCEPT)]).await;
+    let rejected = fetch(&broker, "a", 1, &[(0, 0, ACCEPT)]).await;
     let moved = ErrorCode::NOT_LEADER_OR_FOLLOWER;
-    assert_eq!((refused.acknowledge_error_code, refused.error_code), (moved, moved));
-    assert_eq!(refused.current_leader.leader_id, OTHER_NODE);
+    assert_eq!((rejected.acknowledge_error_code, rejected.error_code), (moved, moved));
+    assert_eq!(rejected.current_leader.leader_id, OTHER_NODE);
 }

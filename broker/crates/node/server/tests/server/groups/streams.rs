@@ -14,7 +14,7 @@ use barnabas_wire::api::streams_group_heartbeat::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, TOPIC};
-use super::client::{GROUP, loaded, newest};
+use super::client::{GROUP, newest, wait_until_loaded};
 use crate::support::records;
 
 const CHANGELOG: &str = "app-counts-changelog";
@@ -26,7 +26,7 @@ async fn start(feature_level: i16) -> Broker {
     ready(Broker::start().await, feature_level).await
 }
 
-/// Gives the broker this level, and waits until it has loaded its groups.
+/// Sets `streams.version` and waits for the groups to load.
 async fn ready(broker: Broker, feature_level: i16) -> Broker {
     let feature = FeatureLevelRecord { name: "streams.version".to_owned(), feature_level };
     let mut records: Vec<MetadataRecord> = vec![feature.into()];
@@ -40,11 +40,11 @@ async fn ready(broker: Broker, feature_level: i16) -> Broker {
         records.push(config.into());
     }
     broker.apply(records).await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     broker
 }
 
-/// A thread of an application that counts what is in a topic.
+/// The first heartbeat of an application that counts the records of `source`.
 fn first(source: &str) -> StreamsGroupHeartbeatRequest {
     let subtopology = Subtopology {
         subtopology_id: "0".into(),
@@ -74,57 +74,57 @@ fn next(member_epoch: i32) -> StreamsGroupHeartbeatRequest {
     }
 }
 
-async fn beat(
+async fn heartbeat(
     broker: &Broker,
     request: &StreamsGroupHeartbeatRequest,
 ) -> StreamsGroupHeartbeatResponse {
-    broker.ask(newest::<StreamsGroupHeartbeatRequest>(), request).await
+    broker.call(newest::<StreamsGroupHeartbeatRequest>(), request).await
 }
 
 #[tokio::test]
 async fn an_application_gets_its_internal_topic_and_its_tasks() {
     let broker = start(1).await;
-    let joined = beat(&broker, &first(TOPIC)).await;
+    let joined = heartbeat(&broker, &first(TOPIC)).await;
     assert_eq!(joined.error_code, ErrorCode::NONE, "{:?}", joined.error_message);
-    let status = joined.status.expect("what is missing");
+    let status = joined.status.expect("a status");
     assert!(status[0].status_detail.contains(CHANGELOG), "{status:?}");
     let changelog =
-        broker.node.cluster.image.load().topics.by_name(CHANGELOG).expect("made").clone();
+        broker.node.cluster.image.load().topics.by_name(CHANGELOG).expect("created").clone();
     assert_eq!(changelog.partitions.len(), 2);
-    let assigned = beat(&broker, &next(joined.member_epoch)).await;
+    let assigned = heartbeat(&broker, &next(joined.member_epoch)).await;
     assert_eq!(assigned.status, Some(Vec::new()));
     let all = TaskIds { subtopology_id: "0".into(), partitions: vec![0, 1] };
     assert_eq!(assigned.active_tasks, Some(vec![all]));
-    let broker = broker.killed().await;
-    loaded(&broker).await;
-    let again = beat(&broker, &next(assigned.member_epoch)).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
+    let again = heartbeat(&broker, &next(assigned.member_epoch)).await;
     assert_eq!((again.error_code, again.active_tasks), (ErrorCode::NONE, None));
     let request = StreamsGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..StreamsGroupDescribeRequest::default()
     };
-    let described = broker.ask(newest::<StreamsGroupDescribeRequest>(), &request).await.groups;
+    let described = broker.call(newest::<StreamsGroupDescribeRequest>(), &request).await.groups;
     assert_eq!(described[0].group_state, "Stable");
-    let topology = described[0].topology.as_ref().expect("that of the first member");
+    let topology = described[0].topology.as_ref().expect("a topology");
     let subtopologies = topology.subtopologies.as_ref().expect("at least one");
     assert_eq!(subtopologies[0].state_changelog_topics[0].partitions, 2);
     assert_eq!(described[1].error_code, ErrorCode::GROUP_ID_NOT_FOUND);
 }
 
 #[tokio::test]
-async fn a_refused_internal_topic_is_not_tried_again_at_once() {
+async fn backs_off_after_failed_internal_topic_creation() {
     let broker = start(1).await;
     let mut request = first(TOPIC);
-    let topology = request.topology.as_mut().expect("that of the application");
+    let topology = request.topology.as_mut().expect("a topology");
     topology.subtopologies[0].state_changelog_topics[0].replication_factor = 3;
-    let joined = beat(&broker, &request).await;
-    // With a third broker it could be made.
+    let joined = heartbeat(&broker, &request).await;
+    // A retry would succeed with a third broker.
     let third =
         RegisterBrokerRecord { log_dirs: vec![Uuid([3; 16])], ..records::broker(3, "host", 9092) };
     broker.apply(vec![third.into()]).await;
     let epoch = joined.member_epoch;
-    for answer in [joined, beat(&broker, &next(epoch)).await] {
-        let status = answer.status.expect("what is missing");
+    for response in [joined, heartbeat(&broker, &next(epoch)).await] {
+        let status = response.status.expect("a status");
         let detail = &status[0].status_detail;
         assert!(detail.contains(&format!("Creation failed: {CHANGELOG} (")), "{detail}");
     }
@@ -140,19 +140,19 @@ async fn an_application_gets_internal_topics_only_if_its_user_may_create_them() 
         records::grant(3, Operation::Describe, ResourceType::Topic, CHANGELOG),
     ];
     broker.apply(acls.map(MetadataRecord::from).into()).await;
-    let is_made = || broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_some();
-    let joined = beat(&broker, &first(TOPIC)).await;
-    let status = joined.status.expect("what is missing");
-    let refusal = format!("Unauthorized to CREATE on topics {CHANGELOG}.");
-    assert!(status[0].status_detail.contains(&refusal), "{status:?}");
-    assert!(!is_made());
+    let exists = || broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_some();
+    let joined = heartbeat(&broker, &first(TOPIC)).await;
+    let status = joined.status.expect("a status");
+    let rejection = format!("Unauthorized to CREATE on topics {CHANGELOG}.");
+    assert!(status[0].status_detail.contains(&rejection), "{status:?}");
+    assert!(!exists());
     let create = records::grant(4, Operation::Create, ResourceType::Topic, CHANGELOG);
     broker.apply(vec![create.into()]).await;
-    beat(&broker, &next(joined.member_epoch)).await;
-    assert!(is_made());
+    heartbeat(&broker, &next(joined.member_epoch)).await;
+    assert!(exists());
 }
 
-/// Lets each client create a partition in 1,000 s, or as many as it wants.
+/// Sets or removes a quota of one partition mutation per 1,000 s.
 fn creation_quota(is_limited: bool) -> MetadataRecord {
     let default = EntityData { entity_type: quota::CLIENT_ID.into(), entity_name: None };
     let record = ClientQuotaRecord {
@@ -165,38 +165,38 @@ fn creation_quota(is_limited: bool) -> MetadataRecord {
 }
 
 #[tokio::test]
-async fn internal_topics_count_for_the_quota_of_the_application() {
+async fn internal_topics_use_mutation_quota() {
     const SECOND: &str = "app-sums-changelog";
     let broker = start(1).await;
     broker.apply(vec![creation_quota(true)]).await;
     let mut request = first(TOPIC);
-    let topology = request.topology.as_mut().expect("that of the application");
+    let topology = request.topology.as_mut().expect("a topology");
     let second = TopicInfo { name: SECOND.into(), ..TopicInfo::default() };
     topology.subtopologies[0].state_changelog_topics.push(second);
-    let joined = beat(&broker, &request).await;
-    let is_made = |topic: &str| broker.node.cluster.image.load().topics.by_name(topic).is_some();
-    assert!(is_made(CHANGELOG), "the budget was whole");
-    assert!(!is_made(SECOND));
-    let status = joined.status.expect("what is missing");
-    let refusal = format!("Creation failed: {SECOND} (the client exceeds its quota ");
-    assert!(status[0].status_detail.contains(&refusal), "{status:?}");
+    let joined = heartbeat(&broker, &request).await;
+    let exists = |topic: &str| broker.node.cluster.image.load().topics.by_name(topic).is_some();
+    assert!(exists(CHANGELOG), "the quota was unused");
+    assert!(!exists(SECOND));
+    let status = joined.status.expect("a status");
+    let rejection = format!("Creation failed: {SECOND} (the client exceeds its quota ");
+    assert!(status[0].status_detail.contains(&rejection), "{status:?}");
     broker.apply(vec![creation_quota(false)]).await;
-    beat(&broker, &next(joined.member_epoch)).await;
-    assert!(is_made(SECOND));
+    heartbeat(&broker, &next(joined.member_epoch)).await;
+    assert!(exists(SECOND));
 }
 
 #[tokio::test]
-async fn an_application_cannot_use_the_topics_of_the_brokers() {
+async fn rejects_reserved_and_invalid_topic_names() {
     let broker = start(1).await;
     for topic in ["__consumer_offsets", "no/name"] {
-        let refused = beat(&broker, &first(topic)).await;
-        assert_eq!(refused.error_code, ErrorCode::STREAMS_INVALID_TOPOLOGY);
-        assert!(refused.error_message.expect("the reason").contains(topic));
+        let rejected = heartbeat(&broker, &first(topic)).await;
+        assert_eq!(rejected.error_code, ErrorCode::STREAMS_INVALID_TOPOLOGY);
+        assert!(rejected.error_message.expect("the reason").contains(topic));
     }
 }
 
 #[tokio::test]
-async fn without_the_feature_no_application_joins() {
+async fn rejects_join_if_feature_is_disabled() {
     let broker = start(0).await;
-    assert_eq!(beat(&broker, &first(TOPIC)).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(heartbeat(&broker, &first(TOPIC)).await.error_code, ErrorCode::UNSUPPORTED_VERSION);
 }

@@ -1,4 +1,4 @@
-//! Offsets that a transactional producer committed at Apache Kafka, whose data was taken over.
+//! Transactional offset commits in data migrated from Apache Kafka.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use barnabas_wire::api::list_transactions::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
-use super::client::{GROUP, commit, committed, fetch_response, loaded};
+use super::client::{GROUP, commit, committed, fetch_response, wait_until_loaded};
 use super::peers::{Requests, THIRD_NODE, with_peers};
 use crate::support::records;
 
@@ -29,7 +29,7 @@ const ONGOING: u8 = 1;
 const PREPARE_COMMIT: u8 = 2;
 /// The default of `transaction.max.timeout.ms`.
 const TIMEOUT_MAX_MS: i64 = 900_000;
-/// Times of checks, of which the last two find the transaction overdue.
+/// Check times. The transaction is overdue at the last two.
 const OVERDUE: [i64; 3] = [0, TIMEOUT_MAX_MS + 1, TIMEOUT_MAX_MS + 2];
 
 fn options(control: bool) -> BatchOptions {
@@ -79,7 +79,7 @@ fn append_to(broker: &Broker, replica: &Replica, batch: EncodedBatch) {
     replica.append(&[batch], source, clock, waiters).unwrap();
 }
 
-/// Where Apache Kafka says that a transaction is, in version 0.
+/// A version 0 transaction state record, as Apache Kafka writes it.
 fn state(status: u8, timeout_ms: i32, started_ms: i64, partition: i32) -> EncodedBatch {
     let value = [
         &[0, 0][..],
@@ -100,31 +100,31 @@ fn state(status: u8, timeout_ms: i32, started_ms: i64, partition: i32) -> Encode
 }
 
 #[tokio::test]
-async fn offsets_of_a_transaction_count_only_if_it_was_committed() {
+async fn loads_transactional_offsets_only_if_committed() {
     for (kind, expected) in [(ControlType::Abort, 5), (ControlType::Commit, 9)] {
         let broker = Broker::start().await;
-        loaded(&broker).await;
+        wait_until_loaded(&broker).await;
         assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
         append(&broker, offset(9));
         append(&broker, marker(kind));
-        let broker = broker.killed().await;
-        loaded(&broker).await;
+        let broker = broker.crash_and_restart().await;
+        wait_until_loaded(&broker).await;
         assert_eq!(committed(&broker, GROUP).await, expected, "{kind:?}");
     }
 }
 
-/// A transaction with an offset that is open, and where it is.
-async fn taken_over(state: impl FnOnce(i32) -> EncodedBatch) -> Broker {
-    taken_over_in(records::topic(STATE, STATE_ID, 1, &[NODE]), state).await
+/// Starts a broker with a pending transactional offset and the given transaction state.
+async fn migrated(state: impl FnOnce(i32) -> EncodedBatch) -> Broker {
+    migrated_with(records::topic(STATE, STATE_ID, 1, &[NODE]), state).await
 }
 
-/// The same, with this topic for the transactional ids.
-async fn taken_over_in(
+/// Like [`migrated`], with custom metadata for `__transaction_state`.
+async fn migrated_with(
     topic: Vec<MetadataRecord>,
     state: impl FnOnce(i32) -> EncodedBatch,
 ) -> Broker {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
     broker.apply(topic).await;
@@ -132,12 +132,12 @@ async fn taken_over_in(
     let kept =
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
     append_to(&broker, &kept, state(partition));
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     broker
 }
 
-/// Waits until nobody is kept from reading the offsets.
+/// Waits until the offsets partition has no open transaction.
 async fn ended(broker: &Broker) {
     for _ in 0..5_000 {
         let replica = replica(broker);
@@ -152,7 +152,7 @@ async fn ended(broker: &Broker) {
 /// The state of the transactional id, once it is complete.
 async fn completed(broker: &Broker) -> String {
     for _ in 0..5_000 {
-        let mut listed = broker.ask(2, &ListTransactionsRequest::default()).await;
+        let mut listed = broker.call(2, &ListTransactionsRequest::default()).await;
         let found = listed.transaction_states.pop();
         match found.filter(|found| found.transaction_state.starts_with("Complete")) {
             Some(found) => return found.transaction_state,
@@ -164,26 +164,26 @@ async fn completed(broker: &Broker) -> String {
 
 #[tokio::test]
 async fn a_decided_transaction_is_completed_with_its_offsets() {
-    let broker = taken_over(|partition| state(PREPARE_COMMIT, 0, 0, partition)).await;
+    let broker = migrated(|partition| state(PREPARE_COMMIT, 0, 0, partition)).await;
     ended(&broker).await;
     let found = fetch_response(&broker, GROUP, false).await;
     assert_eq!(found.topics[0].partitions[0].committed_offset, 9);
     assert_eq!(completed(&broker).await, "CompleteCommit");
-    let broker = broker.killed().await;
+    let broker = broker.crash_and_restart().await;
     assert_eq!(completed(&broker).await, "CompleteCommit");
 }
 
 #[tokio::test]
 async fn an_open_transaction_is_aborted_after_its_own_timeout() {
     let now_ms = SystemClock::default().wall_ms();
-    let broker = taken_over(|partition| state(ONGOING, 500, now_ms, partition)).await;
+    let broker = migrated(|partition| state(ONGOING, 500, now_ms, partition)).await;
     ended(&broker).await;
     assert_eq!(completed(&broker).await, "CompleteAbort");
     assert_eq!(committed(&broker, GROUP).await, 5);
 }
 
-/// The topic of the transactional ids, with one replica in sync, where two have to be.
-fn topic_without_replicas() -> Vec<MetadataRecord> {
+/// `__transaction_state` with one in-sync replica and `min.insync.replicas=2`.
+fn under_min_isr_topic() -> Vec<MetadataRecord> {
     let mut topic = records::topic(STATE, STATE_ID, 1, &[NODE, OTHER_NODE]);
     let alone = PartitionChangeRecord {
         partition_id: 0,
@@ -201,12 +201,12 @@ fn min_in_sync(replicas: &str) -> Vec<MetadataRecord> {
 }
 
 #[tokio::test]
-async fn without_replicas_an_abort_waits_and_the_log_is_not_read_again() {
+async fn abort_waits_for_min_isr_without_reloading() {
     let state = |partition| state(ONGOING, 0, 0, partition);
-    let broker = taken_over_in(topic_without_replicas(), state).await;
+    let broker = migrated_with(under_min_isr_topic(), state).await;
     listed(&broker).await;
     for _ in 0..100 {
-        let listed = broker.ask(2, &ListTransactionsRequest::default()).await;
+        let listed = broker.call(2, &ListTransactionsRequest::default()).await;
         assert_eq!(listed.error_code, ErrorCode::NONE);
         assert_eq!(listed.transaction_states[0].transaction_state, "Ongoing");
         tokio::time::sleep(Duration::from_millis(2)).await;
@@ -218,7 +218,7 @@ async fn without_replicas_an_abort_waits_and_the_log_is_not_read_again() {
 /// Waits until the transactional ids are loaded.
 async fn listed(broker: &Broker) {
     for _ in 0..5_000 {
-        let listed = broker.ask(2, &ListTransactionsRequest::default()).await;
+        let listed = broker.call(2, &ListTransactionsRequest::default()).await;
         if listed.error_code == ErrorCode::NONE {
             return;
         }
@@ -227,7 +227,7 @@ async fn listed(broker: &Broker) {
     panic!("the transactional ids are not loaded");
 }
 
-/// Has the transactional ids read again, by the leader that they had.
+/// Re-elects the same leader to force a reload of the transaction state.
 async fn elect_again(broker: &Broker) {
     for leader in [-1, NODE] {
         let change = PartitionChangeRecord {
@@ -241,15 +241,15 @@ async fn elect_again(broker: &Broker) {
 }
 
 #[tokio::test]
-async fn markers_are_written_once_when_their_coordinator_can_take_note() {
+async fn writes_markers_once_after_min_isr_is_restored() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
     let offsets = replica(&broker);
     let open_end = offsets.log.end_offset();
-    // The decision is committed before a replica too many is lost.
-    broker.apply(topic_without_replicas()).await;
+    // Commit the decision before the partition falls below its minimum ISR.
+    broker.apply(under_min_isr_topic()).await;
     broker.apply(min_in_sync("1")).await;
     listed(&broker).await;
     let kept =
@@ -276,33 +276,33 @@ async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
     replica(broker).log.producer(PRODUCER).unwrap().txn_first_offset.is_some()
 }
 
-/// The segment is as old as the simulated disk, which says nothing about the transaction.
+/// The segment's age must not be taken as the transaction's age.
 #[tokio::test]
-async fn an_unknown_transaction_is_aborted_after_this_leader_saw_it_open_for_the_maximum_timeout() {
+async fn aborts_hanging_transaction_after_max_timeout() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     append(&broker, offset(9));
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert!(stays_open(&broker, &[0, 1, TIMEOUT_MAX_MS - 1, TIMEOUT_MAX_MS]).await);
     assert!(stays_open(&broker, &OVERDUE[..2]).await, "two checks have to agree");
     assert!(!stays_open(&broker, &OVERDUE).await);
     ended(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 5);
-    let broker = broker.killed().await;
-    loaded(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    wait_until_loaded(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 5);
 }
 
-/// The transaction has no timeout: it waits for a decision from outside.
+/// The transaction has no timeout and awaits an external decision.
 #[tokio::test]
 async fn a_transaction_that_its_coordinator_knows_stays_open() {
-    let broker = taken_over(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
+    let broker = migrated(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
     assert!(stays_open(&broker, &OVERDUE).await);
 }
 
-/// A broker with an open transaction, whose coordinator is played by the test.
+/// A broker with an open transaction and a mock remote coordinator.
 async fn with_remote_coordinator() -> (Broker, Requests) {
     let (broker, requests) = with_peers().await;
     let moved = PartitionChangeRecord {
@@ -329,7 +329,7 @@ async fn list_nothing(requests: &mut Requests, leader_epoch: Option<i32>, meanwh
 }
 
 #[tokio::test]
-async fn an_empty_list_counts_only_from_a_broker_that_knows_that_it_coordinates() {
+async fn trusts_empty_list_only_with_current_coverage() {
     for (leader_epoch, expected) in [(None, true), (Some(0), true), (Some(1), false)] {
         let (broker, mut requests) = with_remote_coordinator().await;
         let coordinator = list_nothing(&mut requests, leader_epoch, || ());
@@ -339,18 +339,18 @@ async fn an_empty_list_counts_only_from_a_broker_that_knows_that_it_coordinates(
 }
 
 #[tokio::test]
-async fn records_that_arrive_while_the_coordinator_is_asked_are_not_aborted() {
+async fn does_not_abort_records_appended_during_check() {
     let (broker, mut requests) = with_remote_coordinator().await;
     let coordinator = list_nothing(&mut requests, Some(1), || append(&broker, offset(10)));
     assert!(tokio::join!(stays_open(&broker, &OVERDUE), coordinator).0);
 }
 
 #[tokio::test]
-async fn a_coordinator_names_the_partitions_that_it_has_searched_if_asked() {
-    let broker = taken_over(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
+async fn list_transactions_reports_coverage_on_request() {
+    let broker = migrated(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
     listed(&broker).await;
     for (include_coverage, expected) in [(false, 0), (true, 1)] {
         let request = ListTransactionsRequest { include_coverage, ..Default::default() };
-        assert_eq!(broker.ask(2, &request).await.coverage.len(), expected);
+        assert_eq!(broker.call(2, &request).await.coverage.len(), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! Clients old and new.
+//! Group APIs in every supported version.
 
 use barnabas_wire::api::join_group::JoinGroupRequest;
 use barnabas_wire::api::offset_commit::{
@@ -11,25 +11,25 @@ use barnabas_wire::api::sync_group::SyncGroupRequest;
 use barnabas_wire::{ErrorCode, Message, Uuid};
 
 use super::broker::{Broker, TOPIC, TOPIC_ID};
-use super::client::{GROUP, commit, join_request, loaded, sync_request};
+use super::client::{GROUP, commit, join_request, sync_request, wait_until_loaded};
 
 #[tokio::test]
 async fn every_version_of_joining_works() {
     for version in JoinGroupRequest::VERSIONS.iter() {
         let broker = Broker::start().await;
-        loaded(&broker).await;
-        let refused = broker.ask(version, &join_request("ghost")).await;
-        assert_eq!(refused.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
-        let mut joined = broker.ask(version, &join_request("")).await;
+        wait_until_loaded(&broker).await;
+        let rejected = broker.call(version, &join_request("ghost")).await;
+        assert_eq!(rejected.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
+        let mut joined = broker.call(version, &join_request("")).await;
         if joined.error_code == ErrorCode::MEMBER_ID_REQUIRED {
-            joined = broker.ask(version, &join_request(&joined.member_id)).await;
+            joined = broker.call(version, &join_request(&joined.member_id)).await;
         }
         assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
         let sync_version = version.min(SyncGroupRequest::VERSIONS.max);
         // Old versions of the JoinGroup response have no protocol type to copy.
         let mut request = sync_request(&joined);
         request.protocol_type = Some("consumer".into());
-        let synced = broker.ask(sync_version, &request).await;
+        let synced = broker.call(sync_version, &request).await;
         assert_eq!(synced.error_code, ErrorCode::NONE);
         assert_eq!(synced.assignment, joined.member_id);
     }
@@ -53,15 +53,15 @@ fn commit_by_id(topic_id: Uuid, name: &str, offset: i64) -> OffsetCommitRequest 
 #[tokio::test]
 async fn every_version_commits() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     for version in OffsetCommitRequest::VERSIONS.iter() {
         let (id, name) = if version < 10 { (Uuid::ZERO, TOPIC) } else { (TOPIC_ID, "") };
         let request = commit_by_id(id, name, i64::from(version));
-        let response = broker.ask(version, &request).await;
+        let response = broker.call(version, &request).await;
         assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::NONE);
         assert_eq!(super::client::committed(&broker, GROUP).await, i64::from(version));
     }
-    let unknown = broker.ask(10, &commit_by_id(Uuid([3; 16]), "", 1)).await;
+    let unknown = broker.call(10, &commit_by_id(Uuid([3; 16]), "", 1)).await;
     assert_eq!(unknown.topics[0].partitions[0].error_code, ErrorCode::UNKNOWN_TOPIC_ID);
     assert_eq!(unknown.topics[0].topic_id, Uuid([3; 16]));
 }
@@ -69,7 +69,7 @@ async fn every_version_commits() {
 #[tokio::test]
 async fn every_version_fetches_offsets() {
     let broker = Broker::start().await;
-    loaded(&broker).await;
+    wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 42).await, ErrorCode::NONE);
     for version in 1..8 {
         let topic = OffsetFetchRequestTopic { name: TOPIC.into(), partition_indexes: vec![0, 1] };
@@ -78,7 +78,7 @@ async fn every_version_fetches_offsets() {
             topics: Some(vec![topic]),
             ..OffsetFetchRequest::default()
         };
-        let response = broker.ask(version, &request).await;
+        let response = broker.call(version, &request).await;
         let offsets: Vec<_> =
             response.topics[0].partitions.iter().map(|p| p.committed_offset).collect();
         assert_eq!(offsets, [42, -1]);
@@ -98,7 +98,7 @@ async fn every_version_fetches_offsets() {
                 ..OffsetFetchRequestGroup::default()
             };
             let request = OffsetFetchRequest { groups: vec![group], ..Default::default() };
-            let response = broker.ask(version, &request).await;
+            let response = broker.call(version, &request).await;
             let topic = &response.groups[0].topics[0];
             assert_eq!(topic.partitions[0].committed_offset, 42);
             assert_eq!(topic.topic_id, if by_id { TOPIC_ID } else { Uuid::ZERO });

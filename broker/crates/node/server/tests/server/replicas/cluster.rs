@@ -1,4 +1,4 @@
-//! Brokers 0, 1 and 2, each of a rack of its own, and a topic of one partition.
+//! Brokers 0, 1 and 2 in separate racks, with one single-partition topic.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -32,17 +32,17 @@ pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
 pub(super) const KEY: PartitionKey = PartitionKey { topic: TOPIC_ID, partition: 0 };
 const NODES: i32 = 3;
-/// Longer than anything here takes on a busy machine.
-pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+/// Generous enough for a busy machine.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct Cluster {
     quorum: Arc<Quorum>,
-    nodes: Vec<Running>,
+    nodes: Vec<RunningNode>,
     peers: Peers,
     _dirs: Vec<TempDir>,
 }
 
-struct Running {
+struct RunningNode {
     member: Member,
     port: u16,
     replication: Mutex<Option<JoinHandle<()>>>,
@@ -62,7 +62,7 @@ impl Cluster {
         let mut nodes = Vec::new();
         let mut metadata: Vec<MetadataRecord> = Vec::new();
         for (id, dir) in (0..NODES).zip(&dirs) {
-            let running = Running::start(id, dir.path(), settings, &quorum).await;
+            let running = RunningNode::start(id, dir.path(), settings, &quorum).await;
             let rack = Some(format!("rack-{id}"));
             let broker = records::broker(id, "127.0.0.1", running.port);
             metadata.push(RegisterBrokerRecord { rack, ..broker }.into());
@@ -84,7 +84,7 @@ impl Cluster {
         Arc::clone(&self.running(id).member.node)
     }
 
-    fn running(&self, id: i32) -> &Running {
+    fn running(&self, id: i32) -> &RunningNode {
         &self.nodes[usize::try_from(id).unwrap()]
     }
 
@@ -92,7 +92,7 @@ impl Cluster {
         self.node(id).replicas.partitions.get(&KEY).unwrap()
     }
 
-    /// The broker neither fetches nor asks the controller any more, as one that is suspended.
+    /// Stops the broker's fetches and ISR updates, as if its process were suspended.
     pub(super) async fn suspend(&self, id: i32) {
         let handle = self.running(id).replication.lock().unwrap().take();
         let handle = handle.expect("it runs");
@@ -100,7 +100,7 @@ impl Cluster {
         let _ = handle.await;
     }
 
-    /// It goes on, from what it has in memory.
+    /// Resumes replication from the in-memory state.
     pub(super) fn resume(&self, id: i32) {
         let replication = tokio::spawn(replicate(self.node(id)));
         *self.running(id).replication.lock().unwrap() = Some(replication);
@@ -111,7 +111,7 @@ impl Cluster {
         self.quorum.commit(records).await
     }
 
-    /// Elects a leader; the others of `isr` stay in sync.
+    /// Sets the partition's leader and ISR.
     pub(super) async fn elect(&self, leader: i32, isr: &[i32]) {
         self.publish(&[change(leader, isr).into()]).await;
     }
@@ -126,7 +126,7 @@ impl Cluster {
         R: WireRequest + Send + 'static,
     {
         let versions = VersionRange { min: version, max: version };
-        self.peers.call_in(&self.address(id), versions, request, PATIENCE).await.unwrap()
+        self.peers.call_in(&self.address(id), versions, request, TIMEOUT).await.unwrap()
     }
 
     pub(super) fn address(&self, id: i32) -> PeerAddress {
@@ -153,14 +153,14 @@ impl Cluster {
         response.responses[0].partition_responses[0].clone()
     }
 
-    /// Waits until it is so.
-    pub(super) async fn until(&self, what: &str, is_so: impl Fn(&Self) -> bool) {
+    /// Polls until the condition holds.
+    pub(super) async fn until(&self, what: &str, condition: impl Fn(&Self) -> bool) {
         let waited = async {
-            while !is_so(self) {
+            while !condition(self) {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, waited).await.is_ok(), "never: {what}");
+        assert!(tokio::time::timeout(TIMEOUT, waited).await.is_ok(), "timed out: {what}");
     }
 
     /// Waits until the ISR is as given.
@@ -170,10 +170,10 @@ impl Cluster {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, waited).await.is_ok(), "never in sync: {isr:?}");
+        assert!(tokio::time::timeout(TIMEOUT, waited).await.is_ok(), "never in sync: {isr:?}");
     }
 
-    /// Waits until all logs are the same, to the byte, and end at `end`.
+    /// Waits until all logs end at `end`, and asserts that they are byte-identical.
     pub(super) async fn until_same(&self, end: i64) {
         let ends = move |cluster: &Self| {
             (0..NODES).all(|id| {
@@ -198,7 +198,7 @@ impl Cluster {
     }
 }
 
-impl Running {
+impl RunningNode {
     async fn start(id: i32, dir: &Path, settings: &[(&str, &str)], quorum: &Arc<Quorum>) -> Self {
         let dir_id = Uuid([u8::try_from(id).unwrap() + 1; 16]);
         let log_dir = LogDir::open(Arc::new(RealDisk), dir, dir_id, 1).unwrap();
@@ -216,7 +216,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningNode {
     fn drop(&mut self) {
         if let Some(replication) = self.replication.get_mut().unwrap() {
             replication.abort();

@@ -129,7 +129,7 @@ async fn tombstones_and_markers_stay_until_an_absent_replica_has_applied_them() 
     assert_eq!(consumed.responses[0].partitions[0].removal_bound, -1, "for followers only");
     for leader in [0, 1] {
         cluster.elect(leader, &all).await;
-        let knows = |id| cluster.replica(id).inspect(Partition::removal_bound) == end;
-        cluster.until("the bound after an election", |_| all.into_iter().all(knows)).await;
+        let has_bound = |id| cluster.replica(id).inspect(Partition::removal_bound) == end;
+        cluster.until("the bound after an election", |_| all.into_iter().all(has_bound)).await;
     }
 }

@@ -70,7 +70,7 @@ async fn a_consumer_is_sent_to_its_rack_and_served_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_answers_to_its_own_high_watermark() {
+async fn follower_serves_up_to_its_high_watermark() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"one")).await;
     cluster.until_same(1).await;
@@ -83,7 +83,7 @@ async fn a_follower_answers_to_its_own_high_watermark() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_consumer_of_a_follower_gets_a_record_without_another_behind_it() {
+async fn high_watermark_reaches_follower_without_further_records() {
     const ROUNDS: u8 = 10;
     let cluster = Cluster::start(&[]).await;
     let start = Instant::now();

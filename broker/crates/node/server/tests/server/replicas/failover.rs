@@ -1,4 +1,4 @@
-//! Leaders change: nothing acknowledged is lost or doubled, what was not is cut.
+//! Leader changes keep acknowledged records exactly once and truncate divergent records.
 
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::ErrorCode;
@@ -6,35 +6,35 @@ use barnabas_wire::ErrorCode;
 use super::cluster::{Cluster, batch, batch_with};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deposed_leader_cuts_what_nobody_else_has() {
+async fn former_leader_truncates_unreplicated_records() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"committed")).await;
     cluster.suspend(1).await;
     cluster.suspend(2).await;
     for _ in 0..5 {
-        let answer = cluster.produce(0, 1, batch(b"lost with its leader")).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE);
+        let response = cluster.produce(0, 1, batch(b"lost with its leader")).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
     }
     assert_eq!(cluster.replica(0).log.end_offset(), 6);
     cluster.elect(1, &[1, 2]).await;
     cluster.resume(1);
     cluster.resume(2);
-    let answer = cluster.produce(1, -1, batch(b"of the new leader")).await;
-    assert_eq!((answer.error_code, answer.base_offset), (ErrorCode::NONE, 1));
+    let response = cluster.produce(1, -1, batch(b"of the new leader")).await;
+    assert_eq!((response.error_code, response.base_offset), (ErrorCode::NONE, 1));
     cluster.until_isr(&[0, 1, 2]).await;
     cluster.produce(1, -1, batch(b"and of all")).await;
     cluster.until_same(3).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leaders_that_appended_nothing_do_not_stand_in_the_way() {
+async fn empty_leader_epochs_do_not_block_replication() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"first")).await;
     for leader in [1, 2, 0, 2, 1] {
         cluster.elect(leader, &[0, 1, 2]).await;
     }
-    let answer = cluster.produce(1, -1, batch(b"second")).await;
-    assert_eq!((answer.error_code, answer.base_offset), (ErrorCode::NONE, 1));
+    let response = cluster.produce(1, -1, batch(b"second")).await;
+    assert_eq!((response.error_code, response.base_offset), (ErrorCode::NONE, 1));
     cluster
         .until("both everywhere", |cluster| {
             (0..3).all(|id| cluster.replica(id).high_watermark() == 2)
@@ -50,8 +50,8 @@ async fn a_retry_at_the_new_leader_is_recognised() {
         ..BatchOptions::default()
     };
     for sequence in 0..3 {
-        let answer = cluster.produce(0, -1, batch_with(producer(sequence), b"once")).await;
-        assert_eq!(answer.base_offset, i64::from(sequence));
+        let response = cluster.produce(0, -1, batch_with(producer(sequence), b"once")).await;
+        assert_eq!(response.base_offset, i64::from(sequence));
     }
     cluster.elect(2, &[0, 1, 2]).await;
     let again = cluster.produce(2, -1, batch_with(producer(2), b"once")).await;
@@ -64,7 +64,7 @@ async fn a_retry_at_the_new_leader_is_recognised() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_an_unclean_election_the_others_cut_their_logs() {
+async fn followers_truncate_after_unclean_election() {
     let cluster = Cluster::start(&[]).await;
     cluster.suspend(2).await;
     cluster.elect(0, &[0, 1]).await;
@@ -74,7 +74,7 @@ async fn after_an_unclean_election_the_others_cut_their_logs() {
     cluster.elect(2, &[2]).await;
     cluster.resume(2);
     cluster.until_isr(&[0, 1, 2]).await;
-    let answer = cluster.produce(2, -1, batch(b"of the new leader")).await;
-    assert_eq!((answer.error_code, answer.base_offset), (ErrorCode::NONE, 0));
+    let response = cluster.produce(2, -1, batch(b"of the new leader")).await;
+    assert_eq!((response.error_code, response.base_offset), (ErrorCode::NONE, 0));
     cluster.until_same(1).await;
 }

@@ -1,4 +1,4 @@
-//! Followers: what they have, and how long leaders wait for them.
+//! Follower replication, ISR membership and throttling.
 
 use std::time::{Duration, Instant};
 
@@ -17,11 +17,11 @@ use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch, fetch};
 use crate::support::records;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_acknowledged_by_all_is_in_every_log() {
+async fn acks_all_records_reach_every_replica() {
     let cluster = Cluster::start(&[("min.insync.replicas", "2")]).await;
     for n in 0..50_u8 {
-        let answer = cluster.produce(0, -1, batch(&vec![n; 100 * usize::from(n)])).await;
-        assert_eq!((answer.error_code, answer.base_offset), (ErrorCode::NONE, i64::from(n)));
+        let response = cluster.produce(0, -1, batch(&vec![n; 100 * usize::from(n)])).await;
+        assert_eq!((response.error_code, response.base_offset), (ErrorCode::NONE, i64::from(n)));
         for id in 0..3 {
             assert_eq!(cluster.replica(id).log.end_offset(), i64::from(n) + 1);
         }
@@ -32,19 +32,19 @@ async fn what_is_acknowledged_by_all_is_in_every_log() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_the_leader_takes_records() {
     let cluster = Cluster::start(&[]).await;
-    let refused = cluster.produce(1, -1, batch(b"stray")).await;
-    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    let rejected = cluster.produce(1, -1, batch(b"stray")).await;
+    assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     assert_eq!(cluster.replica(1).log.end_offset(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopped_follower_is_not_waited_for_until_its_lag_is_too_long() {
+async fn stopped_follower_leaves_isr_before_max_lag() {
     let cluster = Cluster::start(&[("min.insync.replicas", "2")]).await;
     cluster.produce(0, -1, batch(b"before")).await;
     cluster.suspend(2).await;
     // The request waits for less than replica.lag.time.max.ms.
-    let answer = cluster.produce(0, -1, batch(b"during")).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
+    let response = cluster.produce(0, -1, batch(b"during")).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
     cluster.until_isr(&[0, 1]).await;
     cluster.suspend(1).await;
     let silence_ms = cluster.node(0).replicas.replication.silence_max_ms().unsigned_abs();
@@ -55,7 +55,7 @@ async fn a_stopped_follower_is_not_waited_for_until_its_lag_is_too_long() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopped_follower_does_not_hide_a_record_that_nobody_waits_for() {
+async fn stopped_follower_does_not_stall_high_watermark() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"before")).await;
     cluster.suspend(2).await;
@@ -65,7 +65,7 @@ async fn a_stopped_follower_does_not_hide_a_record_that_nobody_waits_for() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_comes_back_catches_up_and_joins() {
+async fn resumed_follower_catches_up_and_rejoins_isr() {
     let cluster = Cluster::start(&[]).await;
     cluster.suspend(2).await;
     cluster.elect(0, &[0, 1]).await;
@@ -106,7 +106,7 @@ async fn the_bytes_of_a_reassignment_are_counted_on_either_side() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_deletion_has_overtaken_starts_anew() {
+async fn follower_behind_log_start_resets_its_log() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"kept by all")).await;
     cluster.suspend(2).await;
@@ -115,11 +115,11 @@ async fn a_follower_that_deletion_has_overtaken_starts_anew() {
         cluster.produce(0, -1, batch(b"never seen")).await;
     }
     let deleted = delete(&cluster, 8, 100).await;
-    assert_eq!(deleted.error_code, ErrorCode::REQUEST_TIMED_OUT, "one has not deleted yet");
+    assert_eq!(deleted.error_code, ErrorCode::REQUEST_TIMED_OUT, "a follower is behind");
     cluster.resume(2);
     cluster.until_isr(&[0, 1, 2]).await;
     cluster
-        .until("the same starts", |cluster| {
+        .until("equal log start offsets", |cluster| {
             (0..3).all(|id| cluster.replica(id).log.start_offset() == 8)
         })
         .await;
@@ -164,12 +164,12 @@ async fn catching_up_is_throttled_on_either_side() {
         let start = Instant::now();
         cluster.resume(2);
         cluster.until_isr(&[0, 1, 2]).await;
-        // 100 KB, of which those of the first second come at once.
+        // 100 KB in total. The first second's quota is available immediately.
         assert!(start.elapsed() > Duration::from_secs(1), "{config}: {:?}", start.elapsed());
-        // In sync, nothing is throttled.
+        // In-sync replicas are not throttled.
         throttled.replicas.throttles.set_rates(1, 1);
-        let answer = cluster.produce(0, -1, batch(&[7; 5000])).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE);
+        let response = cluster.produce(0, -1, batch(&[7; 5000])).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
     }
 }
 
@@ -185,7 +185,7 @@ async fn a_changed_follower_throttle_releases_the_partitions_that_it_holds() {
             cluster.produce(0, 1, batch(&[7; 5000])).await;
         }
         cluster.until("committed", |cluster| cluster.replica(0).high_watermark() == 3).await;
-        // The first batch alone takes the allowance of more than an hour.
+        // The first batch alone uses more than an hour of quota.
         let throttles = &cluster.node(2).replicas.throttles;
         throttles.set_rates(i64::MAX, 1);
         cluster.resume(2);
@@ -242,7 +242,7 @@ async fn a_follower_catches_up_although_a_response_takes_longer_than_the_timeout
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn records_that_the_throttle_has_counted_are_sent_without_a_wait_for_more() {
+async fn throttled_records_do_not_wait_for_min_bytes() {
     let cluster = Cluster::start(&[("leader.replication.throttled.replicas", "*")]).await;
     cluster.suspend(2).await;
     cluster.elect(0, &[0, 1]).await;
@@ -255,18 +255,18 @@ async fn records_that_the_throttle_has_counted_are_sent_without_a_wait_for_more(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_throttled_follower_that_arrives_holds_up_nobody() {
+async fn throttled_follower_joining_isr_does_not_delay_produce() {
     let cluster = Cluster::start(&[("follower.replication.throttled.replicas", "*")]).await;
     cluster.suspend(2).await;
     cluster.elect(0, &[0, 1]).await;
     cluster.produce(0, -1, batch(&[7; 5000])).await;
-    // What is missing comes in one piece, and takes more than a minute's allowance.
+    // The backlog is one batch, which uses more than a minute of quota.
     cluster.node(2).replicas.throttles.set_rates(i64::MAX, 50);
     let start = Instant::now();
     cluster.resume(2);
     cluster.until_isr(&[0, 1, 2]).await;
-    let answer = cluster.produce(0, -1, batch(&[7; 5000])).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
+    let response = cluster.produce(0, -1, batch(&[7; 5000])).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
     assert!(start.elapsed() < Duration::from_secs(30), "{:?}", start.elapsed());
 }
 
@@ -278,10 +278,10 @@ async fn the_number_of_fetchers_changes_while_they_fetch() {
             let node = cluster.node(id);
             node.replicas.fetchers.resize(&node.replicas.partitions, usize::from(n % 7) + 1);
         }
-        // Not waited for: the next change meets its fetch.
+        // With acks=1, the next resize races with the fetch of this batch.
         let acks = if n % 5 == 0 { -1 } else { 1 };
-        let answer = cluster.produce(0, acks, batch(&[n; 2000])).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE);
+        let response = cluster.produce(0, acks, batch(&[n; 2000])).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
     }
     cluster.until_same(60).await;
     for id in [1, 2] {
@@ -296,12 +296,12 @@ async fn a_late_truncation_spares_records_that_were_acknowledged_since() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"before")).await;
     let (follower, node) = (cluster.replica(2), cluster.node(2));
-    let (_, asked) = follower.following().unwrap();
+    let (_, position) = follower.following().unwrap();
     cluster.produce(0, -1, batch(b"since")).await;
     cluster.suspend(2).await;
     let (leader_end, clock) = (EpochEnd { epoch: 0, end_offset: 0 }, node.clock.as_ref());
-    assert_eq!(follower.agree_with(asked, leader_end, clock).unwrap().offset, 2);
+    assert_eq!(follower.agree_with(position, leader_end, clock).unwrap().offset, 2);
     for fit in [Fit::Cut(0), Fit::StartAt(1)] {
-        assert_eq!(follower.fit(asked, fit, clock).unwrap().offset, 2);
+        assert_eq!(follower.fit(position, fit, clock).unwrap().offset, 2);
     }
 }

@@ -9,11 +9,11 @@ use barnabas_runtime::network::TcpDialer;
 use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::{ErrorCode, Records, VersionRange};
 
-use super::cluster::{Cluster, PATIENCE, TOPIC_ID, batch, fetch};
+use super::cluster::{Cluster, TIMEOUT, TOPIC_ID, batch, fetch};
 use super::followers::delete;
 
 /// Followers fetch often, so that their partitions are soon idle.
-const HASTY: &[(&str, &str)] = &[("replica.fetch.wait.max.ms", "20")];
+const SHORT_FETCH_WAIT: &[(&str, &str)] = &[("replica.fetch.wait.max.ms", "20")];
 
 /// A fetch session of the one partition, on a connection of its own.
 struct Reader<'a> {
@@ -37,11 +37,11 @@ impl<'a> Reader<'a> {
         reader
     }
 
-    /// What the response says of the partition.
+    /// Fetches and returns the partition's data, if included.
     async fn fetch(&mut self, max_wait_ms: i32) -> Option<PartitionData> {
         let (to, versions) = (self.cluster.address(self.broker), VersionRange { min: 15, max: 15 });
         let request = FetchRequest { max_wait_ms, ..self.next.clone() };
-        let mut response = self.peers.call_in(&to, versions, request, PATIENCE).await.unwrap();
+        let mut response = self.peers.call_in(&to, versions, request, TIMEOUT).await.unwrap();
         assert_eq!(response.error_code, ErrorCode::NONE);
         self.next.session_id = response.session_id;
         self.next.session_epoch += 1;
@@ -49,7 +49,7 @@ impl<'a> Reader<'a> {
         response.responses.pop()?.partitions.pop()
     }
 
-    /// What ends a wait that is longer than the test's patience.
+    /// Starts an unbounded long poll, runs `change`, and returns the data that completes the poll.
     async fn woken_by(&mut self, change: impl Future) -> PartitionData {
         let (cluster, broker) = (self.cluster, self.broker);
         let is_consumer = self.next.replica_state.replica_id < 0;
@@ -76,7 +76,7 @@ async fn until_followers_are_idle(cluster: &Cluster) {
 
 /// A cluster with one record, which is idle for both followers.
 async fn idle_cluster() -> Cluster {
-    let cluster = Cluster::start_with(&[], HASTY).await;
+    let cluster = Cluster::start_with(&[], SHORT_FETCH_WAIT).await;
     cluster.produce(0, -1, batch(b"first")).await;
     cluster.until_same(1).await;
     until_followers_are_idle(&cluster).await;
@@ -99,16 +99,16 @@ async fn a_record_for_an_idle_partition_ends_the_wait_at_leaders_and_followers()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_fetch_of_idle_partitions_waits_as_long_as_it_was_asked_to() {
+async fn idle_fetch_honors_max_wait() {
     let cluster = idle_cluster().await;
     let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
-    let begun = Instant::now();
+    let started = Instant::now();
     assert_eq!(consumer.fetch(200).await, None);
-    assert!(begun.elapsed() >= Duration::from_millis(190), "{:?}", begun.elapsed());
+    assert!(started.elapsed() >= Duration::from_millis(190), "{:?}", started.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_for_an_idle_partition_is_not_enough_for_who_wants_more() {
+async fn idle_fetch_honors_min_bytes() {
     let cluster = idle_cluster().await;
     let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
     let one = batch(&[7; 1000]);
@@ -121,7 +121,7 @@ async fn a_record_for_an_idle_partition_is_not_enough_for_who_wants_more() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn readers_of_an_idle_partition_learn_that_records_were_deleted() {
+async fn idle_readers_see_new_log_start_offset() {
     let cluster = idle_cluster().await;
     let at_leader = Reader::idle(&cluster, 0, -1, 1).await;
     let at_follower = Reader::idle(&cluster, 1, -1, 1).await;
@@ -133,7 +133,7 @@ async fn readers_of_an_idle_partition_learn_that_records_were_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reader_of_an_idle_partition_learns_that_its_topic_was_deleted() {
+async fn topic_deletion_wakes_idle_reader() {
     let cluster = idle_cluster().await;
     let mut consumer = Reader::idle(&cluster, 0, -1, 1).await;
     let removed = [RemoveTopicRecord { topic_id: TOPIC_ID }.into()];
@@ -143,13 +143,13 @@ async fn a_reader_of_an_idle_partition_learns_that_its_topic_was_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reader_of_an_idle_partition_learns_at_once_that_another_broker_leads() {
+async fn leader_change_wakes_idle_reader() {
     let cluster = idle_cluster().await;
     cluster.suspend(1).await;
     cluster.suspend(2).await;
     let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
-    let refused = follower.woken_by(cluster.elect(1, &[0, 1, 2])).await;
-    assert_eq!(refused.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    let rejected = follower.woken_by(cluster.elect(1, &[0, 1, 2])).await;
+    assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -170,17 +170,17 @@ async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
     let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
     let silence_ms = cluster.node(0).replicas.replication.silence_max_ms().unsigned_abs();
     tokio::time::sleep(Duration::from_millis(silence_ms)).await;
-    let begun = Instant::now();
+    let started = Instant::now();
     follower.fetch(0).await;
-    // It fetches no more: the record is acknowledged when it has left the ISR.
+    // The follower stops fetching, so the produce completes only when it leaves the ISR.
     assert_eq!(cluster.produce(0, -1, batch(b"late")).await.error_code, ErrorCode::NONE);
-    assert!(begun.elapsed() >= Duration::from_millis(silence_ms - 10), "{:?}", begun.elapsed());
+    assert!(started.elapsed() >= Duration::from_millis(silence_ms - 10), "{:?}", started.elapsed());
     cluster.until_isr(&[0, 1]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_stops_fetching_an_idle_partition_when_its_directory_fails() {
-    let cluster = Cluster::start_with(&[], HASTY).await;
+    let cluster = Cluster::start_with(&[], SHORT_FETCH_WAIT).await;
     cluster.produce(0, -1, batch(b"first")).await;
     cluster.until("it is idle", |cluster| idle_partitions(cluster, 0) == 2).await;
     assert_eq!(cluster.node(2).replicas.fetchers.in_use(), 1);

@@ -1,4 +1,4 @@
-//! Transactions that Apache Kafka left open, and had decided to commit or not.
+//! Transactions that Apache Kafka left in PrepareCommit or PrepareAbort.
 
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
@@ -15,11 +15,11 @@ const PRODUCER: i64 = 4_711;
 const STATE: PartitionKey = PartitionKey { topic: Uuid([8; 16]), partition: 0 };
 /// Coordinates the transaction.
 const COORDINATOR: i32 = 1;
-const NOBODY: i32 = -1;
+const NO_LEADER: i32 = -1;
 const PREPARE_COMMIT: u8 = 2;
 const PREPARE_ABORT: u8 = 3;
 
-/// `__transaction_state`, on broker 1 alone: the leader of the topic knows nothing of it.
+/// `__transaction_state` on broker 1 only, so that the data partition's leader has no copy.
 fn state_topic() -> [MetadataRecord; 2] {
     let (topic_id, replicas) = (STATE.topic, vec![COORDINATOR]);
     [
@@ -38,7 +38,7 @@ fn state_topic() -> [MetadataRecord; 2] {
     ]
 }
 
-/// What the coordinator has decided, in version 0.
+/// A version 0 transaction state record.
 fn decision(status: u8) -> EncodedBatch {
     let text = |text: &str| [&[0, text.len() as u8], text.as_bytes()].concat();
     let value = [
@@ -80,7 +80,7 @@ fn is_ready(cluster: &Cluster) -> bool {
     node.coordinators.transactions.list(&image, &ListTransactionsRequest::default()).is_ok()
 }
 
-/// Elects the coordinator, or nobody.
+/// Sets the leader of the transaction state partition.
 async fn elect(cluster: &Cluster, leader: i32) {
     let change = PartitionChangeRecord {
         partition_id: STATE.partition,
@@ -92,7 +92,7 @@ async fn elect(cluster: &Cluster, leader: i32) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_replicas_get_the_end_that_kafka_decided() {
+async fn markers_of_prepared_transactions_reach_all_replicas() {
     let cluster = Cluster::start(&[]).await;
     cluster.publish(&state_topic()).await;
     for (sequence, status) in [(0, PREPARE_COMMIT), (1, PREPARE_ABORT)] {
@@ -100,11 +100,11 @@ async fn all_replicas_get_the_end_that_kafka_decided() {
         append(&cluster, 0, &KEY, record(sequence));
         cluster.until_same(begin + 1).await;
         assert_eq!(cluster.replica(2).last_stable_offset(), begin);
-        // It has read its log, and does not look again before it is elected anew.
+        // Once loaded, the coordinator rereads its log only after a re-election.
         cluster.until("a coordinator", is_ready).await;
         append(&cluster, COORDINATOR, &STATE, decision(status));
         let decided = end_of_state(&cluster);
-        elect(&cluster, NOBODY).await;
+        elect(&cluster, NO_LEADER).await;
         elect(&cluster, COORDINATOR).await;
         cluster.until_same(begin + 2).await;
         for id in 0..3 {

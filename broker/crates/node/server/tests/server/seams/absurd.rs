@@ -1,5 +1,5 @@
-//! Requests that are well-formed and make no sense: numbers at the ends of their range, nulls, and
-//! lists that are empty or name the same thing twice. Each gets an answer, or ends its connection.
+//! Well-formed requests with extreme numbers, nulls, and empty or duplicate lists. Each must get a
+//! response or close its connection.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -13,59 +13,58 @@ use barnabas_wire::{ApiKey, Arbitrary, Request, Source, Uuid, Vocabulary, encode
 use tokio::time::timeout;
 
 use super::broker::{Broker, DIR_ID, NODE, TOPIC, TOPIC_ID};
-use crate::support::{PATIENCE, records};
+use crate::support::{TIMEOUT, records};
 
 /// Requests of each API in each version.
 const REQUESTS: usize = 6;
 const SEED: u64 = 1;
-/// After how long a client gives up that has asked to wait for records, maybe for weeks.
+/// Timeout for fetches, whose generated wait time can be weeks.
 const WAIT: Duration = Duration::from_millis(5);
-/// More than all tests of this process need, and less than a byte for each element of a list that
-/// is as long as a number can say.
+/// Enough for all tests in this process, but less than an allocation of `i32::MAX` bytes.
 const MEMORY_MAX_KIB: u64 = 1 << 20;
 
-/// What there is, what could be, and what is taken for a number.
+/// Existing names, unused names and numeric strings.
 const VOCABULARY: Vocabulary = Vocabulary {
     names: &["", TOPIC, "new", OFFSETS_TOPIC, "retention.ms", "-1", "9223372036854775807"],
     ids: &[Uuid::ZERO, TOPIC_ID, Uuid([0xff; 16])],
 };
 
 #[tokio::test]
-async fn absurd_requests_are_answered_or_end_their_connection() {
-    let mut answered = 0;
+async fn extreme_requests_get_response_or_disconnect() {
+    let mut responses = 0;
     macro_rules! visit {
         ($($request:ident)*) => {$(
-            answered += check::<barnabas_wire::api::$request>().await;
+            responses += check::<barnabas_wire::api::$request>().await;
         )*};
     }
     barnabas_wire::for_each_request!(visit);
-    assert!(answered > ROUTES.len(), "only {answered}");
+    assert!(responses > ROUTES.len(), "only {responses}");
     let peak = peak_kib();
     assert!(peak < MEMORY_MAX_KIB, "{peak} KiB were needed");
 }
 
-/// Sends a fresh broker requests of one API; returns how many it has answered.
+/// Sends requests of one API to a new broker. Returns the number of responses.
 async fn check<R: Request + Arbitrary + Debug>() -> usize {
     let Some(route) = ROUTES.iter().find(|route| route.key() == R::KEY) else { return 0 };
     let mut broker = Broker::start_with(metadata(), |_| {}).await;
     let mut source = Source::absurd(SEED, VOCABULARY);
-    let mut answered = 0;
+    let mut responses = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for version in route.versions().iter().filter(|_| route.is_served_on(role)) {
             for _ in 0..REQUESTS {
                 let request = R::arbitrary(&mut source, R::version(version));
-                let is_answered = is_answered(&broker, role, version, &request).await;
-                answered += usize::from(is_answered);
+                let gets_response = gets_response(&broker, role, version, &request).await;
+                responses += usize::from(gets_response);
             }
         }
     }
     assert!(!broker.has_panicked(), "{}: a task of the broker has panicked", R::KEY);
     broker.call::<ApiVersionsRequest>(ListenerRole::Broker, 4).await;
-    answered
+    responses
 }
 
-/// Sends a request over a connection of its own. Without an answer, the connection has ended.
-async fn is_answered<R: Request + Debug>(
+/// Sends a request on a new connection. Returns `false` if there is no response.
+async fn gets_response<R: Request + Debug>(
     broker: &Broker,
     role: ListenerRole,
     version: i16,
@@ -75,15 +74,15 @@ async fn is_answered<R: Request + Debug>(
     let session = broker.connect("PLAINTEXT", role);
     let Ok(pending) = session.start(frame.slice(4..)) else { return false };
     if matches!(R::KEY, ApiKey::Fetch | ApiKey::ShareFetch) {
-        return timeout(WAIT, pending).await.is_ok_and(|answer| answer.is_ok());
+        return timeout(WAIT, pending).await.is_ok_and(|response| response.is_ok());
     }
-    match timeout(PATIENCE, pending).await {
-        Ok(answer) => answer.is_ok(),
+    match timeout(TIMEOUT, pending).await {
+        Ok(response) => response.is_ok(),
         Err(_) => panic!("{} {version} hangs: {request:?}", R::KEY),
     }
 }
 
-/// A broker that serves, and the topics of all coordinators.
+/// Records for an unfenced broker and all coordinator topics.
 fn metadata() -> Vec<MetadataRecord> {
     let log_dirs = vec![DIR_ID];
     let broker = RegisterBrokerRecord { log_dirs, ..records::broker(NODE, "host", 9092) };
@@ -94,7 +93,7 @@ fn metadata() -> Vec<MetadataRecord> {
     metadata
 }
 
-/// The most memory that this process has had.
+/// Returns the peak RSS of this process.
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").expect("the state of the process");
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

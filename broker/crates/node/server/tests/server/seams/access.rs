@@ -1,4 +1,4 @@
-//! The answers to a client that may do nothing at all.
+//! Responses to a client without any permissions.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -11,26 +11,26 @@ use barnabas_wire::{ApiKey, ErrorCode};
 
 use super::broker::Broker;
 
-/// Refuses everything, and remembers what it was asked for.
+/// Denies everything and records each check.
 #[derive(Debug, Default)]
 struct DenyAll {
-    asked: Mutex<BTreeSet<(Operation, ResourceType)>>,
+    checks: Mutex<BTreeSet<(Operation, ResourceType)>>,
 }
 
 impl DenyAll {
-    fn refuse(&self, operation: Operation, resource_type: ResourceType) -> bool {
-        self.asked.lock().expect("no test panicked").insert((operation, resource_type));
+    fn deny(&self, operation: Operation, resource_type: ResourceType) -> bool {
+        self.checks.lock().expect("lock not poisoned").insert((operation, resource_type));
         false
     }
 }
 
 impl Authorizer for DenyAll {
     fn allows(&self, _: Requester<'_>, operation: Operation, resource: Resource<'_>) -> bool {
-        self.refuse(operation, resource.resource_type())
+        self.deny(operation, resource.resource_type())
     }
 
     fn allows_any(&self, _: Requester<'_>, operation: Operation, resources: ResourceType) -> bool {
-        self.refuse(operation, resources)
+        self.deny(operation, resources)
     }
 
     fn has_acls(&self) -> bool {
@@ -40,43 +40,43 @@ impl Authorizer for DenyAll {
     fn apply(&self, _: &AclsImage) {}
 }
 
-/// Where Apache Kafka reports a refusal.
+/// Where Apache Kafka reports an authorization failure.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Refusal {
-    /// In the response's own error code.
-    Whole(ErrorCode),
-    /// In that of each thing that the request names.
-    Each(ErrorCode),
+pub(super) enum Denial {
+    /// In the top-level error code.
+    TopLevel(ErrorCode),
+    /// In the error code of each requested resource.
+    PerResource(ErrorCode),
     /// In both.
     Both(ErrorCode),
-    /// Nowhere: what may not be seen is left out.
+    /// Unauthorized resources are silently omitted.
     Omitted,
-    /// Everybody may ask.
+    /// The API requires no permission.
     Open,
 }
 
-/// Apache Kafka's refusal of an API that is asked by somebody without any rights.
-pub(super) fn refusal(key: ApiKey, version: i16, role: ListenerRole) -> Refusal {
-    use Refusal::{Both, Each, Omitted, Open, Whole};
+/// Returns how Apache Kafka responds to a client without permissions.
+pub(super) fn denial(key: ApiKey, version: i16, role: ListenerRole) -> Denial {
+    use Denial::{Both, Omitted, Open, PerResource, TopLevel};
     let topic = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
     let cluster = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     match key {
         ApiKey::ApiVersions | ApiKey::GetTelemetrySubscriptions => Open,
-        // Everybody may, but not without an instance id.
-        ApiKey::PushTelemetry => Whole(ErrorCode::INVALID_REQUEST),
-        ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => Whole(ErrorCode::ILLEGAL_SASL_STATE),
-        // Whoever has not said who it is gets none, whatever its rights are.
-        _ if is_about_tokens(key) => Whole(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
+        // Requires no permission, but the sample lacks a client instance ID.
+        ApiKey::PushTelemetry => TopLevel(ErrorCode::INVALID_REQUEST),
+        ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => TopLevel(ErrorCode::ILLEGAL_SASL_STATE),
+        // Token APIs reject unauthenticated clients regardless of ACLs.
+        _ if is_about_tokens(key) => TopLevel(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
         ApiKey::DescribeCluster if role == ListenerRole::Broker => Open,
         ApiKey::ListGroups | ApiKey::ListTransactions => Omitted,
         ApiKey::DescribeLogDirs if version < 3 => Omitted,
         ApiKey::Fetch if role == ListenerRole::Controller && version < 7 => Omitted,
-        ApiKey::Fetch if role == ListenerRole::Controller => Whole(cluster),
-        _ if names_topics(key) => Each(topic),
-        _ if is_about_groups(key) => group_refusal(key, version),
-        _ if is_about_transactions(key) => transactional_refusal(key, version),
+        ApiKey::Fetch if role == ListenerRole::Controller => TopLevel(cluster),
+        _ if names_topics(key) => PerResource(topic),
+        _ if is_about_groups(key) => group_denial(key, version),
+        _ if is_about_transactions(key) => transactional_denial(key, version),
         ApiKey::ElectLeaders if version > 0 => Both(cluster),
-        _ if changes_the_cluster(key) || is_about_share_state(key) => Each(cluster),
+        _ if changes_the_cluster(key) || is_about_share_state(key) => PerResource(cluster),
         ApiKey::InitProducerId
         | ApiKey::DescribeAcls
         | ApiKey::DescribeClientQuotas
@@ -102,8 +102,8 @@ pub(super) fn refusal(key: ApiKey, version: i16, role: ListenerRole) -> Refusal 
         | ApiKey::ListConfigResources
         | ApiKey::AddRaftVoter
         | ApiKey::RemoveRaftVoter
-        | ApiKey::UpdateRaftVoter => Whole(cluster),
-        other => panic!("{other}: say how Apache Kafka refuses it"),
+        | ApiKey::UpdateRaftVoter => TopLevel(cluster),
+        other => panic!("{other}: add Apache Kafka's authorization error"),
     }
 }
 
@@ -155,11 +155,11 @@ fn is_about_groups(key: ApiKey) -> bool {
     )
 }
 
-fn group_refusal(key: ApiKey, version: i16) -> Refusal {
+fn group_denial(key: ApiKey, version: i16) -> Denial {
     let code = ErrorCode::GROUP_AUTHORIZATION_FAILED;
     match key {
-        ApiKey::OffsetFetch if (2..8).contains(&version) => Refusal::Whole(code),
-        ApiKey::FindCoordinator if version < 4 => Refusal::Whole(code),
+        ApiKey::OffsetFetch if (2..8).contains(&version) => Denial::TopLevel(code),
+        ApiKey::FindCoordinator if version < 4 => Denial::TopLevel(code),
         ApiKey::OffsetCommit
         | ApiKey::OffsetFetch
         | ApiKey::FindCoordinator
@@ -168,12 +168,12 @@ fn group_refusal(key: ApiKey, version: i16) -> Refusal {
         | ApiKey::ShareGroupDescribe
         | ApiKey::DescribeShareGroupOffsets
         | ApiKey::StreamsGroupDescribe
-        | ApiKey::DeleteGroups => Refusal::Each(code),
-        _ => Refusal::Whole(code),
+        | ApiKey::DeleteGroups => Denial::PerResource(code),
+        _ => Denial::TopLevel(code),
     }
 }
 
-fn group_rights(key: ApiKey) -> &'static [(Operation, ResourceType)] {
+fn group_permissions(key: ApiKey) -> &'static [(Operation, ResourceType)] {
     match key {
         ApiKey::DeleteGroups | ApiKey::OffsetDelete | ApiKey::DeleteShareGroupOffsets => {
             &[(Operation::Delete, ResourceType::Group)]
@@ -200,29 +200,31 @@ fn is_about_transactions(key: ApiKey) -> bool {
     )
 }
 
-/// Whether it is a request of a broker, which needs no right to a transactional id.
-fn is_of_broker(key: ApiKey, version: i16) -> bool {
+/// Whether this is an inter-broker request, which needs no transactional ID permission.
+fn is_inter_broker(key: ApiKey, version: i16) -> bool {
     key == ApiKey::AddPartitionsToTxn && version >= 4
 }
 
-fn transactional_refusal(key: ApiKey, version: i16) -> Refusal {
+fn transactional_denial(key: ApiKey, version: i16) -> Denial {
     let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     match key {
-        _ if is_of_broker(key, version) => Refusal::Whole(ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
-        ApiKey::AddOffsetsToTxn | ApiKey::EndTxn => Refusal::Whole(code),
-        _ => Refusal::Each(code),
+        _ if is_inter_broker(key, version) => {
+            Denial::TopLevel(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
+        }
+        ApiKey::AddOffsetsToTxn | ApiKey::EndTxn => Denial::TopLevel(code),
+        _ => Denial::PerResource(code),
     }
 }
 
-fn transactional_rights(key: ApiKey, version: i16) -> &'static [(Operation, ResourceType)] {
+fn transactional_permissions(key: ApiKey, version: i16) -> &'static [(Operation, ResourceType)] {
     match key {
-        _ if is_of_broker(key, version) => &[(Operation::ClusterAction, ResourceType::Cluster)],
+        _ if is_inter_broker(key, version) => &[(Operation::ClusterAction, ResourceType::Cluster)],
         ApiKey::DescribeTransactions => &[(Operation::Describe, ResourceType::TransactionalId)],
         _ => &[(Operation::Write, ResourceType::TransactionalId)],
     }
 }
 
-/// Whether brokers ask share coordinators for it.
+/// Whether this is a share coordinator API.
 fn is_about_share_state(key: ApiKey) -> bool {
     matches!(
         key,
@@ -248,8 +250,7 @@ fn is_about_telemetry(key: ApiKey) -> bool {
     matches!(key, ApiKey::GetTelemetrySubscriptions | ApiKey::PushTelemetry)
 }
 
-/// Whether each thing that is to be changed has an error of its own, and needs a right on the
-/// cluster.
+/// Whether the API requires a cluster permission but reports errors per resource.
 fn changes_the_cluster(key: ApiKey) -> bool {
     matches!(
         key,
@@ -263,8 +264,8 @@ fn changes_the_cluster(key: ApiKey) -> bool {
     )
 }
 
-/// The rights that Apache Kafka looks for, until it refuses the request.
-pub(super) fn rights(
+/// Returns the permissions that Apache Kafka checks before it denies the request.
+pub(super) fn permissions(
     key: ApiKey,
     version: i16,
     role: ListenerRole,
@@ -275,8 +276,8 @@ pub(super) fn rights(
     };
     use ResourceType::{Cluster, Topic};
     match key {
-        _ if is_about_transactions(key) => transactional_rights(key, version),
-        _ if is_about_groups(key) => group_rights(key),
+        _ if is_about_transactions(key) => transactional_permissions(key, version),
+        _ if is_about_groups(key) => group_permissions(key),
         _ if is_about_share_state(key) => &[(ClusterAction, Cluster)],
         ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => &[],
         _ if is_about_tokens(key) || is_about_telemetry(key) => &[],
@@ -328,13 +329,13 @@ pub(super) fn rights(
         | ApiKey::AssignReplicasToDirs
         | ApiKey::ListTransactions
         | ApiKey::UpdateRaftVoter => &[(ClusterAction, Cluster)],
-        other => panic!("{other}: say which rights Apache Kafka looks for"),
+        other => panic!("{other}: add the permissions that Apache Kafka checks"),
     }
 }
 
-/// The error codes of a response: its own, and those of what is in it.
+/// Returns the top-level and nested error codes of a response.
 fn codes(response: &str) -> (BTreeSet<String>, BTreeSet<String>) {
-    let (mut own, mut inner) = (BTreeSet::new(), BTreeSet::new());
+    let (mut top_level, mut inner) = (BTreeSet::new(), BTreeSet::new());
     for line in response.lines() {
         let field = line.trim_start();
         let code = field.strip_prefix("partition_").unwrap_or(field);
@@ -342,59 +343,61 @@ fn codes(response: &str) -> (BTreeSet<String>, BTreeSet<String>) {
             let code = code.trim_end_matches("),").to_owned();
             let depth = line.len() - field.len();
             if depth == 4 {
-                own.insert(code)
+                top_level.insert(code)
             } else {
                 inner.insert(code)
             };
         }
     }
-    (own, inner)
+    (top_level, inner)
 }
 
 #[tokio::test]
-async fn every_api_refuses_as_apache_kafka_does() {
+async fn every_api_denies_like_apache_kafka() {
     let authorizer = Arc::new(DenyAll::default());
     let broker =
         Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
-    let mut asked = 0;
+    let mut checks = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {
             for version in route.versions().iter() {
                 let key = route.key();
-                let response = broker.ask(role, key, version).await;
-                let (own, inner) = codes(&response);
+                let response = broker.sample_response(role, key, version).await;
+                let (top_level, inner) = codes(&response);
                 let is = |found: &BTreeSet<String>, code: ErrorCode| {
                     found.iter().eq([&code.to_string()])
                 };
-                let is_none = own.iter().chain(&inner).all(|code| code == "NONE");
-                let expected = refusal(key, version, role);
-                let refuses = match expected {
-                    Refusal::Whole(code) => is(&own, code) && inner.is_empty(),
-                    Refusal::Each(code) => is(&inner, code) && own.iter().all(|it| it == "NONE"),
-                    Refusal::Both(code) => is(&own, code) && is(&inner, code),
-                    Refusal::Omitted | Refusal::Open => is_none,
+                let is_none = top_level.iter().chain(&inner).all(|code| code == "NONE");
+                let expected = denial(key, version, role);
+                let is_denied = match expected {
+                    Denial::TopLevel(code) => is(&top_level, code) && inner.is_empty(),
+                    Denial::PerResource(code) => {
+                        is(&inner, code) && top_level.iter().all(|it| it == "NONE")
+                    }
+                    Denial::Both(code) => is(&top_level, code) && is(&inner, code),
+                    Denial::Omitted | Denial::Open => is_none,
                 };
-                assert!(refuses, "{key} {version}, {role:?}, {expected:?}: {response}");
-                let looked = std::mem::take(&mut *authorizer.asked.lock().expect("locked"));
-                let rights = rights(key, version, role).iter().copied().collect();
-                assert_eq!(looked, rights, "{key} {version}, {role:?}");
-                asked += 1;
+                assert!(is_denied, "{key} {version}, {role:?}, {expected:?}: {response}");
+                let checked = std::mem::take(&mut *authorizer.checks.lock().expect("locked"));
+                let permissions = permissions(key, version, role).iter().copied().collect();
+                assert_eq!(checked, permissions, "{key} {version}, {role:?}");
+                checks += 1;
             }
         }
     }
-    assert!(asked > ROUTES.len());
+    assert!(checks > ROUTES.len());
 }
 
-/// Tools such as MirrorMaker ask for ACLs of every cluster, and go on when there is no authorizer.
+/// Tools such as MirrorMaker always query ACLs, and tolerate SECURITY_DISABLED.
 #[tokio::test]
-async fn without_an_authorizer_there_are_no_acls_as_in_apache_kafka() {
+async fn acl_apis_return_security_disabled_without_authorizer() {
     let broker = Broker::start(|_| {}).await;
     for key in [ApiKey::DescribeAcls, ApiKey::CreateAcls, ApiKey::DeleteAcls] {
         let route = ROUTES.iter().find(|route| route.key() == key).expect("it is served");
         for version in route.versions().iter() {
-            let response = broker.ask(ListenerRole::Broker, key, version).await;
-            let (own, inner) = codes(&response);
-            let errors: Vec<_> = own.union(&inner).collect();
+            let response = broker.sample_response(ListenerRole::Broker, key, version).await;
+            let (top_level, inner) = codes(&response);
+            let errors: Vec<_> = top_level.union(&inner).collect();
             assert_eq!(errors, ["SECURITY_DISABLED"], "{key} {version}: {response}");
         }
     }

@@ -1,4 +1,4 @@
-//! Every API with ACLs that fit the client's request and with such that do not.
+//! Every API with matching and non-matching ACLs.
 
 use std::sync::Arc;
 
@@ -14,12 +14,12 @@ use barnabas_server::api::ROUTES;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::{ApiKey, ErrorCode, encode_request};
 
-use super::access::{Refusal, refusal, rights};
+use super::access::{Denial, denial, permissions};
 use super::broker::{Broker, TOPIC, TOPIC_ID};
 use crate::support::records;
 
-/// What a request needs besides the rights without which it is refused as a whole.
-fn further_rights(key: ApiKey) -> &'static [(Operation, ResourceType)] {
+/// Permissions that a request needs after its top-level authorization succeeds.
+fn additional_permissions(key: ApiKey) -> &'static [(Operation, ResourceType)] {
     match key {
         ApiKey::OffsetCommit | ApiKey::OffsetDelete => &[(Operation::Read, ResourceType::Topic)],
         ApiKey::AddOffsetsToTxn => &[(Operation::Read, ResourceType::Group)],
@@ -31,13 +31,13 @@ fn further_rights(key: ApiKey) -> &'static [(Operation, ResourceType)] {
     }
 }
 
-/// ACLs that give somebody rights on all resources of their types.
+/// Builds ACLs that grant a principal permissions on wildcard resources.
 fn grant(
-    rights: impl Iterator<Item = (Operation, ResourceType)>,
+    permissions: impl Iterator<Item = (Operation, ResourceType)>,
     (principal, host): (&str, &str),
 ) -> AclsImage {
     let mut delta = Delta::new(&Image::default());
-    for (id, (operation, resource_type)) in (1..).zip(rights) {
+    for (id, (operation, resource_type)) in (1..).zip(permissions) {
         let entry = AccessControlEntryRecord {
             principal: principal.to_owned(),
             host: host.to_owned(),
@@ -49,7 +49,7 @@ fn grant(
 }
 
 #[tokio::test]
-async fn an_api_is_open_to_those_whose_acls_have_the_rights_of_apache_kafka() {
+async fn apis_require_same_acls_as_apache_kafka() {
     let rules = AccessRules::new(SuperUsers::default(), false);
     let authorizer = Arc::new(StandardAuthorizer::new(rules));
     let broker =
@@ -57,27 +57,30 @@ async fn an_api_is_open_to_those_whose_acls_have_the_rights_of_apache_kafka() {
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for route in ROUTES.iter().filter(|route| route.is_served_on(role)) {
             let (key, version) = (route.key(), route.versions().max);
-            let is_silent = rights(key, version, role).is_empty()
-                || matches!(refusal(key, version, role), Refusal::Omitted | Refusal::Open);
-            for (subject, fits) in [
+            let is_silent = permissions(key, version, role).is_empty()
+                || matches!(denial(key, version, role), Denial::Omitted | Denial::Open);
+            for (subject, is_match) in [
                 (("User:ANONYMOUS", "10.0.0.9"), true),
                 (("User:*", "*"), true),
                 (("User:other", "*"), false),
                 (("User:ANONYMOUS", "10.0.0.8"), false),
             ] {
-                let needed = rights(key, version, role).iter().chain(further_rights(key)).copied();
+                let needed = permissions(key, version, role)
+                    .iter()
+                    .chain(additional_permissions(key))
+                    .copied();
                 authorizer.apply(&grant(needed, subject));
-                let response = broker.ask(role, key, version).await;
-                let is_refused = response.contains("AUTHORIZATION_FAILED");
-                let expected = !fits && !is_silent;
-                assert_eq!(is_refused, expected, "{key}, {role:?}, {subject:?}: {response}");
+                let response = broker.sample_response(role, key, version).await;
+                let is_denied = response.contains("AUTHORIZATION_FAILED");
+                let expected = !is_match && !is_silent;
+                assert_eq!(is_denied, expected, "{key}, {role:?}, {subject:?}: {response}");
             }
         }
     }
 }
 
 #[tokio::test]
-async fn a_consumer_of_an_idle_partition_learns_that_it_may_read_no_longer() {
+async fn revoked_acl_applies_to_idle_partition() {
     let authorizer = StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false));
     let granted = records::grant(1, Operation::Read, ResourceType::Topic, TOPIC);
     let revoked = RemoveAccessControlEntryRecord { id: granted.id };
@@ -99,6 +102,6 @@ async fn a_consumer_of_an_idle_partition_learns_that_it_may_read_no_longer() {
     }
     assert_eq!(broker.node().replicas.sessions.lock().unwrap().idle_partitions(), 1);
     broker.commit(&[revoked.into()]).await;
-    let refused = fetch().await;
-    assert_eq!(refused[0].partitions[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    let denied = fetch().await;
+    assert_eq!(denied[0].partitions[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
 }

@@ -1,4 +1,4 @@
-//! A broker without listeners that knows one topic; requests are frames.
+//! A test broker with one topic that receives request frames directly, without sockets.
 
 use std::fmt::Debug;
 use std::io;
@@ -24,11 +24,11 @@ pub(super) const TOPIC_ID: Uuid = Uuid([7; 16]);
 pub(super) const NODE: i32 = 1;
 pub(super) const DIR_ID: Uuid = Uuid([9; 16]);
 
-/// Reaches nobody, whatever hosts a request names.
+/// Refuses all outgoing connections.
 #[derive(Debug)]
-struct Nowhere;
+struct RefusingDialer;
 
-impl Dialer for Nowhere {
+impl Dialer for RefusingDialer {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         Box::pin(std::future::ready(Err(io::Error::from(io::ErrorKind::ConnectionRefused))))
     }
@@ -40,12 +40,12 @@ pub(super) struct Broker {
 }
 
 impl Broker {
-    /// A broker with seams that `change` puts in.
+    /// Starts a broker after `change` has customized its node.
     pub(super) async fn start(change: impl FnOnce(&mut Node)) -> Self {
         Self::start_with(Vec::new(), change).await
     }
 
-    /// The same with more records in its metadata.
+    /// Like [`Self::start`], with additional metadata records.
     pub(super) async fn start_with(
         more: Vec<MetadataRecord>,
         change: impl FnOnce(&mut Node),
@@ -54,7 +54,7 @@ impl Broker {
         disk.create_dir(path).expect("a new directory");
         let dir = LogDir::open(Arc::new(disk), path, DIR_ID, 1);
         let dirs = vec![Arc::new(dir.expect("the directory opens"))];
-        let mut node = Node::new(NodeParts { dirs, dialer: Arc::new(Nowhere), ..parts() });
+        let mut node = Node::new(NodeParts { dirs, dialer: Arc::new(RefusingDialer), ..parts() });
         change(&mut node);
         let quorum = Quorum::start().await;
         let member = Member::join(node, &quorum).await;
@@ -77,12 +77,12 @@ impl Broker {
         self.member.has_panicked()
     }
 
-    /// A new connection.
+    /// Opens an anonymous connection.
     pub(super) fn connect(&self, listener: &str, role: ListenerRole) -> Box<dyn Session> {
         self.connect_as(Principal::anonymous(), listener, role)
     }
 
-    /// A new connection of somebody.
+    /// Opens a connection as `principal`.
     pub(super) fn connect_as(
         &self,
         principal: Principal,
@@ -92,7 +92,7 @@ impl Broker {
         api::service(&self.member.node).connect(connection(principal, listener, role))
     }
 
-    /// Sends the sample request of an API; returns what the connection gets, and the response.
+    /// Sends an API's sample request. Returns the handler's result and the decoded response.
     pub(super) async fn call<R: Request>(
         &self,
         role: ListenerRole,
@@ -101,7 +101,7 @@ impl Broker {
         self.send::<R>(role, version, samples::frame(R::KEY, version)).await
     }
 
-    /// The same with any request.
+    /// Like [`Self::call`], for any request frame.
     pub(super) async fn send<R: Request>(
         &self,
         role: ListenerRole,
@@ -110,16 +110,21 @@ impl Broker {
     ) -> (Answered, R::Response) {
         let session = self.connect("PLAINTEXT", role);
         let pending = session.start(frame.bytes.slice(4..)).expect("it is served");
-        let answered = pending.await.expect("answerable");
-        let outgoing = answered.outgoing.as_ref().expect("an answer");
+        let handled = pending.await.expect("handled");
+        let outgoing = handled.outgoing.as_ref().expect("a response");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
         ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
         let response = R::Response::decode(&mut decoder, version).expect("decodable");
-        (answered, response)
+        (handled, response)
     }
 
-    /// The answer to the sample request of an API as text, a field a line.
-    pub(super) async fn ask(&self, role: ListenerRole, key: ApiKey, version: i16) -> String {
+    /// Returns the pretty-printed response to an API's sample request.
+    pub(super) async fn sample_response(
+        &self,
+        role: ListenerRole,
+        key: ApiKey,
+        version: i16,
+    ) -> String {
         macro_rules! visit {
             ($($request:ident)*) => {$(
                 if key == <barnabas_wire::api::$request as Request>::KEY {

@@ -1,4 +1,4 @@
-//! Delegation tokens as clients see them: who gets one, who sees which, and what one can do.
+//! Delegation tokens: creation, visibility and authentication.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -22,11 +22,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::broker::Broker;
-use super::sasl::{Client, Scene};
+use super::sasl::{Client, SaslFixture};
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
-/// Rights, each for a principal, an operation and the name of a resource.
+/// Permissions as (principal, operation, resource name).
 #[derive(Debug, Default)]
 struct Grants(Mutex<BTreeSet<(String, Operation, String)>>);
 
@@ -35,14 +35,14 @@ impl Grants {
         let owned = |(principal, operation, name): &(&str, Operation, &str)| {
             ((*principal).to_owned(), *operation, (*name).to_owned())
         };
-        *self.0.lock().expect("no panic before") = grants.iter().map(owned).collect();
+        *self.0.lock().expect("lock not poisoned") = grants.iter().map(owned).collect();
     }
 }
 
 impl Authorizer for Grants {
     fn allows(&self, by: Requester<'_>, operation: Operation, resource: Resource<'_>) -> bool {
-        let asked = (by.principal.to_string(), operation, resource.name().to_owned());
-        self.0.lock().expect("no panic before").contains(&asked)
+        let checked = (by.principal.to_string(), operation, resource.name().to_owned());
+        self.0.lock().expect("lock not poisoned").contains(&checked)
     }
 
     fn allows_any(&self, _: Requester<'_>, _: Operation, _: ResourceType) -> bool {
@@ -62,14 +62,14 @@ async fn start() -> (Broker, Arc<Grants>) {
     (broker, grants)
 }
 
-async fn ask<R: Request>(
+async fn call<R: Request>(
     broker: &Broker,
     principal: &Principal,
     version: i16,
     request: &R,
 ) -> R::Response {
     let connection = broker.connect_as(principal.clone(), "SSL", ListenerRole::Broker);
-    Client::of(connection).ask(version, request).await.expect("answered").0
+    Client::of(connection).call(version, request).await.expect("a response").0
 }
 
 fn token_for(owner: &str) -> CreateDelegationTokenRequest {
@@ -82,41 +82,41 @@ fn token_for(owner: &str) -> CreateDelegationTokenRequest {
 }
 
 #[tokio::test]
-async fn a_token_for_somebody_else_needs_a_right() {
+async fn creating_token_for_another_user_requires_acl() {
     let (broker, grants) = start().await;
     let ann = Principal::user("ann");
-    let refused = ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED;
-    for (rights, owner, expected) in [
+    let rejected = ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED;
+    for (permissions, owner, expected) in [
         (None, "", ErrorCode::NONE),
         (None, "ann", ErrorCode::NONE),
-        (None, "bob", refused),
-        (Some(("User:ann", Operation::CreateTokens, "User:eve")), "bob", refused),
-        (Some(("User:ann", Operation::DescribeTokens, "User:bob")), "bob", refused),
+        (None, "bob", rejected),
+        (Some(("User:ann", Operation::CreateTokens, "User:eve")), "bob", rejected),
+        (Some(("User:ann", Operation::DescribeTokens, "User:bob")), "bob", rejected),
         (Some(("User:ann", Operation::CreateTokens, "User:bob")), "bob", ErrorCode::NONE),
     ] {
-        grants.set(rights.as_slice());
-        let answer = ask(&broker, &ann, 3, &token_for(owner)).await;
-        assert_eq!(answer.error_code, expected, "{owner:?}, {rights:?}");
+        grants.set(permissions.as_slice());
+        let response = call(&broker, &ann, 3, &token_for(owner)).await;
+        assert_eq!(response.error_code, expected, "{owner:?}, {permissions:?}");
         let owner = if owner.is_empty() { "ann" } else { owner };
-        assert_eq!((&*answer.principal_type, &*answer.principal_name), ("User", owner));
-        assert_eq!(answer.token_requester_principal_name, "ann");
-        assert_eq!(answer.issue_timestamp_ms == -1, expected != ErrorCode::NONE);
-        assert_eq!(answer.hmac.0.len(), if expected == ErrorCode::NONE { 64 } else { 0 });
+        assert_eq!((&*response.principal_type, &*response.principal_name), ("User", owner));
+        assert_eq!(response.token_requester_principal_name, "ann");
+        assert_eq!(response.issue_timestamp_ms == -1, expected != ErrorCode::NONE);
+        assert_eq!(response.hmac.0.len(), if expected == ErrorCode::NONE { 64 } else { 0 });
     }
     for version in 1..=2 {
-        let answer = ask(&broker, &ann, version, &CreateDelegationTokenRequest::default()).await;
-        assert_eq!((answer.error_code, &*answer.principal_name), (ErrorCode::NONE, "ann"));
+        let response = call(&broker, &ann, version, &CreateDelegationTokenRequest::default()).await;
+        assert_eq!((response.error_code, &*response.principal_name), (ErrorCode::NONE, "ann"));
     }
 }
 
 #[tokio::test]
-async fn everybody_sees_their_own_tokens_and_those_that_they_may_see() {
+async fn describes_own_and_authorized_tokens() {
     let (broker, grants) = start().await;
     let (ann, bob) = (Principal::user("ann"), Principal::user("bob"));
-    let of_ann = ask(&broker, &ann, 3, &token_for("ann")).await;
-    let of_bob = ask(&broker, &bob, 3, &token_for("bob")).await;
+    let of_ann = call(&broker, &ann, 3, &token_for("ann")).await;
+    let of_bob = call(&broker, &bob, 3, &token_for("bob")).await;
     grants.set(&[("User:ann", Operation::CreateTokens, "User:eve")]);
-    let of_eve = ask(&broker, &ann, 3, &token_for("eve")).await;
+    let of_eve = call(&broker, &ann, 3, &token_for("eve")).await;
     let (mine, bobs, eves) = (&*of_ann.token_id, &*of_bob.token_id, &*of_eve.token_id);
     let describe = async |owners: Option<&[&str]>| {
         let owner = |name: &&str| DescribeDelegationTokenOwner {
@@ -124,9 +124,9 @@ async fn everybody_sees_their_own_tokens_and_those_that_they_may_see() {
             principal_name: (*name).to_owned(),
         };
         let owners = owners.map(|names| names.iter().map(owner).collect());
-        let answer = ask(&broker, &ann, 3, &DescribeDelegationTokenRequest { owners }).await;
-        assert_eq!(answer.error_code, ErrorCode::NONE);
-        answer.tokens.into_iter().map(|token| token.token_id).collect::<BTreeSet<_>>()
+        let response = call(&broker, &ann, 3, &DescribeDelegationTokenRequest { owners }).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        response.tokens.into_iter().map(|token| token.token_id).collect::<BTreeSet<_>>()
     };
     let ids = |ids: &[&str]| ids.iter().map(|id| (*id).to_owned()).collect::<BTreeSet<_>>();
     grants.set(&[]);
@@ -140,114 +140,114 @@ async fn everybody_sees_their_own_tokens_and_those_that_they_may_see() {
     assert_eq!(describe(Some(&["bob"])).await, ids(&[bobs]));
 
     let owners = None;
-    let answer = ask(&broker, &bob, 1, &DescribeDelegationTokenRequest { owners }).await;
-    let [token] = &answer.tokens[..] else { panic!("{answer:?}") };
+    let response = call(&broker, &bob, 1, &DescribeDelegationTokenRequest { owners }).await;
+    let [token] = &response.tokens[..] else { panic!("{response:?}") };
     assert_eq!((&token.hmac, token.expiry_timestamp), (&of_bob.hmac, of_bob.expiry_timestamp_ms));
-    assert!(!format!("{answer:?}").contains(&format!("{:?}", of_bob.hmac.0)));
+    assert!(!format!("{response:?}").contains(&format!("{:?}", of_bob.hmac.0)));
 }
 
 #[tokio::test]
-async fn whoever_shows_a_token_gets_no_other_ones() {
+async fn token_apis_reject_token_and_anonymous_principals() {
     let (broker, _) = start().await;
-    let hmac = ask(&broker, &Principal::user("ann"), 3, &token_for("ann")).await.hmac;
+    let hmac = call(&broker, &Principal::user("ann"), 3, &token_for("ann")).await.hmac;
     let renewal = RenewDelegationTokenRequest { hmac: hmac.clone(), renew_period_ms: -1 };
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
-    let question = DescribeDelegationTokenRequest { owners: None };
+    let describe = DescribeDelegationTokenRequest { owners: None };
     for (principal, expected) in [
         (Principal::by_token("ann"), ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
         (Principal::anonymous(), ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
         (Principal::user("ann"), ErrorCode::NONE),
     ] {
         let codes = [
-            ask(&broker, &principal, 3, &token_for("ann")).await.error_code,
-            ask(&broker, &principal, 2, &renewal).await.error_code,
-            ask(&broker, &principal, 3, &question).await.error_code,
-            ask(&broker, &principal, 2, &expiry).await.error_code,
+            call(&broker, &principal, 3, &token_for("ann")).await.error_code,
+            call(&broker, &principal, 2, &renewal).await.error_code,
+            call(&broker, &principal, 3, &describe).await.error_code,
+            call(&broker, &principal, 2, &expiry).await.error_code,
         ];
         assert_eq!(codes, [expected; 4], "{principal:?}");
     }
 }
 
 #[tokio::test]
-async fn without_a_key_there_is_nothing_to_see() {
+async fn tokens_are_disabled_without_secret_key() {
     let broker = Broker::start(|node| node.security.tokens = DelegationTokens::default()).await;
-    let question = DescribeDelegationTokenRequest { owners: None };
-    let answer = ask(&broker, &Principal::user("ann"), 3, &question).await;
-    assert_eq!(answer.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);
+    let describe = DescribeDelegationTokenRequest { owners: None };
+    let response = call(&broker, &Principal::user("ann"), 3, &describe).await;
+    assert_eq!(response.error_code, ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED);
 }
 
-/// Logs in as Apache Kafka's ScramLoginModule does with `tokenauth="true"`.
-async fn log_in(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuthenticateResponse {
+/// Authenticates like Apache Kafka's ScramLoginModule with `tokenauth="true"`.
+async fn authenticate(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuthenticateResponse {
     let mechanism = ScramMechanism::Sha256;
     let handshake = SaslHandshakeRequest { mechanism: mechanism.name().to_owned() };
-    client.ask(1, &handshake).await.expect("enabled");
+    client.call(1, &handshake).await.expect("enabled");
     let send = async |message: String| {
         let auth_bytes = SecretBytes(message.into());
-        client.ask(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("answered").0
+        client.call(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("a response").0
     };
     let bare = format!("n={id},r=client,tokenauth=true");
     let first = send(format!("n,,{bare}")).await;
-    let answer = String::from_utf8(first.auth_bytes.0.to_vec()).expect("text");
-    let mut values = answer.split(',').map(|attribute| &attribute[2..]);
+    let response = String::from_utf8(first.auth_bytes.0.to_vec()).expect("text");
+    let mut values = response.split(',').map(|attribute| &attribute[2..]);
     let (nonce, salt) = (values.next().expect("a nonce"), values.next().expect("a salt"));
-    let steps = values.next().expect("steps").parse().expect("a number");
+    let iterations = values.next().expect("steps").parse().expect("a number");
     let salt = STANDARD.decode(salt).expect("base64");
-    let salted = mechanism.salted_password(&STANDARD.encode(&hmac.0), &salt, steps);
+    let salted = mechanism.salted_password(&STANDARD.encode(&hmac.0), &salt, iterations);
     let sign = |key: &[u8], data: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), data);
     let key = sign(&salted, b"Client Key");
     let unproven = format!("c=biws,r={nonce}");
     let stored = digest::digest(&digest::SHA256, key.as_ref());
-    let signature = sign(stored.as_ref(), format!("{bare},{answer},{unproven}").as_bytes());
+    let signature = sign(stored.as_ref(), format!("{bare},{response},{unproven}").as_bytes());
     let proof = key.as_ref().iter().zip(signature.as_ref()).map(|(a, b)| a ^ b);
     send(format!("{unproven},p={}", STANDARD.encode(proof.collect::<Vec<u8>>()))).await
 }
 
-async fn token_of_alice(scene: &Scene) -> CreateDelegationTokenResponse {
-    let client = scene.connect();
-    client.log_in(Mechanism::Plain, "alice", "pencil").await.expect("in");
+async fn token_of_alice(fixture: &SaslFixture) -> CreateDelegationTokenResponse {
+    let client = fixture.connect();
+    client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
     let request = CreateDelegationTokenRequest::default();
-    let (token, _) = client.ask(3, &request).await.expect("answered");
+    let (token, _) = client.call(3, &request).await.expect("a response");
     assert_eq!(token.error_code, ErrorCode::NONE);
     token
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_with_a_token_is_its_owner_until_it_expires() {
-    let scene = Scene::new("").await;
-    let token = token_of_alice(&scene).await;
-    let client = scene.connect();
-    scene.clock.0.store(1000, Ordering::Relaxed);
-    let answer = log_in(&client, &token.token_id, &token.hmac).await;
-    assert_eq!(answer.error_code, ErrorCode::NONE);
-    assert_eq!(answer.session_lifetime_ms, DAY_MS - 1000);
+async fn authenticates_as_token_owner_until_expiry() {
+    let fixture = SaslFixture::new("").await;
+    let token = token_of_alice(&fixture).await;
+    let client = fixture.connect();
+    fixture.clock.0.store(1000, Ordering::Relaxed);
+    let response = authenticate(&client, &token.token_id, &token.hmac).await;
+    assert_eq!(response.error_code, ErrorCode::NONE);
+    assert_eq!(response.session_lifetime_ms, DAY_MS - 1000);
     client.work().await.expect("served");
-    let asked = std::mem::take(&mut *scene.witness.0.lock().expect("no panic before"));
-    assert_eq!(asked.last().map(String::as_str), Some("User:alice"));
-    let (another, _) = client.ask(3, &token_for("alice")).await.expect("answered");
+    let checked = std::mem::take(&mut *fixture.recorder.0.lock().expect("lock not poisoned"));
+    assert_eq!(checked.last().map(String::as_str), Some("User:alice"));
+    let (another, _) = client.call(3, &token_for("alice")).await.expect("a response");
     assert_eq!(another.error_code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
-    scene.clock.0.store(DAY_MS + 1, Ordering::Relaxed);
+    fixture.clock.0.store(DAY_MS + 1, Ordering::Relaxed);
     client.work().await.expect_err("the session has ended");
-    let answer = log_in(&scene.connect(), &token.token_id, &token.hmac).await;
-    assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
+    let response = authenticate(&fixture.connect(), &token.token_id, &token.hmac).await;
+    assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_gets_in_with_a_token_that_is_gone() {
-    let scene = Scene::new("").await;
-    let token = token_of_alice(&scene).await;
-    let refused = async |id: &str, hmac: &SecretBytes| {
-        let answer = log_in(&scene.connect(), id, hmac).await;
-        assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{id}");
-        answer.error_message
+async fn rejects_invalid_and_expired_tokens() {
+    let fixture = SaslFixture::new("").await;
+    let token = token_of_alice(&fixture).await;
+    let rejected = async |id: &str, hmac: &SecretBytes| {
+        let response = authenticate(&fixture.connect(), id, hmac).await;
+        assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{id}");
+        response.error_message
     };
-    let wrong = refused(&token.token_id, &SecretBytes::default()).await;
-    // Not even the name of a user is one.
-    assert_eq!(refused("alice", &token.hmac).await, wrong);
-    let owner = scene.connect();
-    owner.log_in(Mechanism::Plain, "alice", "pencil").await.expect("in");
+    let wrong = rejected(&token.token_id, &SecretBytes::default()).await;
+    // A user name is not a valid token ID.
+    assert_eq!(rejected("alice", &token.hmac).await, wrong);
+    let owner = fixture.connect();
+    owner.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
     let hmac = token.hmac.clone();
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
-    let (answer, _) = owner.ask(2, &expiry).await.expect("answered");
-    assert_eq!(answer.error_code, ErrorCode::NONE);
-    assert_eq!(refused(&token.token_id, &token.hmac).await, wrong);
+    let (response, _) = owner.call(2, &expiry).await.expect("a response");
+    assert_eq!(response.error_code, ErrorCode::NONE);
+    assert_eq!(rejected(&token.token_id, &token.hmac).await, wrong);
 }

@@ -1,5 +1,4 @@
-//! Requests that a broker forwards to a controller in another process, where the rights of their
-//! users count.
+//! Forwarded requests (Envelope), which the controller authorizes as the original user.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -30,15 +29,14 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::broker::Broker;
-use super::charges::Charges;
+use super::charges::RecordingQuotas;
 use crate::support::{Log, connection, parts, records};
 
-/// Where clients are.
-const HOME: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
-/// A version whose answer contains ids and partitions of topics.
+const CLIENT_IP: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
+/// A version whose response includes topic IDs and partition counts.
 const VERSION: i16 = 7;
 
-/// A controller at which `User:ann` may create the topic `new` from [`HOME`]. `User:broker` is a
+/// A controller that allows `User:ann` to create topic `new` from [`CLIENT_IP`]. `User:broker` is a
 /// node.
 async fn controller() -> Broker {
     let metadata = vec![
@@ -46,7 +44,7 @@ async fn controller() -> Broker {
         grant(2, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction),
         records::broker(1, "127.0.0.1", 9092).into(),
     ];
-    Broker::start_with(metadata, |node| node.security.authorizer = nobody()).await
+    Broker::start_with(metadata, |node| node.security.authorizer = deny_by_default()).await
 }
 
 fn grant(
@@ -69,53 +67,53 @@ fn grant(
 }
 
 /// Allows nothing without ACLs.
-fn nobody() -> Arc<StandardAuthorizer> {
+fn deny_by_default() -> Arc<StandardAuthorizer> {
     Arc::new(StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false)))
 }
 
-/// A broker without any ACLs, whose controller that is.
+/// A broker without ACLs that forwards to `controller`.
 fn broker(controller: &Broker, loses_first: bool) -> Arc<Node> {
     let mut node = Node::new(parts());
-    node.security.authorizer = nobody();
+    node.security.authorizer = deny_by_default();
     let node = Arc::new(node);
-    let way = Way {
+    let link = MockLink {
         controller: Arc::clone(controller.node()),
         image: Arc::clone(&node.cluster.image),
         loses_next: AtomicBool::new(loses_first),
     };
-    node.cluster.controller.set(Arc::new(way)).expect("the first one");
+    node.cluster.controller.set(Arc::new(link)).expect("the first one");
     node
 }
 
-/// The way from a broker to a controller.
+/// An in-process link from a broker to a controller.
 #[derive(Debug)]
-struct Way {
+struct MockLink {
     controller: Arc<Node>,
-    /// What the broker knows.
+    /// The broker's metadata image.
     image: Arc<ArcSwap<Image>>,
-    /// Whether the next answer is lost.
+    /// Whether to drop the next response.
     loses_next: AtomicBool,
 }
 
-impl ControllerLink for Way {
+impl ControllerLink for MockLink {
     fn ask(
         &self,
         _: Reach,
         _: barnabas_controller::Request,
     ) -> BoxFuture<'_, Result<barnabas_controller::Response, ControllerUnavailable>> {
-        panic!("a request without its user")
+        panic!("the request was not wrapped in an envelope")
     }
 
     fn deliver(&self, _: ApiKey, envelope: EnvelopeRequest, _: Instant) -> BoxFuture<'_, Delivery> {
         Box::pin(async move {
             let node = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
-            let answer = ask(&self.controller, node, 0, &envelope).await;
-            assert_eq!(answer.error_code, ErrorCode::NONE);
+            let response = call(&self.controller, node, 0, &envelope).await;
+            assert_eq!(response.error_code, ErrorCode::NONE);
             if self.loses_next.swap(false, Ordering::Relaxed) {
                 return Delivery::Unknown;
             }
             self.image.store(self.controller.cluster.image.load_full());
-            Delivery::Answered(answer.response_data.expect("a response"))
+            Delivery::Answered(response.response_data.expect("a response"))
         })
     }
 
@@ -138,8 +136,8 @@ impl ControllerLink for Way {
     }
 }
 
-/// Asks a node over a new connection of a user.
-async fn ask<R: Request>(
+/// Sends a request on a new connection of `user`.
+async fn call<R: Request>(
     node: &Arc<Node>,
     (role, user, address): (ListenerRole, &str, IpAddr),
     version: i16,
@@ -150,8 +148,8 @@ async fn ask<R: Request>(
         peer: SocketAddr::from((address, 4711)),
         ..connection(Principal::user(user), "PLAINTEXT", role)
     });
-    let answered = session.start(frame(version, request)).expect("it is served").await;
-    let outgoing = answered.expect("answerable").outgoing.expect("an answer");
+    let handled = session.start(frame(version, request)).expect("it is served").await;
+    let outgoing = handled.expect("handled").outgoing.expect("a response");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
     ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
     R::Response::decode(&mut decoder, version).expect("decodable")
@@ -174,51 +172,51 @@ fn creation(topic: &str) -> CreateTopicsRequest {
 
 async fn create(node: &Arc<Node>, user: &str, address: IpAddr, topic: &str) -> ErrorCode {
     let client = (ListenerRole::Broker, user, address);
-    ask(node, client, VERSION, &creation(topic)).await.topics[0].error_code
+    call(node, client, VERSION, &creation(topic)).await.topics[0].error_code
 }
 
 #[tokio::test]
-async fn the_rights_of_its_user_count_for_a_forwarded_request() {
+async fn authorizes_forwarded_request_as_original_user() {
     let log = Log::start();
     let controller = controller().await;
     let broker = broker(&controller, false);
-    let refused = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-    let away = IpAddr::from([10, 0, 0, 8]);
-    assert_eq!(create(&broker, "bob", HOME, "new").await, refused);
-    assert_eq!(create(&broker, "ann", away, "new").await, refused);
-    assert_eq!(create(&broker, "ann", HOME, "other").await, refused);
-    // The node that forwards it may do more than its clients.
-    assert_eq!(create(&broker, "broker", HOME, "new").await, refused);
+    let denied = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    let other_ip = IpAddr::from([10, 0, 0, 8]);
+    assert_eq!(create(&broker, "bob", CLIENT_IP, "new").await, denied);
+    assert_eq!(create(&broker, "ann", other_ip, "new").await, denied);
+    assert_eq!(create(&broker, "ann", CLIENT_IP, "other").await, denied);
+    // ClusterAction does not grant permission to create topics.
+    assert_eq!(create(&broker, "broker", CLIENT_IP, "new").await, denied);
     assert!(controller.node().cluster.image.load().topics.by_name("new").is_none());
-    assert_eq!(create(&broker, "ann", HOME, "new").await, ErrorCode::NONE);
+    assert_eq!(create(&broker, "ann", CLIENT_IP, "new").await, ErrorCode::NONE);
     assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
     let audited = log.lines("barnabas_server::audit");
     let has_all = |line: &String, parts: &[&str]| parts.iter().all(|part| line.contains(part));
-    let refusal = ["refused", "User:bob", "10.0.0.9", "app", "CreateTopics"];
-    assert!(audited.iter().any(|line| has_all(line, &refusal)), "{audited:?}");
+    let denial = ["refused", "User:bob", "10.0.0.9", "app", "CreateTopics"];
+    assert!(audited.iter().any(|line| has_all(line, &denial)), "{audited:?}");
     let change = ["changed", "User:ann", "10.0.0.9", "app", "CreateTopics", "new"];
     assert!(audited.iter().any(|line| has_all(line, &change)), "{audited:?}");
     assert!(!audited.iter().any(|line| has_all(line, &["10.0.0.1 "])), "{audited:?}");
 }
 
 #[tokio::test]
-async fn a_forwarded_request_whose_answer_was_lost_has_succeeded() {
+async fn forwarded_request_succeeds_despite_lost_response() {
     let controller = controller().await;
     let broker = broker(&controller, true);
-    assert_eq!(create(&broker, "ann", HOME, "new").await, ErrorCode::NONE);
+    assert_eq!(create(&broker, "ann", CLIENT_IP, "new").await, ErrorCode::NONE);
 }
 
 #[tokio::test]
 async fn a_forwarded_request_is_charged_for_its_own_time_only() {
-    let charges = Arc::new(Charges::default());
+    let charges = Arc::new(RecordingQuotas::default());
     let controller = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
-    // The work for other users of the node.
+    // Simulate earlier work for other users on the same connection.
     connection.busy.measure(|| std::thread::sleep(Duration::from_millis(100)));
     let session = api::service(controller.node()).connect(connection);
     let started = Instant::now();
     let request = frame(0, &envelope(frame(VERSION, &creation("new"))));
-    session.start(request).expect("it is served").await.expect("answerable");
+    session.start(request).expect("it is served").await.expect("handled");
     assert_eq!(charges.users(), ["ann"]);
     let time = charges.times()[0];
     assert!(!time.is_zero() && time <= started.elapsed(), "{time:?}");
@@ -239,17 +237,17 @@ fn envelope(request_data: Bytes) -> EnvelopeRequest {
 }
 
 #[tokio::test]
-async fn an_envelope_is_refused_as_by_apache_kafka() {
+async fn rejects_invalid_envelopes_like_apache_kafka() {
     let controller = controller().await;
     let send = async |user: &str, envelope: EnvelopeRequest| {
-        let sender = (ListenerRole::Controller, user, HOME);
-        let answer = ask(controller.node(), sender, 0, &envelope).await;
-        assert_eq!(answer.response_data.is_some(), answer.error_code == ErrorCode::NONE);
-        answer.error_code
+        let sender = (ListenerRole::Controller, user, CLIENT_IP);
+        let response = call(controller.node(), sender, 0, &envelope).await;
+        assert_eq!(response.response_data.is_some(), response.error_code == ErrorCode::NONE);
+        response.error_code
     };
     let request = frame(VERSION, &creation("new"));
     let good = envelope(request.clone());
-    // Who may act as others is not a question of what they ask for.
+    // Forwarding requires ClusterAction, regardless of the inner request.
     assert_eq!(send("ann", good.clone()).await, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     let group = DefaultPrincipalData {
         principal_type: "Group".to_owned(),
@@ -274,8 +272,8 @@ async fn an_envelope_is_refused_as_by_apache_kafka() {
         assert_eq!(send("broker", envelope(request_data)).await, ErrorCode::INVALID_REQUEST);
     }
     for end in 0..request.len() {
-        let cut = envelope(request.slice(..end));
-        assert_eq!(send("broker", cut).await, ErrorCode::UNSUPPORTED_VERSION, "{end}");
+        let truncated = envelope(request.slice(..end));
+        assert_eq!(send("broker", truncated).await, ErrorCode::UNSUPPORTED_VERSION, "{end}");
     }
     let mut unknown = request.to_vec();
     unknown[..4].copy_from_slice(&[0, 19, 0, 99]);
@@ -285,23 +283,23 @@ async fn an_envelope_is_refused_as_by_apache_kafka() {
     assert!(controller.node().cluster.image.load().topics.by_name("new").is_some());
 }
 
-/// Who may forward requests may not do what their users may.
+/// Permission to forward does not confer the permissions of the forwarded users.
 #[tokio::test]
-async fn a_node_has_no_rights_but_its_own() {
+async fn node_has_only_its_own_permissions() {
     let controller = controller().await;
     for user in ["ann", "broker"] {
-        let sender = (ListenerRole::Controller, user, HOME);
-        let answer = ask(controller.node(), sender, VERSION, &creation("other")).await;
-        assert_eq!(answer.topics[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "{user}");
+        let sender = (ListenerRole::Controller, user, CLIENT_IP);
+        let response = call(controller.node(), sender, VERSION, &creation("other")).await;
+        assert_eq!(response.topics[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "{user}");
     }
 }
 
 #[tokio::test]
-async fn a_controller_that_has_no_acls_yet_refuses_nobody() {
+async fn controller_returns_not_controller_until_acls_are_loaded() {
     let mut node = Node::new(parts());
-    node.security.authorizer = nobody();
+    node.security.authorizer = deny_by_default();
     let node = Arc::new(node);
     let envelope = EnvelopeRequest::default();
     let broker = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
-    assert_eq!(ask(&node, broker, 0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);
+    assert_eq!(call(&node, broker, 0, &envelope).await.error_code, ErrorCode::NOT_CONTROLLER);
 }

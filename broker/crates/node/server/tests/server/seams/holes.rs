@@ -1,4 +1,4 @@
-//! What was open in Apache Kafka once, and must not be here.
+//! Regression tests for past Apache Kafka vulnerabilities.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ const ALLOW: i8 = 3;
 /// The first version in which the follower's state is a tagged field.
 const WITH_REPLICA_STATE: i16 = 15;
 
-/// An ACL for everybody.
+/// An ACL for all users.
 fn entry(
     id: u8,
     (operation, resource_type): (Operation, ResourceType),
@@ -54,11 +54,11 @@ fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
     authorizer
 }
 
-async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
+async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
     let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
     let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let answered = session.start(frame.slice(4..)).expect("served").await.expect("answerable");
-    let outgoing = answered.outgoing.expect("an answer");
+    let handled = session.start(frame.slice(4..)).expect("served").await.expect("handled");
+    let outgoing = handled.outgoing.expect("a response");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
     ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
     R::Response::decode(&mut decoder, version).expect("decodable")
@@ -66,7 +66,7 @@ async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Respo
 
 /// CVE-2018-1288: a follower's fetch reports to the leader what is replicated.
 #[tokio::test]
-async fn a_client_that_may_read_is_no_follower() {
+async fn read_permission_does_not_allow_follower_fetch() {
     let read = entry(1, (Operation::Read, ResourceType::Topic), ALLOW);
     let broker =
         Broker::start_with(vec![read.into()], |node| node.security.authorizer = authorizer(&[]))
@@ -83,7 +83,7 @@ async fn a_client_that_may_read_is_no_follower() {
             } else {
                 request.replica_state = ReplicaState { replica_id: replica, replica_epoch: 1 };
             }
-            let response = ask(&broker, version, &request).await;
+            let response = call(&broker, version, &request).await;
             let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
             let codes: Vec<ErrorCode> = partitions.map(|partition| partition.error_code).collect();
             assert_eq!(codes, [expected], "{version}, {replica}");
@@ -91,9 +91,9 @@ async fn a_client_that_may_read_is_no_follower() {
     }
 }
 
-/// CVE-2018-17196: who may write idempotently may not take over everybody's transactions.
+/// CVE-2018-17196: IdempotentWrite must not grant access to transactional IDs.
 #[tokio::test]
-async fn a_transactional_id_needs_a_right_of_its_own() {
+async fn transactional_id_requires_its_own_acl() {
     let idempotent = entry(1, (Operation::IdempotentWrite, ResourceType::Cluster), ALLOW);
     let write = entry(2, (Operation::Write, ResourceType::Topic), ALLOW);
     let metadata = vec![idempotent.into(), write.into()];
@@ -104,13 +104,13 @@ async fn a_transactional_id_needs_a_right_of_its_own() {
         transaction_timeout_ms: 1000,
         ..InitProducerIdRequest::default()
     };
-    let response = ask(&broker, 4, &request).await;
+    let response = call(&broker, 4, &request).await;
     assert_eq!(response.error_code, ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
 }
 
-/// CVE-2024-27309: an ACL was forgotten when another one of its resource was removed.
+/// CVE-2024-27309: removing an ACL also dropped another ACL of the same resource.
 #[test]
-fn acls_outlive_those_that_are_removed() {
+fn removing_acl_keeps_other_acls() {
     let topic = |operation| (operation, ResourceType::Topic);
     let entries = [
         entry(1, topic(Operation::Read), DENY),

@@ -1,4 +1,4 @@
-//! Requests that name far more than there is.
+//! Requests with very many entries.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,11 +20,11 @@ use super::broker::{Broker, TOPIC};
 
 const MANY: i32 = 1_000;
 
-/// Refuses everything, and counts how often it was asked.
+/// Denies everything and counts the checks.
 #[derive(Debug, Default)]
-struct Counting(AtomicUsize);
+struct CountingAuthorizer(AtomicUsize);
 
-impl Authorizer for Counting {
+impl Authorizer for CountingAuthorizer {
     fn allows(&self, _: Requester<'_>, _: Operation, _: Resource<'_>) -> bool {
         self.0.fetch_add(1, Ordering::Relaxed);
         false
@@ -41,22 +41,22 @@ impl Authorizer for Counting {
     fn apply(&self, _: &AclsImage) {}
 }
 
-async fn ask<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
+async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
     let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
     let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
     let pending = session.start(frame.slice(4..)).expect("it is served");
-    let outgoing = pending.await.expect("answerable").outgoing.expect("an answer");
+    let outgoing = pending.await.expect("handled").outgoing.expect("a response");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
     ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
     R::Response::decode(&mut decoder, version).expect("decodable")
 }
 
 #[tokio::test]
-async fn who_may_nothing_has_no_partition_looked_at() {
-    let authorizer = Arc::new(Counting::default());
+async fn denies_all_partitions_with_one_check() {
+    let authorizer = Arc::new(CountingAuthorizer::default());
     let broker =
         Broker::start(|node| node.security.authorizer = Arc::clone(&authorizer) as _).await;
-    let refused = vec![ErrorCode::TOPIC_AUTHORIZATION_FAILED; MANY as usize];
+    let denied = vec![ErrorCode::TOPIC_AUTHORIZATION_FAILED; MANY as usize];
 
     let partitions = (0..MANY).map(|index| DeleteRecordsPartition {
         partition_index: index,
@@ -64,33 +64,33 @@ async fn who_may_nothing_has_no_partition_looked_at() {
     });
     let topic = DeleteRecordsTopic { name: TOPIC.into(), partitions: partitions.collect() };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 1_000 };
-    let deleted = ask(&broker, 2, &request).await;
+    let deleted = call(&broker, 2, &request).await;
     let codes = deleted.topics[0].partitions.iter().map(|partition| partition.error_code);
-    assert!(codes.eq(refused.iter().copied()));
+    assert!(codes.eq(denied.iter().copied()));
     assert_eq!(authorizer.0.swap(0, Ordering::Relaxed), 1);
 
-    // One partition, again and again: it is refused for want of rights, not for that.
+    // The authorization error takes precedence over the duplicate-partition error.
     let partitions = vec![ListOffsetsPartition::default(); MANY as usize];
     let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
-    let listed = ask(&broker, 7, &request).await;
+    let listed = call(&broker, 7, &request).await;
     let codes = listed.topics[0].partitions.iter().map(|partition| partition.error_code);
-    assert!(codes.eq(refused));
+    assert!(codes.eq(denied));
     assert_eq!(authorizer.0.swap(0, Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
-async fn a_type_of_configs_that_is_named_often_is_listed_once() {
+async fn deduplicates_config_resource_types() {
     const TOPICS: i8 = 2;
     let broker = Broker::start(|_| {}).await;
     let request = ListConfigResourcesRequest { resource_types: vec![TOPICS; MANY as usize] };
-    let listed = ask(&broker, 1, &request).await.config_resources;
+    let listed = call(&broker, 1, &request).await.config_resources;
     let names: Vec<&str> = listed.iter().map(|resource| resource.resource_name.as_str()).collect();
     assert_eq!(names, [TOPIC]);
 }
 
 #[tokio::test]
-async fn a_question_of_17_mb_ends_its_connection() {
+async fn oversized_describe_request_closes_connection() {
     let broker = Broker::start(|_| {}).await;
     let groups = vec!["g".repeat(32_000); 530];
     let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };

@@ -1,4 +1,4 @@
-//! The answers to a client that has used more than its quota.
+//! Responses to a client that exceeds its quota.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use barnabas_wire::api::{FetchRequest, MetadataRequest};
 use barnabas_wire::{ApiKey, Decoder, Encoder, Frame, Message, Request, encode_request};
 
 use super::broker::Broker;
-use super::charges::Charges;
+use super::charges::RecordingQuotas;
 use super::samples;
 use crate::support::connection;
 
@@ -39,8 +39,8 @@ async fn every_response_contains_the_throttle_time() {
     assert!(throttled > ROUTES.len(), "only {throttled}");
 }
 
-/// Asks in every version and on every listener; returns how many responses had the field. Nodes
-/// among themselves are never throttled.
+/// Sends the request in every version on every listener. Returns how many responses had a throttle
+/// time. The controller listener is never throttled.
 async fn check<R: Request>(broker: &Broker) -> usize
 where
     R::Response: Default,
@@ -49,10 +49,10 @@ where
     let mut throttled = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for version in route.versions().iter().filter(|_| route.is_served_on(role)) {
-            let (answered, response) = broker.call::<R>(role, version).await;
+            let (handled, response) = broker.call::<R>(role, version).await;
             let throttle_ms = if role == ListenerRole::Broker { THROTTLE_MS } else { 0 };
             let throttle = Duration::from_millis(throttle_ms.unsigned_abs().into());
-            assert_eq!(answered.throttle, throttle, "{} {version}", R::KEY);
+            assert_eq!(handled.throttle, throttle, "{} {version}", R::KEY);
             let expected = if has_field::<R::Response>(version) { throttle_ms } else { 0 };
             assert_eq!(response.throttle_time_ms().unwrap_or(0), expected, "{} {version}", R::KEY);
             throttled += usize::from(expected > 0);
@@ -74,7 +74,7 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
 #[tokio::test]
 async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
     const WORK: Duration = Duration::from_millis(1);
-    let charges = Arc::new(Charges::default());
+    let charges = Arc::new(RecordingQuotas::default());
     let broker = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::anonymous(), "PLAINTEXT", ListenerRole::Broker);
     let busy = connection.busy.clone();
@@ -93,7 +93,7 @@ async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
 }
 
 /// Requests that brokers send to each other, with a version.
-const OF_BROKERS: [(ApiKey, i16); 10] = [
+const INTER_BROKER_APIS: [(ApiKey, i16); 10] = [
     (ApiKey::ApiVersions, 3),
     (ApiKey::ListOffsets, 7),
     (ApiKey::AddPartitionsToTxn, 4),
@@ -124,7 +124,7 @@ fn fetch_as(replica_id: i32) -> Frame {
 #[tokio::test]
 async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
     let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
-    for (key, version) in OF_BROKERS {
+    for (key, version) in INTER_BROKER_APIS {
         assert!(!is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
     }
     assert!(!is_throttled_internally(&broker, fetch_as(2)).await);
@@ -144,7 +144,7 @@ async fn a_client_without_cluster_action_cannot_pose_as_a_broker() {
         node.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
     })
     .await;
-    for (key, version) in OF_BROKERS {
+    for (key, version) in INTER_BROKER_APIS {
         assert!(is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
     }
     assert!(is_throttled_internally(&broker, fetch_as(2)).await);

@@ -1,4 +1,4 @@
-//! A request of every API that names one of everything, so that there is something to refuse.
+//! A sample request for every API. Each names one resource, so that authorization is checked.
 
 use barnabas_wire::api::*;
 use barnabas_wire::{ApiKey, Frame, Request, encode_request};
@@ -134,9 +134,9 @@ fn groups(key: ApiKey, version: i16) -> Option<Frame> {
             encode(version, &OffsetFetchRequest { group_id: group(), topics, ..Default::default() })
         }
         ApiKey::OffsetFetch => {
-            let asked =
+            let entry =
                 offset_fetch::OffsetFetchRequestGroup { group_id: group(), ..Default::default() };
-            encode(version, &OffsetFetchRequest { groups: vec![asked], ..Default::default() })
+            encode(version, &OffsetFetchRequest { groups: vec![entry], ..Default::default() })
         }
         ApiKey::FindCoordinator if version < 4 => {
             encode(version, &FindCoordinatorRequest { key: group(), ..Default::default() })
@@ -177,11 +177,11 @@ fn share_groups(key: ApiKey, version: i16) -> Option<Frame> {
             encode(version, &ShareGroupDescribeRequest { group_ids, ..Default::default() })
         }
         ApiKey::DescribeShareGroupOffsets => {
-            let asked = describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup {
+            let entry = describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup {
                 group_id: group(),
                 topics: None,
             };
-            encode(version, &DescribeShareGroupOffsetsRequest { groups: vec![asked] })
+            encode(version, &DescribeShareGroupOffsetsRequest { groups: vec![entry] })
         }
         ApiKey::ShareFetch => {
             let (group_id, member_id) = (Some(group()), Some("m".to_owned()));

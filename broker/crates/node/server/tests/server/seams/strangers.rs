@@ -1,4 +1,4 @@
-//! What the audit logs about clients that are not let in.
+//! Audit logging of failed authentication and TLS handshakes.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::sasl::Scene;
+use super::sasl::SaslFixture;
 use crate::connection::encryption;
 use crate::support::{Log, listen_with_tls, parts};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const GUESSES: usize = 50;
 
 fn audited(log: &Log, message: &str) -> Vec<String> {
@@ -25,30 +25,31 @@ fn audited(log: &Log, message: &str) -> Vec<String> {
     lines.filter(|line| line.contains(message)).collect()
 }
 
-async fn guess(scene: &Scene) {
-    let client = scene.connect();
-    let (answer, _) = client.log_in(Mechanism::Plain, "alice", "a guess").await.expect("answered");
-    assert_eq!(answer.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
+async fn guess(fixture: &SaslFixture) {
+    let client = fixture.connect();
+    let (response, _) =
+        client.authenticate(Mechanism::Plain, "alice", "a guess").await.expect("a response");
+    assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
 
 #[tokio::test(start_paused = true)]
-async fn password_guesses_are_audited_at_once_and_cannot_fill_the_log() {
+async fn audits_failed_authentication_with_rate_limit() {
     let log = Log::start();
-    let scene = Scene::new("").await;
+    let fixture = SaslFixture::new("").await;
     let failures = || audited(&log, "authentication failed");
-    guess(&scene).await;
+    guess(&fixture).await;
     let first = failures();
     assert_eq!(first.len(), 1);
     for part in ["10.0.0.9", "CLIENTS", "Invalid username or password", "left_out=0 "] {
         assert!(first[0].contains(part), "{part}: {first:?}");
     }
     for _ in 1..GUESSES {
-        guess(&scene).await;
+        guess(&fixture).await;
     }
     let logged = failures().len();
     assert!(logged < GUESSES / 2, "{logged} lines");
-    scene.clock.0.fetch_add(10_000, Ordering::Relaxed);
-    guess(&scene).await;
+    fixture.clock.0.fetch_add(10_000, Ordering::Relaxed);
+    guess(&fixture).await;
     let all = failures();
     assert_eq!(all.len(), logged + 1);
     assert!(all[logged].contains(&format!("left_out={} ", GUESSES - logged)), "{all:?}");
@@ -56,21 +57,21 @@ async fn password_guesses_are_audited_at_once_and_cannot_fill_the_log() {
     assert!(!all.iter().any(|line| secrets.iter().any(|it| line.contains(it))), "{all:?}");
 }
 
-/// Sends something to a listener, and waits until the broker is through with it.
+/// Sends bytes to a listener and waits until the broker has closed the connection.
 async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
     let mut client = TcpStream::connect(address).await.unwrap();
     client.write_all(bytes).await.unwrap();
     client.shutdown().await.unwrap();
     let mut rest = Vec::new();
     let hung_up = client.read_to_end(&mut rest);
-    timeout(PATIENCE, hung_up).await.expect("the broker hangs up").unwrap();
+    timeout(TIMEOUT, hung_up).await.expect("the broker disconnects").unwrap();
     drop(client);
     let ended = async {
         while node.connections.admission.connections() > 0 {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, ended).await.unwrap();
+    timeout(TIMEOUT, ended).await.unwrap();
 }
 
 #[tokio::test]

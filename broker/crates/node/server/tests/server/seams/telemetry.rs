@@ -1,4 +1,4 @@
-//! Client metrics, as a client notices them (KIP-714).
+//! Client telemetry (KIP-714).
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use super::broker::Broker;
 
 /// Resource type of client metrics subscriptions.
 const CLIENT_METRICS: i8 = 16;
-/// A `MetricsData` with one resource that has nothing.
+/// A `MetricsData` with one empty resource.
 const METRICS: &[u8] = &[0x0a, 0];
 
 struct Client(Box<dyn Session>);
@@ -33,34 +33,34 @@ impl Client {
         client
     }
 
-    /// Says which library it uses; returns whether the broker wants metrics at all.
+    /// Sends ApiVersions as librdkafka. Returns whether the broker advertises PushTelemetry.
     async fn is_offered_telemetry(&self) -> bool {
         let request = ApiVersionsRequest {
             client_software_name: "librdkafka".to_owned(),
             client_software_version: "2.12.0".to_owned(),
         };
-        let apis = self.ask(&request).await.api_keys;
+        let apis = self.call(&request).await.api_keys;
         apis.iter().any(|api| api.api_key == ApiKey::PushTelemetry as i16)
     }
 
-    async fn ask<R: Request>(&self, request: &R) -> R::Response {
+    async fn call<R: Request>(&self, request: &R) -> R::Response {
         let version = R::KEY.latest_stable_version();
         let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
-        let answered = self.0.start(frame.slice(4..)).expect("served").await.expect("answerable");
-        let outgoing = answered.outgoing.expect("an answer");
+        let handled = self.0.start(frame.slice(4..)).expect("served").await.expect("handled");
+        let outgoing = handled.outgoing.expect("a response");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
         ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
         R::Response::decode(&mut decoder, version).expect("decodable")
     }
 
-    /// Asks what is wanted; returns a push without metrics.
+    /// Fetches the subscription and returns an empty push request for it.
     async fn subscribe(&self) -> PushTelemetryRequest {
-        let asked = self.ask(&GetTelemetrySubscriptionsRequest::default()).await;
-        assert_eq!(asked.error_code, ErrorCode::NONE);
-        assert_eq!(asked.requested_metrics, ["org.apache.kafka.producer."]);
+        let response = self.call(&GetTelemetrySubscriptionsRequest::default()).await;
+        assert_eq!(response.error_code, ErrorCode::NONE);
+        assert_eq!(response.requested_metrics, ["org.apache.kafka.producer."]);
         PushTelemetryRequest {
-            client_instance_id: asked.client_instance_id,
-            subscription_id: asked.subscription_id,
+            client_instance_id: response.client_instance_id,
+            subscription_id: response.subscription_id,
             ..PushTelemetryRequest::default()
         }
     }
@@ -92,22 +92,22 @@ fn gzip(bytes: &[u8]) -> Bytes {
 }
 
 #[tokio::test]
-async fn a_client_sends_what_it_is_asked_for_and_no_more() {
+async fn enforces_push_size_and_rate_limits() {
     let broker = Broker::start_with(subscription(), |_| {}).await;
     let client = Client::connect(&broker).await;
-    assert!(!client.is_offered_telemetry().await, "the metrics would go nowhere");
+    assert!(!client.is_offered_telemetry().await, "no collector is configured");
     let push = client.subscribe().await;
-    // Small, until it is decompressed.
+    // A decompression bomb.
     let bomb = gzip(&vec![0; 2 << 20]);
     let bomb = PushTelemetryRequest { compression_type: 1, metrics: bomb, ..push.clone() };
-    assert_eq!(client.ask(&bomb).await.error_code, ErrorCode::TELEMETRY_TOO_LARGE);
+    assert_eq!(client.call(&bomb).await.error_code, ErrorCode::TELEMETRY_TOO_LARGE);
     let next = PushTelemetryRequest { metrics: METRICS.into(), ..push.clone() };
-    assert_eq!(client.ask(&next).await.error_code, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+    assert_eq!(client.call(&next).await.error_code, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
     let last = PushTelemetryRequest { terminating: true, ..next };
-    assert_eq!(client.ask(&last).await.error_code, ErrorCode::NONE);
-    assert_eq!(client.ask(&last).await.error_code, ErrorCode::INVALID_REQUEST);
-    let shown = broker.node().monitoring.metrics.render();
-    assert!(shown.contains("kafka_server_client_metrics_throttle_count 1"), "{shown}");
+    assert_eq!(client.call(&last).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.call(&last).await.error_code, ErrorCode::INVALID_REQUEST);
+    let rendered = broker.node().monitoring.metrics.render();
+    assert!(rendered.contains("kafka_server_client_metrics_throttle_count 1"), "{rendered}");
 }
 
 #[tokio::test]
@@ -128,10 +128,10 @@ async fn the_metrics_of_a_client_reach_the_collector() {
     assert!(client.is_offered_telemetry().await);
     let push = client.subscribe().await;
     let other = PushTelemetryRequest { metrics: Bytes::from_static(b"{}"), ..push.clone() };
-    assert_eq!(client.ask(&other).await.error_code, ErrorCode::INVALID_RECORD);
+    assert_eq!(client.call(&other).await.error_code, ErrorCode::INVALID_RECORD);
     let metrics = gzip(METRICS);
     let last = PushTelemetryRequest { compression_type: 1, metrics, terminating: true, ..push };
-    assert_eq!(client.ask(&last).await.error_code, ErrorCode::NONE);
+    assert_eq!(client.call(&last).await.error_code, ErrorCode::NONE);
     let (mut stream, _) = listener.accept().await.expect("a connection");
     let mut request = Vec::new();
     // The principal is the last label.

@@ -1,4 +1,4 @@
-//! A broker that is a cluster of its own, with a metadata log: it can be stopped and started again.
+//! A restartable single-node cluster with a real metadata log.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,19 +18,19 @@ use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::task::JoinSet;
 
-use super::{PATIENCE, member, parts};
+use super::{TIMEOUT, member, parts};
 
-/// Longer than any test: nothing is owed to a heartbeat, and nobody is missed for want of one.
+/// Longer than any test, so that no test depends on periodic heartbeats and no session expires.
 const NEVER: Duration = Duration::from_secs(24 * 3600);
 
-pub(crate) struct Alone {
+pub(crate) struct StandaloneBroker {
     pub node: Arc<Node>,
     pub lifecycle: Lifecycle,
-    chores: JoinSet<()>,
+    tasks: JoinSet<()>,
 }
 
-impl Alone {
-    /// Starts it with log directories, as far as they can be opened.
+impl StandaloneBroker {
+    /// Starts the broker. Log directories that cannot be opened are treated as offline.
     pub(crate) async fn start(dirs: &[(&Path, Uuid)], mut metadata: MetadataOptions) -> Self {
         metadata.controller.session_timeout_ms = NEVER.as_secs() * 1000;
         let clock = Arc::clone(&metadata.clock);
@@ -45,21 +45,21 @@ impl Alone {
         }
         let registration = registration(&parts.dirs);
         let node = Arc::new(Node::new(parts));
-        let chores = member::chores(&node);
+        let tasks = member::tasks(&node);
         let options = LifecycleOptions {
             registration: Some(registration),
             controller_listeners: Vec::new(),
             inter_broker_listener: String::new(),
             silence_timeout: Duration::from_millis(2_500),
             heartbeat_interval: NEVER,
-            registration_timeout: PATIENCE,
+            registration_timeout: TIMEOUT,
             controlled_shutdown: true,
             health: Arc::clone(&node.monitoring.health),
         };
         let thread = barnabas_metadata_log::start(metadata).unwrap();
         let joining = lifecycle::start(Arc::clone(&node), thread, options).await.unwrap();
         let lifecycle = joining.enter().await.unwrap();
-        Self { node, lifecycle, chores }
+        Self { node, lifecycle, tasks }
     }
 
     pub(crate) async fn create(&self, name: &str, num_partitions: i32) -> ErrorCode {
@@ -93,28 +93,28 @@ impl Alone {
         self.node.cluster.controller.ask(request).await.unwrap();
     }
 
-    /// Waits until it is so.
-    pub(crate) async fn until(&self, is_so: impl Fn(&Image) -> bool) {
+    /// Waits until the metadata image satisfies the condition.
+    pub(crate) async fn until(&self, condition: impl Fn(&Image) -> bool) {
         let waited = async {
-            while !is_so(&self.node.cluster.image.load()) {
+            while !condition(&self.node.cluster.image.load()) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, waited).await.unwrap();
+        tokio::time::timeout(TIMEOUT, waited).await.unwrap();
     }
 
-    /// Stops as a process does that is asked to.
+    /// Shuts down gracefully.
     pub(crate) async fn stop(mut self) {
         self.lifecycle.leave().await;
         let epoch = self.lifecycle.broker_epoch();
         self.lifecycle.stop().await;
         self.node.replicas.partitions.close(epoch).await.unwrap();
-        // They hold the log directories, which the next start locks.
-        self.chores.shutdown().await;
+        // The tasks hold the log directory locks, which a restart needs.
+        self.tasks.shutdown().await;
     }
 }
 
-/// What it registers.
+/// The registration of broker 1.
 pub(crate) fn registration(dirs: &[Arc<LogDir>]) -> Registration {
     let epoch = |dir: &Arc<LogDir>| dir.clean_shutdown()?.broker_epoch;
     Registration {

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use barnabas_net::{AddressLimits, BusyTime, ConnectionContext, ListenerRole};
 use barnabas_server::access::Principal;
 
-/// What is known about a new connection of somebody.
+/// Creates the context of a new connection for `principal`.
 pub(crate) fn connection(
     principal: Principal,
     listener: &str,

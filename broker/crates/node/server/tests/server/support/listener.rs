@@ -1,4 +1,4 @@
-//! Listeners on this machine.
+//! Loopback listeners.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,13 +8,12 @@ use barnabas_runtime::network::{SocketBuffers, TcpNetwork};
 use barnabas_server::{Node, api};
 use tokio::sync::watch;
 
-/// Serves a node at a port that was free, until `stop` says so. Only the listener `PLAINTEXT` is
-/// for clients.
+/// Serves a node on a free port until `stop` is set. Only `PLAINTEXT` is a client listener.
 pub(crate) fn listen(node: &Arc<Node>, name: &str, stop: &watch::Sender<bool>) -> SocketAddr {
     serve(node, bound(name), stop)
 }
 
-/// The same for clients with TLS.
+/// Like [`listen`], for a TLS client listener.
 pub(crate) fn listen_with_tls(
     node: &Arc<Node>,
     encryption: Encryption,

@@ -1,4 +1,4 @@
-//! What is logged on the thread of a test.
+//! Captures the log output of a test's thread.
 
 use std::fmt::{Debug, Write};
 use std::sync::{Arc, LazyLock, Mutex};
@@ -9,11 +9,11 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{DefaultGuard, NoSubscriber, set_default};
 use tracing::{Event, Metadata, Subscriber};
 
-/// Keeps no lines. Where a process has only one subscriber, the thread that first comes to a line
-/// decides for all whether it is wanted: that may be another test, without a [`Log`].
+/// A second, no-op subscriber. With only one subscriber, the first thread to reach a callsite
+/// decides for all threads whether it is enabled, and that may be a test without a [`Log`].
 static SECOND: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::new()));
 
-/// Keeps the lines until it is dropped.
+/// Captures log lines until dropped.
 pub(crate) struct Log {
     lines: Lines,
     _guard: DefaultGuard,
@@ -28,7 +28,7 @@ impl Log {
 
     /// The lines of a logger, each with its fields.
     pub(crate) fn lines(&self, logger: &str) -> Vec<String> {
-        let lines = self.lines.0.lock().expect("no test panicked");
+        let lines = self.lines.0.lock().expect("lock not poisoned");
         lines.iter().filter(|line| line.0 == logger).map(|line| line.1.clone()).collect()
     }
 }
@@ -54,7 +54,7 @@ impl Subscriber for Lines {
         let mut text = Text::default();
         event.record(&mut text);
         let line = (event.metadata().target().to_owned(), text.0);
-        self.0.lock().expect("no test panicked").push(line);
+        self.0.lock().expect("lock not poisoned").push(line);
     }
 
     fn enter(&self, _: &Id) {}
@@ -67,6 +67,6 @@ struct Text(String);
 
 impl Visit for Text {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        write!(self.0, "{field}={value:?} ").expect("a text takes everything");
+        write!(self.0, "{field}={value:?} ").expect("writing to a String cannot fail");
     }
 }

@@ -1,4 +1,4 @@
-//! A node of a cluster whose metadata log is not there.
+//! A node in a test cluster without a metadata log.
 
 use std::sync::Arc;
 
@@ -8,21 +8,21 @@ use tokio::task::JoinSet;
 
 use super::Quorum;
 
-/// A node, with the tasks that end with it.
+/// A node and its background tasks.
 pub(crate) struct Member {
     pub node: Arc<Node>,
-    chores: JoinSet<()>,
+    tasks: JoinSet<()>,
 }
 
 impl Member {
-    /// Lets a node follow the metadata. On return it has applied what there is.
+    /// Adds a node to the cluster and applies the current metadata.
     pub(crate) async fn join(node: Node, quorum: &Arc<Quorum>) -> Self {
         let member = Self::new(node);
         quorum.admit(&member.node).await;
         member
     }
 
-    /// The same, but the last change comes later than all others.
+    /// Like [`Self::join`], but applies the last change separately.
     pub(crate) async fn join_behind(node: Node, quorum: &Arc<Quorum>) -> Self {
         let member = Self::new(node);
         quorum.admit_behind(&member.node).await;
@@ -31,32 +31,32 @@ impl Member {
 
     fn new(node: Node) -> Self {
         let node = Arc::new(node);
-        Self { chores: chores(&node), node }
+        Self { tasks: tasks(&node), node }
     }
 
-    /// Whether one of its tasks has panicked: none ends by itself.
+    /// Whether a background task has exited, which only happens on a panic.
     pub(crate) fn has_panicked(&mut self) -> bool {
-        self.chores.try_join_next().is_some()
+        self.tasks.try_join_next().is_some()
     }
 }
 
-/// What a broker does by itself, replication apart.
-pub(super) fn chores(node: &Arc<Node>) -> JoinSet<()> {
-    let mut chores = JoinSet::new();
+/// Spawns a broker's background tasks, except replication.
+pub(super) fn tasks(node: &Arc<Node>) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
     for dir in node.replicas.partitions.dirs() {
-        chores.spawn(maintain(
+        tasks.spawn(maintain(
             Arc::clone(&node.replicas.partitions),
             Arc::clone(dir),
             Intervals::default(),
         ));
     }
     let waiters = Arc::clone(&node.replicas.partitions.waiters);
-    chores.spawn(expire_waiters(waiters, Arc::clone(&node.clock)));
-    chores.spawn(Arc::clone(&node.coordinators.groups).run_timers());
+    tasks.spawn(expire_waiters(waiters, Arc::clone(&node.clock)));
+    tasks.spawn(Arc::clone(&node.coordinators.groups).run_timers());
     let (transactions, image) =
         (Arc::clone(&node.coordinators.transactions), Arc::clone(&node.cluster.image));
-    chores.spawn(transactions.run(move || image.load_full()));
-    chores.spawn(Arc::clone(&node.coordinators.share_states).run());
-    chores.spawn(Arc::clone(&node.coordinators.share_partitions).run());
-    chores
+    tasks.spawn(transactions.run(move || image.load_full()));
+    tasks.spawn(Arc::clone(&node.coordinators.share_states).run());
+    tasks.spawn(Arc::clone(&node.coordinators.share_partitions).run());
+    tasks
 }

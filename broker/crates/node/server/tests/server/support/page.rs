@@ -1,4 +1,4 @@
-//! The page for developers, and a browser that asks for it.
+//! An HTTP client for the developer page.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -24,25 +24,25 @@ impl Page {
         Self { address, _stop: stop }
     }
 
-    /// The whole answer to a request with these lines in its head.
-    pub(crate) async fn ask(&self, request: &str, headers: &[&str]) -> String {
+    /// Sends a request and returns the raw HTTP response.
+    pub(crate) async fn call(&self, request: &str, headers: &[&str]) -> String {
         let mut head = format!("{request} HTTP/1.1\r\nConnection: close\r\n");
         for header in headers {
             head.extend([*header, "\r\n"]);
         }
         let mut stream = TcpStream::connect(self.address).await.unwrap();
         stream.write_all((head + "\r\n").as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        response
     }
 
-    /// What the page's script gets.
+    /// Fetches JSON as the page's script does.
     pub(crate) async fn json(&self, path: &str) -> Value {
         let host = format!("Host: {}", self.address);
         let headers = [host.as_str(), "Sec-Fetch-Site: same-origin"];
-        let answer = self.ask(&format!("GET {path}"), &headers).await;
-        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-        serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap()
+        let response = self.call(&format!("GET {path}"), &headers).await;
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+        serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap()
     }
 }

@@ -1,4 +1,4 @@
-//! A metadata quorum without a log: what the controller decides is committed at once.
+//! A mock metadata quorum that commits the controller's records immediately.
 
 use std::sync::{Arc, Mutex, Weak};
 
@@ -30,12 +30,12 @@ pub(crate) struct Quorum {
 #[derive(Debug, Default)]
 struct Committed {
     image: Image,
-    /// As it was before the last change.
+    /// The image before the last change.
     before: Image,
 }
 
 impl Quorum {
-    /// That of a cluster which was just formatted.
+    /// Starts the quorum of a newly formatted cluster.
     pub(crate) async fn start() -> Arc<Self> {
         let quorum = Arc::new(Self::default());
         let records = controller(&Image::default()).activate().unwrap();
@@ -43,14 +43,14 @@ impl Quorum {
         quorum
     }
 
-    /// Takes in a node, which applies all that there is as one change.
+    /// Adds a node and applies the current image as one change.
     pub(super) async fn admit(self: &Arc<Self>, node: &Arc<Node>) {
         let committed = self.committed.lock().await;
         self.add(node);
         apply(node, &Image::default(), &committed.image).await;
     }
 
-    /// Takes in a node, which applies the last change after all others.
+    /// Adds a node and applies the previous image, then the last change.
     pub(super) async fn admit_behind(self: &Arc<Self>, node: &Arc<Node>) {
         let committed = self.committed.lock().await;
         self.add(node);
@@ -63,20 +63,19 @@ impl Quorum {
         self.nodes.lock().unwrap().push(Arc::clone(node));
     }
 
-    /// The member is no more.
+    /// Stops publishing metadata to the member.
     pub(crate) fn forget(&self, member: &Member) {
         self.nodes.lock().unwrap().retain(|node| !Arc::ptr_eq(node, &member.node));
     }
 
-    /// Changes the metadata, whatever the controller would say. On return
-    /// all nodes have applied it.
+    /// Commits records, bypassing the controller, and applies them on all nodes.
     pub(crate) async fn commit(&self, records: &[MetadataRecord]) -> Image {
         let mut committed = self.committed.lock().await;
         self.append(&mut committed, records).await;
         committed.image.clone()
     }
 
-    /// The controller answers nobody until the result is dropped.
+    /// Blocks the controller until the returned guard is dropped.
     pub(crate) async fn pause(&self) -> impl Drop {
         self.committed.lock().await
     }
@@ -103,7 +102,7 @@ impl Quorum {
         }
     }
 
-    async fn ask(&self, request: &Request) -> Response {
+    async fn handle(&self, request: &Request) -> Response {
         let mut committed = self.committed.lock().await;
         let outcome = controller(&committed.image).handle(0, request).unwrap();
         self.append(&mut committed, &outcome.records).await;
@@ -111,12 +110,12 @@ impl Quorum {
     }
 }
 
-/// A controller that has just taken over: every broker has all of its session before it.
+/// Creates a newly activated controller, so that every broker has a fresh session.
 fn controller(image: &Image) -> Controller {
     let next_offset = next_offset(image);
     let config = ControllerConfig {
         bootstrap: bootstrap_records(MetadataVersion::LATEST_PRODUCTION),
-        // Topics get other ids each time.
+        // Vary the seed to keep topic IDs unique.
         seed: next_offset.unsigned_abs(),
         tokens: TokenConfig { key: DelegationKey::new(TOKEN_SECRET), ..TokenConfig::default() },
         ..ControllerConfig::default()
@@ -128,12 +127,12 @@ fn next_offset(image: &Image) -> i64 {
     image.provenance.end_offset()
 }
 
-/// Shows a node another image than the one that it has.
+/// Applies the difference between two images to a node.
 async fn apply(node: &Node, before: &Image, image: &Image) {
     node.apply(&Arc::new(image.clone()), &Changes::between(before, image)).await;
 }
 
-/// A node's way to the controller.
+/// Connects a node to the mock quorum.
 #[derive(Debug)]
 struct Link(Weak<Quorum>);
 
@@ -145,7 +144,7 @@ impl ControllerLink for Link {
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>> {
         Box::pin(async move {
             let quorum = self.0.upgrade().ok_or(ControllerUnavailable)?;
-            Ok(quorum.ask(&request).await)
+            Ok(quorum.handle(&request).await)
         })
     }
 

@@ -1,4 +1,4 @@
-//! Metadata records that tests begin with.
+//! Metadata records for test setup.
 
 use barnabas_metadata::record::{
     AccessControlEntryRecord, BrokerEndpoint, ConfigRecord, MetadataRecord, PartitionRecord,
@@ -12,7 +12,7 @@ const TOPIC: i8 = 2;
 const LITERAL: i8 = 3;
 const ALLOW: i8 = 3;
 
-/// A broker that serves, with a listener at this port.
+/// An unfenced broker with one listener.
 pub(crate) fn broker(broker_id: i32, host: &str, port: u16) -> RegisterBrokerRecord {
     RegisterBrokerRecord {
         broker_id,
@@ -71,7 +71,7 @@ pub(crate) fn configs(
     })
 }
 
-/// An ACL that allows everybody an operation on a resource. Each needs another id.
+/// An ACL that allows all users an operation on a resource. `id` must be unique.
 pub(crate) fn grant(
     id: u8,
     operation: Operation,
