@@ -1,7 +1,7 @@
 //! Coordinator tests with encoded requests and `__consumer_offsets` on a simulated disk.
 
+mod audit;
 mod broker;
-mod changes;
 mod client;
 mod consumer;
 mod failures;

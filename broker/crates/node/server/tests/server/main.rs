@@ -16,5 +16,5 @@ mod lifecycle;
 mod protocol_page;
 mod readiness;
 mod replicas;
-mod seams;
+mod security;
 mod support;

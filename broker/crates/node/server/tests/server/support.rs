@@ -1,6 +1,5 @@
 //! Test fixtures: in-process nodes whose metadata is managed by a real controller.
 
-mod alone;
 mod connection;
 mod listener;
 mod log;
@@ -8,6 +7,7 @@ mod member;
 mod page;
 mod quorum;
 pub(crate) mod records;
+mod standalone;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
 use barnabas_server::node::{Identity, NodeParts};
 
-pub(crate) use alone::{StandaloneBroker, registration};
 pub(crate) use connection::connection;
 pub(crate) use listener::{listen, listen_with_tls};
 pub(crate) use log::Log;
 pub(crate) use member::Member;
 pub(crate) use page::Page;
 pub(crate) use quorum::{Quorum, TOKEN_SECRET};
+pub(crate) use standalone::{StandaloneBroker, registration};
 
 /// Generous enough for a busy machine.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);

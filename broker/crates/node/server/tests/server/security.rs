@@ -1,17 +1,17 @@
 //! Authentication, authorization and quotas, across every API in the route table.
 
-mod absurd;
 mod access;
 mod acls;
+mod audit;
 mod broker;
 mod charges;
 mod delegation_tokens;
 mod envelope;
-mod holes;
-mod long;
+mod extreme_requests;
+mod kafka_cves;
+mod large_requests;
 mod quotas;
 mod samples;
 mod sasl;
-mod strangers;
 mod telemetry;
 mod tokens;
