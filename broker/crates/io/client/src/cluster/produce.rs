@@ -11,7 +11,8 @@ use super::{Client, retry};
 
 impl Client {
     /// Sends a batch and waits for its acknowledgement, so `acks` must be 1 or -1 (all). Retries
-    /// only after errors that show that the batch was not appended.
+    /// after transient errors, but not after a timeout or disconnect. Delivery is at least once: a
+    /// broker that loses leadership after the append returns a retriable error.
     pub async fn produce(&self, topic: &str, index: i32, batch: Bytes, acks: i16) -> Result<()> {
         let request = ProduceRequest {
             transactional_id: None,
