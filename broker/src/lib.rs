@@ -7,6 +7,7 @@ mod environment;
 mod error;
 mod format;
 mod host;
+mod injected_files;
 mod log;
 mod options;
 mod preset;
@@ -15,7 +16,6 @@ mod run;
 mod scram;
 mod service;
 mod voters;
-mod written;
 
 use std::io::Write;
 use std::process::ExitCode;

@@ -17,7 +17,7 @@ use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;
 use crate::voters::FirstVoters;
-use crate::{environment, format, log, preset, written};
+use crate::{environment, format, injected_files, log, preset};
 
 /// `barnabas-broker run`.
 pub(crate) fn command(
@@ -46,8 +46,8 @@ fn wait_for_properties(arguments: &RunArguments) -> Result<Option<Vec<String>>, 
         let mut stop = ShutdownSignals::new().map_err(StartError::Runtime)?;
         let files = async {
             tokio::join!(
-                written::wait("rack", &arguments.rack_files),
-                written::wait("addresses", &addresses)
+                injected_files::wait("rack", &arguments.rack_files),
+                injected_files::wait("addresses", &addresses)
             )
         };
         Ok(tokio::select! {

@@ -2,9 +2,9 @@
 //! (`org.apache.kafka.server.BrokerLifecycleManager`, `BrokerMetadataPublisher`).
 
 mod assign;
-mod beat;
 mod controllers;
 mod failure_detector;
+mod heartbeat;
 mod publish;
 mod registration;
 mod unenforced;
@@ -95,7 +95,7 @@ const LINGER: Duration = Duration::from_secs(3);
 #[must_use = "the node has to enter the cluster"]
 pub struct Joining {
     lifecycle: Lifecycle,
-    heartbeats: Option<beat::HeartbeatSender>,
+    heartbeats: Option<heartbeat::HeartbeatSender>,
 }
 
 /// Starts joining the cluster. On return, a broker is registered and has applied all metadata.
@@ -157,7 +157,8 @@ pub async fn start(
         return Ok(Joining { lifecycle, heartbeats: None });
     };
     let interval = options.heartbeat_interval;
-    let mut heartbeats = beat::HeartbeatSender { node, applied: watcher, interval, epoch, health };
+    let mut heartbeats =
+        heartbeat::HeartbeatSender { node, applied: watcher, interval, epoch, health };
     tokio::select! {
         biased;
         joined = heartbeats.join(&registration, options.registration_timeout) => joined?,
@@ -271,7 +272,7 @@ impl Lifecycle {
         let (me, mut applied) = (self.node.cluster.identity.node_id, self.applied.clone());
         let are_leaving = || {
             let image = self.node.cluster.image.load();
-            image.cluster.brokers().any(|broker| broker.id != me && beat::is_leaving(broker))
+            image.cluster.brokers().any(|broker| broker.id != me && heartbeat::is_leaving(broker))
         };
         while are_leaving() && applied.changed().await.is_ok() {}
     }

@@ -1,10 +1,10 @@
 //! Fetch: reads records, waits for `min_bytes`, and responds with file ranges.
 
-mod answer;
 mod budget;
 mod metadata;
 mod outcome;
 mod plan;
+mod response;
 mod round;
 
 use std::sync::Arc;
@@ -67,7 +67,7 @@ async fn serve(
         if !watched.is_empty() {
             sessions(&node.replicas).set_idle(&plan, &watched);
         }
-        answer::build(&node.cluster, &node.replicas, ctx, &plan, round, &planned)
+        response::build(&node.cluster, &node.replicas, ctx, &plan, round, &planned)
     });
     Ok(Reply { throttle: Some(throttle), ..reply })
 }
