@@ -1,4 +1,4 @@
-//! The command line.
+//! Command-line arguments.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -9,43 +9,42 @@ use clap::{Args, Parser, Subcommand};
 #[derive(Debug, Parser)]
 #[command(name = "barnabas-operator", version)]
 pub struct Cli {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What to do.
+/// The operator's subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Reconciles KafkaCluster, KafkaTopic and KafkaUser resources.
     Run(Run),
-    /// Lets KafkaTopics and KafkaUsers go without an operator: run it after the operator was
-    /// removed for good.
+    /// Removes finalizers so that KafkaTopics and KafkaUsers can be deleted. Run this after
+    /// uninstalling the operator.
     ///
-    /// Takes the finalizer off every KafkaTopic with deletionPolicy: Delete, and off every
-    /// KafkaUser. Topics and users in Kafka stay.
+    /// Applies to every KafkaTopic with deletionPolicy: Delete and to every KafkaUser. Topics and
+    /// users are retained in Kafka.
     ReleaseTopics(ReleaseTopics),
 }
 
-/// Which topics and users to release.
+/// Options of `release-topics`.
 #[derive(Clone, Debug, Args)]
 pub struct ReleaseTopics {
-    /// Namespaces of the resources, separated by commas; all, if none is given.
+    /// Comma-separated namespaces of the resources. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
-    /// Name of the lease of the operator that was removed: as long as one holds it, nothing is
-    /// released.
+    /// Name of the uninstalled operator's lease. Nothing is released while the lease is held.
     #[arg(long)]
     pub lease_name: Option<String>,
-    /// Namespace of that lease, by default the one that this runs in.
+    /// Namespace of the lease. Defaults to the current namespace.
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
 }
 
-/// How to run. Each option can be an environment variable.
+/// Options of `run`. Each can also be set by an environment variable.
 #[derive(Clone, Debug, Args)]
 pub struct Run {
-    /// Namespaces to look after, separated by commas; all, if none is given.
+    /// Comma-separated namespaces to watch. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
     /// Further namespaces that hold only KafkaTopics and KafkaUsers, separated by commas. The
@@ -57,36 +56,36 @@ pub struct Run {
         requires = "namespaces"
     )]
     pub tenant_namespaces: Vec<String>,
-    /// Image of brokers whose KafkaCluster names none.
+    /// Broker image for KafkaClusters that do not specify one.
     #[arg(long, env = "BARNABAS_BROKER_IMAGE", default_value = crate::BROKER_IMAGE)]
     pub broker_image: String,
-    /// Leaves it to Kubernetes as which user and group brokers run: for OpenShift, which has some
-    /// for each namespace and refuses others.
+    /// Lets the platform assign the brokers' user and group IDs. Required on OpenShift, which
+    /// rejects IDs outside the namespace's range.
     #[arg(long, env = "BARNABAS_ASSIGNED_USERS")]
     pub assigned_users: bool,
     /// Address of /livez, /readyz and /metrics.
     #[arg(long, env = "BARNABAS_HTTP", default_value = "[::]:8080")]
     pub http: SocketAddr,
-    /// Acts without holding a lease: only where no second operator can run.
+    /// Disables leader election. Safe only if no second operator can run.
     #[arg(long, env = "BARNABAS_NO_LEADER_ELECTION")]
     pub no_leader_election: bool,
-    /// Namespace of the lease, by default the one that the operator runs in.
+    /// Namespace of the lease. Defaults to the operator's namespace.
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
     /// Namespace of the operator's pods, which the NetworkPolicies of clusters admit to the
     /// replication port. By default that of the mounted ServiceAccount, or else `POD_NAMESPACE`.
     #[arg(long, env = "BARNABAS_POD_NAMESPACE")]
     pub pod_namespace: Option<String>,
-    /// Name of the lease. Operators with the same one take turns.
+    /// Name of the lease. Operators that share a lease elect one leader.
     #[arg(long, env = "BARNABAS_LEASE_NAME", default_value = "barnabas-operator")]
     pub lease_name: String,
-    /// Name of this process in the lease and in Events, by default the host's.
+    /// Identity of this process in the lease and in Events. Defaults to the hostname.
     #[arg(long, env = "POD_NAME")]
     pub identity: Option<String>,
-    /// Logs as JSON, one object a line.
+    /// Logs as JSON, one object per line.
     #[arg(long, env = "BARNABAS_JSON_LOGS")]
     pub json: bool,
-    /// Where brokers answer the operator, with {namespace} and {cluster} to fill in.
+    /// Broker address template, with the placeholders {namespace} and {cluster}.
     #[arg(
         long,
         env = "BARNABAS_BROKER_ADDRESS",
@@ -122,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn tenant_namespaces_are_watched_beside_those_with_clusters() {
+    fn watches_tenant_and_cluster_namespaces() {
         let both = options(&["--namespaces=kafka", "--tenant-namespaces=shop,kafka"]).unwrap();
         assert_eq!(both.namespaces, ["kafka"]);
         assert_eq!(both.watched_namespaces(), ["kafka", "shop"]);

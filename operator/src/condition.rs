@@ -1,4 +1,4 @@
-//! The conditions of a resource: how it stands, as kstatus reads it.
+//! Status conditions, following the kstatus conventions.
 
 use std::time::Duration;
 
@@ -6,32 +6,32 @@ use barnabas_crds::condition::{NOT_RECONCILED, READY, RECONCILING, STALLED};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-/// Longest message of a condition, in bytes: quotes from pods are cut.
+/// Maximum length of a condition message, in bytes. Quoted pod output is truncated.
 const MESSAGE_MAX: usize = 1024;
-/// How long `Ready` keeps its last value while nobody can see how the resource is.
+/// How long `Ready` keeps its last value while the resource cannot be observed.
 pub(crate) const UNSEEN_MAX: Duration = Duration::from_secs(60);
 
 /// The reason of `Ready` while it keeps its last value.
 const LAST_KNOWN: &str = "LastKnown";
 
-/// How a resource stands.
+/// The state of a resource, from which its conditions are derived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Health {
-    /// Whether it does what its spec says, with the reason for programs.
+    /// Status and reason of the `Ready` condition.
     pub ready: (bool, &'static str),
-    /// How it stands, in words.
+    /// Human-readable description.
     pub message: String,
-    /// What the operator is working on, if anything.
+    /// Reason of the `Reconciling` condition, if set.
     pub reconciling: Option<&'static str>,
-    /// Why the operator cannot go on, if it cannot.
+    /// Reason of the `Stalled` condition, if set.
     pub stalled: Option<String>,
-    /// For how long nobody has answered what `ready` is about, if so. What cannot be seen is not
-    /// broken: the condition stays as it was, and becomes `Unknown` after [`UNSEEN_MAX`].
+    /// How long readiness has been unobservable. `Ready` keeps its last value and becomes `Unknown`
+    /// after [`UNSEEN_MAX`].
     pub unseen: Option<Duration>,
 }
 
 impl Health {
-    /// Everything is as the spec says.
+    /// The resource matches its spec.
     pub(crate) fn ready(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             ready: (true, reason),
@@ -42,7 +42,7 @@ impl Health {
         }
     }
 
-    /// The operator works towards the spec, or waits for something that will come.
+    /// The operator is making progress or waiting for a transient state to clear.
     pub(crate) fn reconciling(reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             ready: (false, reason),
@@ -53,7 +53,7 @@ impl Health {
         }
     }
 
-    /// Somebody has to change something.
+    /// User action is required.
     pub(crate) fn stalled(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             ready: (false, "Stalled"),
@@ -64,28 +64,27 @@ impl Health {
         }
     }
 
-    /// How a resource stands that was not looked at: as it was, if it ever was.
+    /// Keeps the previous readiness, if any, of a resource that was not observed.
     #[must_use]
     pub(crate) fn last_known() -> Self {
         Self::reconciling(LAST_KNOWN, "").unseen_for(Duration::ZERO)
     }
 
-    /// The same, but nobody has answered for so long whether it is ready.
+    /// Marks readiness as unobservable for the given duration.
     #[must_use]
-    pub(crate) fn unseen_for(self, lasting: Duration) -> Self {
-        Self { unseen: Some(lasting), ..self }
+    pub(crate) fn unseen_for(self, duration: Duration) -> Self {
+        Self { unseen: Some(duration), ..self }
     }
 
-    /// The same, but the operator cannot do what it would, as `halted` says. That alone changes
-    /// nothing for clients.
+    /// Reports the failure in `halted`. A ready resource stays ready, because clients are
+    /// unaffected.
     #[must_use]
     pub(crate) fn but_halted(self, halted: Self) -> Self {
         let ready = if self.ready.0 { self.ready } else { (false, halted.ready.1) };
         Self { ready, unseen: self.unseen, ..halted }
     }
 
-    /// The same, with one thing that somebody has to change before it can be done. What is being
-    /// worked on meanwhile goes first.
+    /// Sets `Stalled`, unless the resource is already reconciling or stalled.
     #[must_use]
     pub(crate) fn but_stalled(mut self, reason: &str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
@@ -95,7 +94,7 @@ impl Health {
         self
     }
 
-    /// The same, with something that will come by itself, unless it is reconciling or stalled.
+    /// Sets `Reconciling`, unless the resource is already reconciling or stalled.
     #[must_use]
     pub(crate) fn but_reconciling(mut self, reason: &'static str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
@@ -105,8 +104,8 @@ impl Health {
         self
     }
 
-    /// The conditions that say so. A condition keeps the time of its last transition as long as
-    /// its status stays.
+    /// Builds the conditions. `lastTransitionTime` is preserved while a condition's status is
+    /// unchanged.
     #[must_use]
     pub(crate) fn conditions(
         &self,
@@ -123,7 +122,7 @@ impl Health {
                 type_: type_.to_owned(),
                 status: status.to_owned(),
                 reason: reason.to_owned(),
-                message: cut(&self.message),
+                message: truncate(&self.message),
                 observed_generation: generation,
                 last_transition_time: since,
             }
@@ -139,15 +138,14 @@ impl Health {
     fn readiness<'a>(&'a self, before: &'a [Condition]) -> (&'a str, &'a str) {
         let seen = |old: &&Condition| old.type_ == READY && old.reason != NOT_RECONCILED;
         match (self.unseen, before.iter().find(seen)) {
-            (Some(lasting), _) if lasting >= UNSEEN_MAX => ("Unknown", "Unreachable"),
+            (Some(duration), _) if duration >= UNSEEN_MAX => ("Unknown", "Unreachable"),
             (Some(_), Some(last)) => (&last.status, LAST_KNOWN),
             _ => (if self.ready.0 { "True" } else { "False" }, self.ready.1),
         }
     }
 }
 
-/// The same conditions without the times at which they began: two resources stand alike if these
-/// are equal.
+/// Clears the transition times so that conditions can be compared.
 #[must_use]
 pub(crate) fn timeless(conditions: &[Condition]) -> Vec<Condition> {
     let timeless = |condition: &Condition| Condition {
@@ -157,7 +155,7 @@ pub(crate) fn timeless(conditions: &[Condition]) -> Vec<Condition> {
     conditions.iter().map(timeless).collect()
 }
 
-fn cut(message: &str) -> String {
+fn truncate(message: &str) -> String {
     let mut end = message.len().min(MESSAGE_MAX);
     while !message.is_char_boundary(end) {
         end -= 1;
@@ -174,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_keeps_its_time_while_its_status_stays() {
+    fn keeps_transition_time_while_status_is_unchanged() {
         let first = Health::reconciling("Starting", "one").conditions(&[], Some(1), at(10));
         let second = Health::reconciling("Starting", "two").conditions(&first, Some(2), at(20));
         assert_eq!(second[0].last_transition_time, Time(at(10)));
@@ -184,9 +182,10 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_seen_stays_as_it_was_for_a_while_and_is_unknown_then() {
+    fn unobservable_readiness_is_kept_then_becomes_unknown() {
         let unseen = |second: u64| {
-            Health::reconciling("Unreachable", "no answer").unseen_for(Duration::from_secs(second))
+            Health::reconciling("Unreachable", "no response")
+                .unseen_for(Duration::from_secs(second))
         };
         let ready = |health: &Health, before: &[Condition]| {
             let conditions = health.conditions(before, Some(1), at(0));
@@ -203,11 +202,11 @@ mod tests {
             assert_eq!(ready(&unseen(59), &now).0, last);
             let (status, later) = ready(&unseen(60), &now);
             assert_eq!(status, "Unknown");
-            // Another operator begins to count.
+            // A new operator process restarts the timer.
             assert_eq!(ready(&unseen(0), &later).0, "Unknown");
             assert_eq!(ready(&unseen(0).but_halted(Health::stalled("No", "")), &before).0, last);
         }
-        // Nobody has ever seen it.
+        // The resource has never been observed.
         assert_eq!(ready(&unseen(0), &[]).0, "False");
     }
 
@@ -222,18 +221,18 @@ mod tests {
     }
 
     #[test]
-    fn a_step_that_fails_changes_nothing_for_clients() {
-        let refused = || Health::stalled("Refused", "no");
-        let serves = Health::ready("BrokersReady", "all brokers serve").but_halted(refused());
-        assert_eq!(serves, Health { ready: (true, "BrokersReady"), ..refused() });
+    fn failed_step_keeps_resource_ready() {
+        let rejected = || Health::stalled("Refused", "no");
+        let serves = Health::ready("BrokersReady", "all brokers serve").but_halted(rejected());
+        assert_eq!(serves, Health { ready: (true, "BrokersReady"), ..rejected() });
         let offline = || Health::reconciling("PartitionsOffline", "no leader");
-        assert_eq!(offline().but_halted(refused()), refused());
-        let again = || Health::reconciling("TryingAgain", "no; trying again");
+        assert_eq!(offline().but_halted(rejected()), rejected());
+        let again = || Health::reconciling("TryingAgain", "no; retrying");
         assert_eq!(offline().but_halted(again()), again());
     }
 
     #[test]
-    fn a_long_message_is_cut_between_characters() {
+    fn truncates_long_message_at_char_boundary() {
         let conditions = Health::ready("Ready", "ä".repeat(2000)).conditions(&[], None, at(0));
         assert_eq!(conditions[0].message.len(), MESSAGE_MAX);
     }

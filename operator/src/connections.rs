@@ -1,4 +1,4 @@
-//! How the operator reaches the brokers of clusters, and whom the clusters trust.
+//! Per-cluster connection settings and trusted CAs.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,19 +9,19 @@ use crate::key::Key;
 use crate::pki::Authorities;
 use crate::poison::Unpoisoned;
 
-/// The authorities of a cluster; none, if its nodes have no certificates.
+/// The CAs of a cluster. Empty if its nodes have no certificates.
 #[derive(Debug, Default)]
 pub(crate) struct Trust {
-    /// They vouch for nodes, and for the operator.
+    /// CAs that sign node and operator certificates.
     pub nodes: Authorities,
-    /// They vouch for clients.
+    /// CAs that sign client certificates.
     pub clients: Authorities,
-    /// By listener, whom clients know the certificate by that somebody else made.
+    /// CA certificates of listeners with a custom certificate, by listener name.
     pub listeners: BTreeMap<String, String>,
 }
 
 impl Trust {
-    /// The authorities that vouch for the brokers at a listener.
+    /// The CA bundle that clients of `listener` must trust.
     #[must_use]
     pub(crate) fn at(&self, listener: &str) -> String {
         let more = self.listeners.get(listener).map_or("", String::as_str);
@@ -29,62 +29,62 @@ impl Trust {
     }
 }
 
-/// How the operator reaches the brokers of clusters. The controller of KafkaClusters keeps it up to
-/// date.
+/// Connection settings of all clusters, maintained by the KafkaCluster controller.
 pub(crate) struct Reach {
     address: Box<dyn Fn(&Key) -> String + Send + Sync>,
-    clusters: Mutex<BTreeMap<Key, Known>>,
+    clusters: Mutex<BTreeMap<Key, ClusterConnection>>,
 }
 
 #[derive(Default)]
-struct Known {
+struct ClusterConnection {
     transport: Transport,
     trust: Option<Arc<Trust>>,
 }
 
 impl Reach {
-    /// Brokers at the addresses that `address` gives, as `host:port`.
+    /// `address` maps a cluster to its bootstrap `host:port`.
     #[must_use]
     pub(crate) fn new(address: Box<dyn Fn(&Key) -> String + Send + Sync>) -> Self {
         Self { address, clusters: Mutex::default() }
     }
 
-    /// A client of a cluster.
+    /// Creates an admin client for a cluster.
     #[must_use]
     pub(crate) fn admin(&self, key: &Key) -> Admin {
         let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
         Admin::new((self.address)(key), transport)
     }
 
-    /// Notes how the nodes of a cluster are talked to from now on.
+    /// Sets the TLS config for connections to a cluster's nodes.
     pub(crate) fn set_tls(&self, key: &Key, tls: Option<Tls>) {
         self.clusters().entry(key.clone()).or_default().transport.set(tls);
     }
 
-    /// Notes whom a cluster trusts, once it is known how its nodes are talked to.
+    /// Sets a cluster's CAs. Call this after the TLS config is set.
     pub(crate) fn set_trust(&self, key: &Key, trust: Option<Arc<Trust>>) {
         self.clusters().entry(key.clone()).or_default().trust = trust;
     }
 
-    /// Whom a cluster trusts; `None` if that is not known yet.
+    /// A cluster's CAs, or `None` if they are not loaded yet.
     #[must_use]
     pub(crate) fn trust(&self, key: &Key) -> Option<Arc<Trust>> {
         self.clusters().get(key)?.trust.clone()
     }
 
-    /// Forgets a cluster that is gone. Another one may get its name while there are clients of it.
+    /// Removes a deleted cluster. A transport still in use is kept, because a new cluster may reuse
+    /// the name.
     pub(crate) fn forget(&self, key: &Key) {
         let mut clusters = self.clusters();
-        if let Some(known) = clusters.get_mut(key) {
-            known.trust = None;
-            known.transport.set(None);
-            if !known.transport.is_shared() {
+        if let Some(connection) = clusters.get_mut(key) {
+            connection.trust = None;
+            connection.transport.set(None);
+            if !connection.transport.is_shared() {
                 clusters.remove(key);
             }
         }
     }
 
-    fn clusters(&self) -> MutexGuard<'_, BTreeMap<Key, Known>> {
+    fn clusters(&self) -> MutexGuard<'_, BTreeMap<Key, ClusterConnection>> {
         self.clusters.lock().unpoisoned()
     }
 }

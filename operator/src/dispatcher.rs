@@ -1,5 +1,5 @@
-//! One worker for each Kafka cluster looks after all resources of a kind that belong to it. The
-//! watches of this kind and of KafkaClusters wake the workers.
+//! Runs one worker per Kafka cluster and resource kind. Watch events for that kind and for
+//! KafkaClusters wake the workers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
@@ -26,29 +26,29 @@ use crate::metrics::Metrics;
 use crate::tenant::Tenants;
 use crate::worker::{self, Reconciler};
 
-/// What of a resource decides whether there is something to do.
+/// The metadata whose change triggers a reconciliation.
 #[derive(Clone, Copy, PartialEq)]
-struct Seen {
+struct Revision {
     generation: Option<i64>,
-    is_leaving: bool,
+    is_deleting: bool,
     has_finalizers: bool,
     /// Fingerprint of the annotations: changing one requests a reconciliation.
     annotations: u64,
 }
 
-impl Seen {
+impl Revision {
     fn of(resource: &impl ResourceExt) -> Self {
         let meta = resource.meta();
         Self {
             generation: meta.generation,
-            is_leaving: meta.deletion_timestamp.is_some(),
+            is_deleting: meta.deletion_timestamp.is_some(),
             has_finalizers: !resource.finalizers().is_empty(),
             annotations: fingerprint::fnv(&format!("{:?}", resource.annotations())),
         }
     }
 
-    /// The operator's own writes of statuses and of the first finalizer are not news.
-    fn is_news_after(self, before: Option<Self>) -> bool {
+    /// Ignores the operator's own writes: status updates and the first finalizer.
+    fn has_changed_since(self, before: Option<Self>) -> bool {
         let is_same = |before: Self| {
             let has_finalizers = before.has_finalizers || self.has_finalizers;
             self == Self { has_finalizers, ..before }
@@ -57,13 +57,14 @@ impl Seen {
     }
 }
 
-/// Looks after the resources of a cluster whose names come through the channel.
+/// A worker that reconciles the resources whose names it receives on the channel.
 type Work<K> = fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
 
 /// Reconciles all resources of a kind, with one `R` per cluster, until `stop` completes.
 ///
 /// # Errors
-/// A watch ended, which it never does by itself.
+///
+/// Fails if a watch ends unexpectedly.
 pub(crate) async fn run<R: Reconciler>(
     client: Client,
     namespaces: &[Option<String>],
@@ -73,7 +74,8 @@ pub(crate) async fn run<R: Reconciler>(
 ) -> Result<(), watcher::Error> {
     let (clusters, cluster_writer) = reflector::store();
     let (members, member_writer) = reflector::store();
-    // A cluster that was not listed yet must not be taken for one that is gone: its resources wait.
+    // Resources wait for the initial cluster list, so that an unlisted cluster is not mistaken for
+    // a deleted one.
     let (mut listed, gates): (Vec<_>, Vec<_>) = namespaces
         .iter()
         .map(|_| oneshot::channel::<()>())
@@ -96,7 +98,7 @@ pub(crate) async fn run<R: Reconciler>(
     loop {
         tokio::select! {
             () = &mut stop => {
-                workers.end().await;
+                workers.shutdown().await;
                 return Ok(());
             }
             event = cluster_events.try_next() => match event? {
@@ -104,10 +106,10 @@ pub(crate) async fn run<R: Reconciler>(
                     if matches!(event, Event::InitDone)
                         && let Some(open) = listed[scope].take()
                     {
-                        // Nobody listens any more when the operator stops.
+                        // The receiver is dropped during shutdown.
                         let _ = open.send(());
                         if listed.iter().all(Option::is_none) {
-                            workers.context.tenants.note_clusters(&workers.context.clusters);
+                            workers.context.tenants.set_clusters(&workers.context.clusters);
                         }
                     }
                     workers.cluster(&event);
@@ -127,10 +129,10 @@ struct Workers<K: Member> {
     work: Work<K>,
     count: IntGauge,
     running: BTreeMap<Key, (mpsc::UnboundedSender<Name>, AbortHandle)>,
-    /// The same: none outlives this.
+    /// The worker tasks, aborted on drop.
     tasks: JoinSet<()>,
-    seen: BTreeMap<Name, Seen>,
-    /// The clusters of which some broker serves.
+    seen: BTreeMap<Name, Revision>,
+    /// Clusters with at least one ready broker.
     serving: BTreeSet<Key>,
     /// Whether a watch has completed its initial list of the resources.
     is_listed: bool,
@@ -151,13 +153,13 @@ impl<K: Member> Workers<K> {
         }
     }
 
-    /// Lets passes that have begun come to their end.
-    async fn end(mut self) {
+    /// Waits for in-flight reconciliations to finish.
+    async fn shutdown(mut self) {
         self.running.clear();
         while self.tasks.join_next().await.is_some() {}
     }
 
-    /// A cluster began to serve, or is gone: its resources are looked at again.
+    /// Requeues a cluster's resources when it starts serving or is deleted.
     fn cluster(&mut self, event: &Event<KafkaCluster>) {
         let (Event::Apply(cluster) | Event::InitApply(cluster) | Event::Delete(cluster)) = event
         else {
@@ -191,16 +193,16 @@ impl<K: Member> Workers<K> {
 
     fn member(&mut self, event: &Event<K>) {
         match event {
-            Event::Apply(member) => self.look(member),
+            Event::Apply(member) => self.wake_if_changed(member),
             Event::Delete(member) => {
                 self.seen.remove(&member.full_name());
                 self.retire(&member.key());
             }
-            // Who owns a name in Kafka can be said only when all that may own it are known.
+            // Ownership of a Kafka name cannot be decided until the list is complete.
             Event::Init | Event::InitApply(_) => {}
             Event::InitDone => {
                 for member in self.context.members.state() {
-                    self.look(&member);
+                    self.wake_if_changed(&member);
                 }
                 self.is_listed = true;
                 for key in self.serving.clone() {
@@ -211,16 +213,16 @@ impl<K: Member> Workers<K> {
         self.count.set(i64::try_from(self.seen.len()).unwrap_or(i64::MAX));
     }
 
-    /// Wakes the worker of a resource, if there is news of it.
-    fn look(&mut self, member: &K) {
-        let seen = Seen::of(member);
-        if seen.is_news_after(self.seen.insert(member.full_name(), seen)) {
+    /// Wakes the resource's worker if the resource changed.
+    fn wake_if_changed(&mut self, member: &K) {
+        let seen = Revision::of(member);
+        if seen.has_changed_since(self.seen.insert(member.full_name(), seen)) {
             self.wake(member);
         }
     }
 
     fn wake(&mut self, member: &K) {
-        // A worker ends only when its sender does.
+        // A worker exits only when its sender is dropped.
         let _ = self.start(member.key()).send(member.full_name());
     }
 
@@ -229,22 +231,22 @@ impl<K: Member> Workers<K> {
         let (context, work, tasks) = (&self.context, self.work, &mut self.tasks);
         let (sender, _) = self.running.entry(key.clone()).or_insert_with(|| {
             let (sender, receiver) = mpsc::unbounded_channel();
-            // What has ended is not kept.
+            // Reap finished tasks.
             while tasks.try_join_next().is_some() {}
             (sender, tasks.spawn(work(key, Arc::clone(context), receiver)))
         });
         sender
     }
 
-    /// Ends the worker of a cluster that is gone once no resource waits for it any more. The next
-    /// resource that names it gets a new one.
+    /// Stops the worker of a deleted cluster once no resource references the cluster. A later
+    /// reference starts a new worker.
     fn retire(&mut self, key: &Key) {
         let cluster = ObjectRef::new(&key.cluster).within(&key.namespace);
         if self.context.clusters.get(&cluster).is_none()
             && self.context.members.find(|member| member.key() == *key).is_none()
             && let Some((_, task)) = self.running.remove(key)
         {
-            // At once: what it still does is for nobody, and must not meet its successor.
+            // Abort, so that obsolete work cannot race with a new worker.
             task.abort();
         }
     }

@@ -1,4 +1,4 @@
-//! Events: what the operator did, on the resource that it did it for.
+//! Publishes Kubernetes Events for the operator's actions.
 
 use barnabas_crds::condition::{READY, STALLED};
 use k8s_openapi::api::core::v1::ObjectReference;
@@ -8,10 +8,10 @@ use kube::{Client, Resource};
 
 use crate::condition::Health;
 
-/// Longest note that the API server takes, in bytes.
+/// Maximum note length that the API server accepts, in bytes.
 const NOTE_MAX: usize = 1000;
 
-/// Publishes Events; one that cannot be published is logged and forgotten.
+/// Publishes Events. Failures are logged and not retried.
 #[derive(Clone)]
 pub(crate) struct Events {
     recorder: Recorder,
@@ -33,7 +33,8 @@ impl Events {
         self.publish_about(resource, None, (type_, reason), note).await;
     }
 
-    /// The same about a part of it. Events that differ in nothing but the note are one, counted.
+    /// Publishes an Event with a related object. Events that differ only in their note are
+    /// aggregated into a series.
     pub(crate) async fn publish_about<K>(
         &self,
         resource: &K,
@@ -53,7 +54,7 @@ impl Events {
         };
         match self.recorder.publish(&event, &resource.object_ref(&())).await {
             Err(error) if !namespace_ends(&error) => {
-                tracing::warn!(reason, error = error_text(&error), "event not published");
+                tracing::warn!(reason, error = error_text(&error), "failed to publish Event");
             }
             _ => {}
         }
@@ -66,7 +67,7 @@ impl Events {
     {
         let stalled = now.iter().find(|condition| condition.type_ == STALLED);
         if let Some(Condition { reason, message, .. }) = stalled
-            && stalls_anew(before, reason)
+            && is_new_stall(before, reason)
         {
             self.publish(resource, EventType::Warning, reason, message).await;
         }
@@ -79,7 +80,7 @@ impl Events {
     {
         let was_ready = before.iter().any(|old| old.type_ == READY && old.status == "True");
         if let Some(reason) = &health.stalled {
-            if stalls_anew(before, reason) {
+            if is_new_stall(before, reason) {
                 self.publish(resource, EventType::Warning, reason, &health.message).await;
             }
         } else if health.ready.0 && !was_ready {
@@ -88,12 +89,12 @@ impl Events {
     }
 }
 
-/// Whether a resource did not stall for this reason before.
-fn stalls_anew(before: &[Condition], reason: &str) -> bool {
+/// Whether `reason` differs from the previous `Stalled` reason.
+fn is_new_stall(before: &[Condition], reason: &str) -> bool {
     !before.iter().any(|old| old.type_ == STALLED && old.reason == reason)
 }
 
-/// Whether the API server takes nothing new because the namespace is being deleted: no news.
+/// Whether the request was rejected because the namespace is terminating.
 #[must_use]
 pub(crate) fn namespace_ends(error: &kube::Error) -> bool {
     let kube::Error::Api(status) = error else { return false };
@@ -101,8 +102,8 @@ pub(crate) fn namespace_ends(error: &kube::Error) -> bool {
     status.code == 403 && causes.iter().any(|cause| cause.reason == "NamespaceTerminating")
 }
 
-/// The API server's words without the whole of its answer. If there was none, the innermost cause,
-/// such as a refused connection, which kube's own text leaves out.
+/// The API server's error message or, without a response, the root cause (such as "connection
+/// refused"), which kube's own message omits.
 #[must_use]
 pub(crate) fn error_text(error: &kube::Error) -> String {
     if let kube::Error::Api(status) = error {

@@ -1,42 +1,42 @@
-//! Why a pass over the topics or users of a cluster came to nothing.
+//! Errors that abort a reconciliation of topics or users.
 
 use std::time::Duration;
 
 use crate::k8s::api_server::asked_to_wait;
 use crate::kafka;
 
-/// Why a pass has to be repeated.
+/// An error that requires retrying the reconciliation.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Failure {
-    /// The API server.
+    /// A Kubernetes API request failed.
     #[error("kubernetes: {0}")]
     Kube(#[from] kube::Error),
-    /// The controller of KafkaClusters has not looked at the cluster yet.
-    #[error("it is not known yet whom the cluster trusts")]
+    /// The KafkaCluster has not been reconciled yet.
+    #[error("the cluster's CAs are not loaded yet")]
     Early,
-    /// The Kafka cluster.
+    /// A Kafka request failed.
     #[error("kafka: {0}")]
     Kafka(#[from] kafka::Error),
 }
 
 impl Failure {
-    /// How long the API server wants to be left alone.
+    /// The retry delay requested by the API server.
     #[must_use]
     pub(crate) fn asked_to_wait(&self) -> Option<Duration> {
-        let Self::Kube(kube::Error::Api(answer)) = self else { return None };
-        asked_to_wait(answer)
+        let Self::Kube(kube::Error::Api(status)) = self else { return None };
+        asked_to_wait(status)
     }
 }
 
-/// Passes that fail in a row. They are logged once, not every second while a cluster is down.
+/// Tracks consecutive failures, so that an outage is logged once rather than on every retry.
 #[derive(Debug, Default)]
 pub(crate) struct Outage {
     is_logged: bool,
 }
 
 impl Outage {
-    /// Takes note of a failure; returns whether to log it.
+    /// Records a failure and returns whether to log it.
     pub(crate) fn note(&mut self, failure: &Failure) -> bool {
         !matches!(failure, Failure::Early) && !std::mem::replace(&mut self.is_logged, true)
     }
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_outage_is_logged_once_also_if_it_began_before_the_operator() {
+    fn logs_outage_once_even_if_it_predates_startup() {
         let down = || Failure::Kafka(kafka::Error::Correlation);
         let mut outage = Outage::default();
         let logged = [Failure::Early, down(), down()].map(|failure| outage.note(&failure));

@@ -1,13 +1,13 @@
 //! A short, stable fingerprint of text: FNV-1a, which never changes between versions of the
 //! operator or of its compiler.
 
-/// Sixteen hexadecimal digits that differ when `text` does.
+/// The hash of `text` as 16 hexadecimal digits.
 #[must_use]
 pub(crate) fn of(text: &str) -> String {
     format!("{:016x}", fnv(text))
 }
 
-/// The same as a number.
+/// The 64-bit FNV-1a hash of `text`.
 #[must_use]
 pub(crate) fn fnv(text: &str) -> u64 {
     const OFFSET: u64 = 0xcbf2_9ce4_8422_2325;

@@ -9,7 +9,7 @@ use warp::http::StatusCode;
 
 use crate::metrics::Metrics;
 
-/// Serves until the process ends. `ready` is set once the API server has answered.
+/// Serves until the process exits. `ready` is set once the API server has responded.
 pub(crate) async fn serve(listener: TcpListener, metrics: Metrics, ready: Arc<AtomicBool>) {
     let livez = warp::path!("livez").map(|| StatusCode::OK);
     let readyz = warp::path!("readyz").map(move || {

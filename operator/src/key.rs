@@ -1,4 +1,4 @@
-//! What names a Kafka cluster.
+//! The identifier of a Kafka cluster.
 
 /// A Kafka cluster, by namespace and name of its KafkaCluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,25 +13,25 @@ use crate::k8s::api_server::within;
 
 mod decision;
 
-use decision::{Sight, Step, decide, released, renewed};
+use decision::{LeaseAction, ObservedLease, decide, released, renewed};
 
-/// How long a lease holds without being renewed: what a crash costs.
+/// Lease duration, which is also the failover time after a crash.
 const LEASE_SECONDS: i32 = 15;
-/// How often the holder renews it.
+/// Interval between renewals.
 const RENEW_EVERY: Duration = Duration::from_secs(5);
-/// How often others look whether it is free, and the holder tries again.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// How long one try may take: a request that hangs is given up for the next.
-const TRY_MAX: Duration = Duration::from_secs(2);
-/// A holder that has not renewed for so long stops acting before others may start.
-const GIVE_UP_AFTER: Duration = Duration::from_secs(10);
+/// Interval between attempts to acquire the lease or retry a renewal.
+const RETRY_PERIOD: Duration = Duration::from_millis(500);
+/// Timeout of a single attempt.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
+/// A leader that fails to renew for this long steps down, before the lease expires.
+const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 
-/// How long a lease has to be free before all operators are gone: they take turns faster.
-const TURN_MAX: Duration = Duration::from_secs(3);
-/// How long an operator may take to end: its last passes, and its lease if it did not give that up.
-const END_MAX: Duration = Duration::from_secs(30);
+/// A lease that stays free for this long has no candidates left, since a handover is faster.
+const HANDOVER_MAX: Duration = Duration::from_secs(3);
+/// Time allowed for an operator to shut down and for an unreleased lease to expire.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Somebody holds the lease and keeps it.
+/// A running operator still holds the lease.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "operator {holder} is running (it holds the lease {name}) and would undo this: remove it first"
@@ -41,7 +41,7 @@ pub struct Held {
     name: String,
 }
 
-/// The lease, and who wants it.
+/// A candidate in a leader election.
 pub(crate) struct Election {
     api: Api<Lease>,
     name: String,
@@ -49,41 +49,41 @@ pub(crate) struct Election {
 }
 
 impl Election {
-    /// An election by the lease `name` in `namespace`.
+    /// Uses the lease `name` in `namespace`.
     #[must_use]
     pub(crate) fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
         let api = Api::namespaced(client, namespace);
         Self { api, name: name.to_owned(), identity: identity.to_owned() }
     }
 
-    /// Returns once this process holds the lease, with the time from which on it does.
+    /// Waits until this process holds the lease, and returns the acquisition time.
     pub(crate) async fn win(&self) -> Instant {
-        let mut sight = Sight::default();
+        let mut observed = ObservedLease::default();
         loop {
-            if let (true, asked_at) = self.ask(&mut sight).await {
-                return asked_at;
+            if let (true, sent_at) = self.acquire_or_renew(&mut observed).await {
+                return sent_at;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(RETRY_PERIOD).await;
         }
     }
 
-    /// Renews the lease, which was renewed `last`; returns when it is lost or others may soon take
-    /// it, also while a request is under way.
+    /// Keeps renewing the lease, last renewed at `last`. Returns when the lease is lost or the
+    /// renew deadline passes, even during a request.
     pub(crate) async fn hold(&self, mut last: Instant) {
         while let Ok((true, renewed)) =
-            timeout_at(last + GIVE_UP_AFTER, self.renew(last + RENEW_EVERY)).await
+            timeout_at(last + RENEW_DEADLINE, self.renew(last + RENEW_EVERY)).await
         {
             last = renewed;
         }
     }
 
-    /// Renews the lease at that time, or as soon as it can. Answers as `ask` does.
+    /// Renews the lease at `at` or as soon as possible afterwards.
     async fn renew(&self, at: Instant) -> (bool, Instant) {
         sleep_until(at).await;
-        self.ask(&mut Sight::default()).await
+        self.acquire_or_renew(&mut ObservedLease::default()).await
     }
 
-    /// Gives the lease up, so that another process need not wait for it to run out.
+    /// Releases the lease, so that the next leader need not wait for it to expire.
     pub(crate) async fn release(&self) {
         let result = async {
             if let Some(lease) = self.api.get_opt(&self.name).await?
@@ -93,71 +93,74 @@ impl Election {
             }
             Ok::<(), kube::Error>(())
         };
-        if let Err(error) = within(TRY_MAX, result).await {
-            tracing::warn!(error = error_text(&error), "lease not released");
+        if let Err(error) = within(ATTEMPT_TIMEOUT, result).await {
+            tracing::warn!(error = error_text(&error), "failed to release the lease");
         }
     }
 
-    /// Waits for those that hold the lease to end.
+    /// Waits until no operator holds the lease.
     ///
     /// # Errors
-    /// They do not, or the API server does not say.
+    ///
+    /// Fails if an API request fails. The inner error means that the lease is still held.
     pub(crate) async fn ended(&self) -> kube::Result<Result<(), Held>> {
-        let (begun, mut sight, mut free_since) = (Instant::now(), Sight::default(), None);
+        let (start, mut observed, mut free_since) =
+            (Instant::now(), ObservedLease::default(), None);
         loop {
             let found = self.api.get_opt(&self.name).await?;
             let now = Instant::now();
-            let unchanged = sight.unchanged(found.as_ref(), now);
-            if decide(found.as_ref(), &self.identity, unchanged) != Step::Wait {
-                if now - *free_since.get_or_insert(now) >= TURN_MAX {
+            let unchanged = observed.unchanged(found.as_ref(), now);
+            if decide(found.as_ref(), &self.identity, unchanged) != LeaseAction::Wait {
+                if now - *free_since.get_or_insert(now) >= HANDOVER_MAX {
                     return Ok(Ok(()));
                 }
-            } else if now - begun >= END_MAX {
+            } else if now - start >= SHUTDOWN_TIMEOUT {
                 let holder = found.and_then(|lease| lease.spec?.holder_identity);
                 let holder = holder.unwrap_or_default();
                 return Ok(Err(Held { holder, name: self.name.clone() }));
             } else {
                 free_since = None;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(RETRY_PERIOD).await;
         }
     }
 
-    /// Takes or renews the lease if that is allowed. Answers with whether this process holds it,
-    /// and when that was asked: the lease runs from then on, however late the answer is. Tries
-    /// again until there is an answer, and logs once for each reason why there is none.
-    async fn ask(&self, sight: &mut Sight) -> (bool, Instant) {
+    /// Acquires or renews the lease if possible. Returns whether this process holds it and when the
+    /// request was sent, since the lease runs from then however late the response is. Retries on
+    /// errors and logs each new error once.
+    async fn acquire_or_renew(&self, observed: &mut ObservedLease) -> (bool, Instant) {
         let mut logged = None;
         loop {
-            let asked_at = Instant::now();
-            let failure = match within(TRY_MAX, self.take(sight)).await {
-                Ok(Some(held)) => return (held, asked_at),
+            let sent_at = Instant::now();
+            let failure = match within(ATTEMPT_TIMEOUT, self.try_acquire(observed)).await {
+                Ok(Some(held)) => return (held, sent_at),
                 Ok(None) => None,
                 Err(error) => Some(error_text(&error)),
             };
             if failure.is_some() && failure != logged {
-                tracing::warn!(error = failure, "lease not taken or renewed, trying again");
+                tracing::warn!(error = failure, "failed to acquire or renew the lease; retrying");
                 logged = failure;
             }
-            sleep(LOOK_EVERY).await;
+            sleep(RETRY_PERIOD).await;
         }
     }
 
-    /// Takes or renews the lease if that is allowed; whether this process holds it then. `None` if
-    /// that has to be looked up again.
-    async fn take(&self, sight: &mut Sight) -> kube::Result<Option<bool>> {
+    /// Makes one attempt and returns whether this process holds the lease, or `None` on a conflict.
+    async fn try_acquire(&self, observed: &mut ObservedLease) -> kube::Result<Option<bool>> {
         let found = self.api.get_opt(&self.name).await?;
-        let unchanged = sight.unchanged(found.as_ref(), Instant::now());
+        let unchanged = observed.unchanged(found.as_ref(), Instant::now());
         let now = Timestamp::now();
         let wanted = renewed(found.clone(), &self.name, &self.identity, LEASE_SECONDS, now);
         let result = match decide(found.as_ref(), &self.identity, unchanged) {
-            Step::Wait => return Ok(Some(false)),
-            Step::Create => self.api.create(&PostParams::default(), &wanted).await,
-            Step::Replace => self.api.replace(&self.name, &PostParams::default(), &wanted).await,
+            LeaseAction::Wait => return Ok(Some(false)),
+            LeaseAction::Create => self.api.create(&PostParams::default(), &wanted).await,
+            LeaseAction::Replace => {
+                self.api.replace(&self.name, &PostParams::default(), &wanted).await
+            }
         };
         match result {
             Ok(_) => Ok(Some(true)),
-            // Somebody else was faster, or an earlier try of this process was late.
+            // Another candidate won, or an earlier request of this process arrived late.
             Err(kube::Error::Api(status)) if status.code == 409 => Ok(None),
             Err(error) => Err(error),
         }
@@ -174,8 +177,8 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_holder_stops_before_others_may_start_however_slow_the_answers_are() {
-        for silence in [Duration::ZERO, TRY_MAX - LOOK_EVERY, TRY_MAX * 10] {
+    async fn leader_steps_down_before_expiry_despite_slow_responses() {
+        for silence in [Duration::ZERO, ATTEMPT_TIMEOUT - RETRY_PERIOD, ATTEMPT_TIMEOUT * 10] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = format!("http://{}", listener.local_addr().unwrap());
             let server = tokio::spawn(async move {
@@ -188,21 +191,21 @@ mod tests {
                 }
             });
             let client = Client::try_from(Config::new(address.parse().unwrap())).unwrap();
-            let begun = Instant::now();
-            Election::new(client, "kafka", "operator", "a").hold(begun).await;
-            let held = begun.elapsed();
-            assert!(held >= GIVE_UP_AFTER && held < GIVE_UP_AFTER + LOOK_EVERY, "{held:?}");
+            let start = Instant::now();
+            Election::new(client, "kafka", "operator", "a").hold(start).await;
+            let held = start.elapsed();
+            assert!(held >= RENEW_DEADLINE && held < RENEW_DEADLINE + RETRY_PERIOD, "{held:?}");
             server.abort();
         }
     }
 
-    /// A lease as it is read after some seconds: who holds it, and when that was renewed.
-    type Played = fn(u64) -> (&'static str, u64);
+    /// Maps elapsed seconds to the lease's holder and renew time.
+    type LeaseScript = fn(u64) -> (&'static str, u64);
 
-    async fn is_let_go(played: Played) -> bool {
-        let begun = Instant::now();
+    async fn becomes_free(script: LeaseScript) -> bool {
+        let start = Instant::now();
         let lease = warp::any().map(move || {
-            let (holder, renewed) = played(begun.elapsed().as_secs());
+            let (holder, renewed) = script(start.elapsed().as_secs());
             let lease: Value = json!({
                 "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
                 "metadata": {"name": "operator"},
@@ -221,12 +224,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_operators_that_end_are_taken_for_gone() {
-        assert!(is_let_go(|_| ("", 0)).await, "nobody holds it");
-        assert!(is_let_go(|now| (if now < 7 { "a" } else { "" }, now / 5)).await, "it gives it up");
-        assert!(is_let_go(|now| ("a", now.min(7) / 5)).await, "it was killed");
-        assert!(!is_let_go(|now| ("a", now / 5)).await, "it goes on");
+    async fn detects_when_all_operators_have_exited() {
+        assert!(becomes_free(|_| ("", 0)).await, "no holder");
+        assert!(becomes_free(|now| (if now < 7 { "a" } else { "" }, now / 5)).await, "released");
+        assert!(becomes_free(|now| ("a", now.min(7) / 5)).await, "holder killed");
+        assert!(!becomes_free(|now| ("a", now / 5)).await, "holder still running");
         let next = |now| (["a", "", "b"][usize::from(now > 4) + usize::from(now > 5)], now / 5);
-        assert!(!is_let_go(next).await, "another takes over");
+        assert!(!becomes_free(next).await, "new leader");
     }
 }

@@ -1,7 +1,7 @@
 //! Reconciles KafkaCluster, KafkaTopic, KafkaUser and KafkaTenant resources into a running broker.
 //!
-//! Each controller is a pipeline: it reads what there is, plans the steps towards the specs, takes
-//! them, and writes how the resources stand. Whatever decides is pure.
+//! Each controller observes the current state, plans steps towards the spec, applies them and
+//! writes the status. Planning performs no I/O.
 
 pub mod cli;
 mod cluster;
@@ -35,5 +35,5 @@ pub use run::{Error, release_topics, run};
 /// Field manager of everything that the operator applies.
 pub const MANAGER: &str = "barnabas-operator";
 
-/// Image of brokers when nothing else says which.
+/// The default broker image.
 pub const BROKER_IMAGE: &str = concat!("localhost/barnabas/broker:", env!("CARGO_PKG_VERSION"));

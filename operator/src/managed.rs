@@ -1,4 +1,4 @@
-//! Resources that belong to a KafkaCluster, and what their workers share.
+//! Resources that belong to a KafkaCluster, and the context shared by their workers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -34,7 +34,7 @@ pub(crate) trait Member:
     + Sync
     + 'static
 {
-    /// The KafkaCluster, as the spec names it.
+    /// `spec.clusterRef`.
     fn cluster_ref(&self) -> &ClusterRef;
 
     /// The namespace of the KafkaCluster.
@@ -72,21 +72,19 @@ impl Member for KafkaUser {
     }
 }
 
-/// What every worker needs.
+/// State shared by all workers of a resource kind.
 pub(crate) struct Context<K: Member> {
-    /// The API server.
+    /// The Kubernetes client.
     pub client: Client,
-    /// Every resource of the kind, as the watch knows it.
+    /// Watch cache of all resources of this kind.
     pub members: Store<K>,
     /// Every KafkaCluster.
     pub clusters: Store<KafkaCluster>,
-    /// How brokers are reached.
+    /// Connection settings of the clusters.
     pub reach: Arc<Reach>,
-    /// What other namespaces may have.
+    /// Grants for other namespaces.
     pub tenants: Arc<Tenants>,
-    /// Where actions are published as Events.
     pub events: Events,
-    /// Where they are counted.
     pub metrics: Metrics,
 }
 
@@ -98,9 +96,8 @@ impl<K: Member> Context<K> {
         })
     }
 
-    /// The resources of a cluster that are in other namespaces. Those that a pass works on,
-    /// `taken`, are as it sees them, whatever has become of them since: or they would be judged by
-    /// what it does not do for them.
+    /// A cluster's resources in other namespaces. The versions in `taken` override the cache, so
+    /// that admission checks the same specs that the reconciliation applies.
     pub(crate) fn elsewhere<'a>(
         &self,
         key: &Key,
@@ -113,8 +110,8 @@ impl<K: Member> Context<K> {
         all.into_values().collect()
     }
 
-    /// A resource of a cluster by namespace and name. The one of this name may belong to another
-    /// cluster by now: then it is nothing to this one.
+    /// Looks up a resource by namespace and name. Returns `None` if it now belongs to another
+    /// cluster.
     pub(crate) fn member(&self, key: &Key, (namespace, name): &Name) -> Option<Arc<K>> {
         let found = self.members.get(&ObjectRef::new(name).within(namespace));
         found.filter(|member| member.key() == *key)
@@ -125,7 +122,7 @@ impl<K: Member> Context<K> {
         Api::namespaced(self.client.clone(), &member.namespace().unwrap_or_default())
     }
 
-    /// What the namespaces of these resources may have of their cluster.
+    /// The grants for the namespaces of these resources.
     pub(crate) async fn grants(&self, key: &Key, elsewhere: &[Arc<K>]) -> Grants {
         let namespaces: BTreeSet<String> =
             elsewhere.iter().filter_map(|member| member.namespace()).collect();
@@ -142,17 +139,17 @@ impl<K: Member> Context<K> {
         self.cluster(key).is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_none())
     }
 
-    /// Whom the cluster trusts: nobody, if its nodes have no certificates.
+    /// The cluster's CAs, which are empty if its nodes have no certificates.
     ///
     /// # Errors
-    /// [`Failure::Early`]: it is not known yet how to talk to the nodes.
+    ///
+    /// Fails if the cluster's TLS config is not loaded yet.
     pub(crate) fn trust(&self, key: &Key) -> Result<Arc<Trust>, Failure> {
         let trust = self.cluster(key).and_then(|_| self.reach.trust(key));
         trust.ok_or(Failure::Early)
     }
 
-    /// Whether some broker is ready, as far as the operator knows: a start takes seconds, in which
-    /// nobody has to be asked.
+    /// Whether the cluster's status reports a ready broker. Avoids futile requests during startup.
     pub(crate) fn cluster_serves(&self, key: &Key) -> bool {
         let serves = |cluster: Arc<KafkaCluster>| {
             cluster.status.as_ref().is_some_and(KafkaClusterStatus::serves)

@@ -9,19 +9,19 @@ use prometheus::{
 use crate::key::Key;
 use crate::resource_metrics::Resources;
 
-/// Counters of what the operator does. Cloning shares them.
+/// The operator's metrics. Clones share the same values.
 #[derive(Clone)]
 pub(crate) struct Metrics {
     registry: Registry,
-    /// Time of a pass over a KafkaCluster.
+    /// Duration of a KafkaCluster reconciliation.
     pub cluster_pass: Histogram,
-    /// Time of a pass over the KafkaTopics of one cluster.
+    /// Duration of a reconciliation of one cluster's KafkaTopics.
     pub topic_pass: Histogram,
-    /// Time of a pass over the KafkaUsers of one cluster.
+    /// Duration of a reconciliation of one cluster's KafkaUsers.
     pub user_pass: Histogram,
-    /// Passes that failed and were repeated, by kind.
+    /// Failed reconciliations, by kind.
     pub failures: IntCounterVec,
-    /// Topics and users that were changed because somebody else had changed them.
+    /// Topics and users reverted after an external change.
     pub drift_reverted: IntCounter,
     /// KafkaTopics that are managed.
     pub topics: IntGauge,
@@ -29,15 +29,16 @@ pub(crate) struct Metrics {
     pub users: IntGauge,
     /// 1 while this process holds the lease.
     pub leader: IntGauge,
-    /// What the statuses of resources say.
+    /// Metrics derived from resource statuses.
     pub resources: Resources,
 }
 
 impl Metrics {
-    /// Metrics in a registry of their own.
+    /// Creates the metrics in a new registry.
     ///
     /// # Errors
-    /// Never: the names are valid and unique.
+    ///
+    /// Fails only if a metric name is invalid or duplicated.
     pub(crate) fn new() -> Result<Self, prometheus::Error> {
         let registry = Registry::new();
         let histogram = |name: &str, help: &str| {
@@ -47,13 +48,13 @@ impl Metrics {
             Ok::<_, prometheus::Error>(histogram)
         };
         let failures = IntCounterVec::new(
-            Opts::new("barnabas_operator_failures_total", "Passes that failed, by kind"),
+            Opts::new("barnabas_operator_failures_total", "Failed reconciliations, by kind"),
             &["kind"],
         )?;
         registry.register(Box::new(failures.clone()))?;
         let drift_reverted = IntCounter::new(
             "barnabas_operator_drift_reverted_total",
-            "Topics and users set back to their spec after somebody else changed them",
+            "Topics and users reverted to their spec after an external change",
         )?;
         registry.register(Box::new(drift_reverted.clone()))?;
         let resources = Resources::default();
@@ -66,27 +67,27 @@ impl Metrics {
         Ok(Self {
             cluster_pass: histogram(
                 "barnabas_operator_cluster_pass_seconds",
-                "Time of a pass over a KafkaCluster",
+                "Duration of a KafkaCluster reconciliation",
             )?,
             topic_pass: histogram(
                 "barnabas_operator_topic_pass_seconds",
-                "Time of a pass over the KafkaTopics of a cluster",
+                "Duration of a reconciliation of a cluster's KafkaTopics",
             )?,
             user_pass: histogram(
                 "barnabas_operator_user_pass_seconds",
-                "Time of a pass over the KafkaUsers of a cluster",
+                "Duration of a reconciliation of a cluster's KafkaUsers",
             )?,
             failures,
             drift_reverted,
-            topics: gauge("barnabas_operator_topics", "KafkaTopics that are managed")?,
-            users: gauge("barnabas_operator_users", "KafkaUsers that are managed")?,
+            topics: gauge("barnabas_operator_topics", "Number of managed KafkaTopics")?,
+            users: gauge("barnabas_operator_users", "Number of managed KafkaUsers")?,
             leader: gauge("barnabas_operator_leader", "1 while this process holds the lease")?,
             resources,
             registry: registry.clone(),
         })
     }
 
-    /// Notes that this process no longer holds the lease. Whoever does shows the resources.
+    /// Resets the metrics that only the leader exports.
     pub(crate) fn stand_down(&self) {
         self.leader.set(0);
         self.topics.set(0);
@@ -94,18 +95,18 @@ impl Metrics {
         self.resources.clear();
     }
 
-    /// Notes when the certificate of a cluster's nodes ends, if they have one.
+    /// Records the expiry of a cluster's node certificate, if any.
     pub(crate) fn note_certificate(&self, key: &Key, expires: Option<Timestamp>) {
         self.resources.note_certificate(key, expires);
     }
 
-    /// Everything as Prometheus reads it.
+    /// Encodes all metrics in the Prometheus text format.
     #[must_use]
     pub(crate) fn text(&self) -> String {
         let mut text = Vec::new();
         let encoded = TextEncoder::new().encode(&self.registry.gather(), &mut text);
         if let Err(error) = encoded {
-            tracing::warn!(%error, "metrics not encoded");
+            tracing::warn!(%error, "failed to encode metrics");
         }
         String::from_utf8(text).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! Certificates and keys as PKCS#12, for programs in Java that read no PEM.
+//! PKCS#12 stores for Java clients that cannot read PEM.
 
 use barnabas_security::sasl::Secret;
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKey, PrivateKeyChain};
@@ -7,44 +7,46 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::pki::Identity;
 
-/// How often the password is hashed. It is random: more would protect nothing.
+/// Key derivation iterations. The password is random, so more would add no security.
 const ITERATIONS: u32 = 1000;
 
-/// Why there is no store.
+/// An error building a store.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Error {
     /// A certificate or a key cannot be read.
     #[error("malformed certificate or key: {0}")]
     Pem(#[from] pem::Error),
-    /// The library refuses.
+    /// PKCS#12 encoding failed.
     #[error("{0}")]
     Store(#[from] p12_keystore::error::Error),
 }
 
-/// A store with authorities, given as PEM.
+/// Builds a truststore from PEM CA certificates.
 ///
 /// # Errors
-/// [`Error`].
-pub(crate) fn trust_store(authorities: &str, password: &Secret) -> Result<Vec<u8>, Error> {
+///
+/// Fails if a certificate is malformed or encoding fails.
+pub(crate) fn trust_store(cas: &str, password: &Secret) -> Result<Vec<u8>, Error> {
     let mut store = KeyStore::new();
-    let authorities = CertificateDer::pem_slice_iter(authorities.as_bytes());
-    for (number, authority) in (1..).zip(authorities) {
-        let authority = Certificate::from_der(&authority?)?;
-        store.add_entry(&format!("ca-{number}"), KeyStoreEntry::Certificate(authority));
+    let cas = CertificateDer::pem_slice_iter(cas.as_bytes());
+    for (number, ca) in (1..).zip(cas) {
+        let ca = Certificate::from_der(&ca?)?;
+        store.add_entry(&format!("ca-{number}"), KeyStoreEntry::Certificate(ca));
     }
     write(&store, password)
 }
 
-/// A store with a key, its certificate, and those that lead further up.
+/// Builds a keystore with a key and its certificate chain.
 ///
 /// # Errors
-/// [`Error`].
-pub(crate) fn key_store(own: &Identity, password: &Secret) -> Result<Vec<u8>, Error> {
-    let chain = CertificateDer::pem_slice_iter(own.certificate.as_bytes());
+///
+/// Fails if the identity is malformed or encoding fails.
+pub(crate) fn key_store(identity: &Identity, password: &Secret) -> Result<Vec<u8>, Error> {
+    let chain = CertificateDer::pem_slice_iter(identity.certificate.as_bytes());
     let chain = chain.map(|certificate| Ok::<_, Error>(Certificate::from_der(&certificate?)?));
     let chain = chain.collect::<Result<Vec<Certificate>, Error>>()?;
-    let key = PrivateKeyDer::from_pem_slice(own.key.reveal().as_bytes())?;
+    let key = PrivateKeyDer::from_pem_slice(identity.key.reveal().as_bytes())?;
     let chain = PrivateKeyChain::new("1", PrivateKey::from_der(key.secret_der())?, chain);
     let mut store = KeyStore::new();
     store.add_entry("user", KeyStoreEntry::PrivateKeyChain(chain));

@@ -1,9 +1,8 @@
-//! Certificate authorities, and what they vouch for. Times are seconds since 1970.
+//! CAs and certificate issuance. Times are Unix seconds.
 //!
-//! An authority gets a successor long before it ends. For half a year everybody only learns to
-//! trust the successor, and then it begins to sign. So no client and no node meets a certificate
-//! that it does not trust yet. A [`Replacement`] does the same within three weeks, and then nobody
-//! trusts the old authority any more.
+//! A CA gets a successor long before it expires. The successor is distributed for half a year
+//! before it starts signing, so no client or node sees a certificate that it does not trust yet. A
+//! [`Replacement`] does the same within three weeks and then removes the old CA.
 
 mod chain;
 mod parent_ca;
@@ -27,33 +26,31 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::x509::X509Name;
 
-/// In seconds.
+/// One day in seconds.
 pub(crate) const DAY: i64 = 24 * 60 * 60;
-/// How long an authority lasts.
-const AUTHORITY: i64 = 5 * 365 * DAY;
-/// How long before its end it gets a successor.
-const SUCCESSION: i64 = 365 * DAY;
+const CA_VALIDITY: i64 = 5 * 365 * DAY;
+/// How long before expiry a CA gets a successor.
+const CA_RENEWAL: i64 = 365 * DAY;
 /// How long a successor is trusted before it signs.
-const INTRODUCTION: i64 = 180 * DAY;
-/// How long a certificate lasts.
-const CERTIFICATE: i64 = 365 * DAY;
-/// How long before its end it is replaced.
+const CA_DISTRIBUTION: i64 = 180 * DAY;
+const CERTIFICATE_VALIDITY: i64 = 365 * DAY;
+/// How long before expiry a certificate is renewed.
 const RENEWAL: i64 = 120 * DAY;
-/// The same while the newest authority is to replace the others and does not sign yet: all
-/// certificates are replaced once it does.
+/// The renewal window during a CA rotation, until the new CA signs. All certificates are reissued
+/// at that point anyway.
 const RENEWAL_LATEST: i64 = 30 * DAY;
 
-/// Why there is no certificate.
+/// An error loading a CA or issuing a certificate.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Error {
-    /// What was stored is none of what the operator stores.
-    #[error("the certificates or keys of an authority are malformed")]
+    /// The stored PEM data is invalid.
+    #[error("malformed CA certificate or key")]
     Malformed,
-    /// There is nobody to sign.
-    #[error("there is no authority")]
-    NoAuthority,
-    /// The library refuses.
+    /// No CA has a private key.
+    #[error("no CA is available for signing")]
+    NoSigningCa,
+    /// Key generation or signing failed.
     #[error("{0}")]
     Sign(#[from] rcgen::Error),
 }
@@ -65,37 +62,36 @@ pub(crate) struct Identity {
     pub key: Secret,
 }
 
-/// Authorities for one purpose, the oldest first.
+/// The CAs for one purpose, oldest first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Authorities {
     all: Vec<Authority>,
     takeover: Option<Takeover>,
 }
 
-/// How far the newest authority is that replaces all others before their time.
+/// The state of the newest CA during an early rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Takeover {
-    /// The others go on to sign, if they have their keys. Nodes that run trust the newest one from
-    /// `known_at` on. It signs alone from `signs_at` on, if nothing holds that up.
+    /// Older CAs keep signing if they have their keys. Running nodes trust the newest CA from
+    /// `known_at`. It becomes the only signer at `signs_at`, unless the rotation is delayed.
     Begun { known_at: i64, signs_at: i64 },
-    /// Only the newest one signs. What the others signed is trusted, and is to be replaced.
+    /// Only the newest CA signs. Certificates of older CAs are still trusted but must be reissued.
     Complete,
 }
 
 #[derive(Clone, Debug)]
 struct Authority {
     certificate: String,
-    /// None of one whose key is lost: it is still trusted, and signs nothing.
+    /// `None` if the key is lost. The CA is then trusted but cannot sign.
     key: Option<Secret>,
-    facts: Facts,
-    /// What leads from here to an authority of somebody else, if there is one: a second certificate
-    /// for the same name and key, and those of the [`Parent`].
+    fields: CertificateFields,
+    /// The cross-certificate and the certificates of the [`Parent`], if there is one.
     chain: String,
 }
 
-/// What a certificate says.
+/// Parsed certificate fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Facts {
+struct CertificateFields {
     subject: String,
     issuer: String,
     names: Vec<String>,
@@ -105,7 +101,7 @@ struct Facts {
 }
 
 impl Identity {
-    /// Takes a text apart that has the key first, and the certificate after it.
+    /// Parses PEM text that holds a key followed by its certificate.
     #[must_use]
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut blocks = blocks(text).into_iter();
@@ -113,16 +109,16 @@ impl Identity {
         Some(Self { certificate: blocks.collect(), key })
     }
 
-    /// When the certificate ends.
+    /// The certificate's expiry time.
     #[must_use]
     pub(crate) fn expires(&self) -> Option<Timestamp> {
         Timestamp::from_second(read(&self.certificate)?.ends).ok()
     }
 
-    /// The hosts that the certificate is for.
+    /// The certificate's subject alternative names.
     #[must_use]
     pub(crate) fn hosts(&self) -> Vec<String> {
-        read(&self.certificate).map(|facts| facts.names).unwrap_or_default()
+        read(&self.certificate).map(|fields| fields.names).unwrap_or_default()
     }
 
     fn has_key(&self, public_key: &[u8]) -> bool {
@@ -131,34 +127,35 @@ impl Identity {
 }
 
 impl Authorities {
-    /// Authorities as [`Authorities::certificates`] and [`Authorities::keys`] wrote them. If there
-    /// are fewer keys than certificates, those of the oldest are lost.
+    /// Parses the output of [`Authorities::certificates`] and [`Authorities::keys`]. Missing keys
+    /// are attributed to the oldest CAs.
     ///
     /// # Errors
-    /// [`Error::Malformed`].
+    ///
+    /// Fails if the data is malformed.
     pub(crate) fn parse(certificates: &str, keys: &str) -> Result<Self, Error> {
         let (certificates, keys) = (blocks(certificates), blocks(keys));
         let lost = certificates.len().checked_sub(keys.len()).ok_or(Error::Malformed)?;
         let keys = std::iter::repeat_n(None, lost).chain(keys.into_iter().map(Some));
-        let authority = |(certificate, key): (String, Option<String>)| {
-            let facts = read(&certificate).ok_or(Error::Malformed)?;
+        let ca = |(certificate, key): (String, Option<String>)| {
+            let fields = read(&certificate).ok_or(Error::Malformed)?;
             let key = key.map(Secret::new);
-            Ok::<_, Error>(Authority { certificate, key, facts, chain: String::new() })
+            Ok::<_, Error>(Authority { certificate, key, fields, chain: String::new() })
         };
-        let all =
-            certificates.into_iter().zip(keys).map(authority).collect::<Result<_, Error>>()?;
+        let all = certificates.into_iter().zip(keys).map(ca).collect::<Result<_, Error>>()?;
         Ok(Self { all, takeover: None })
     }
 
-    /// Forgets authorities that have ended, and makes a new one in time, or when no other can sign.
-    /// Its name begins with `name`. Answers whether anything changed.
+    /// Removes expired CAs, and adds a CA with the name prefix `name` if a successor is due or none
+    /// can sign. Returns whether anything changed.
     ///
     /// # Errors
-    /// [`Error::Sign`].
+    ///
+    /// Fails if signing fails.
     pub(crate) fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
         let count = self.all.len();
-        self.all.retain(|authority| authority.facts.ends > now);
-        let is_late = |last: &Authority| last.facts.ends - now < SUCCESSION;
+        self.all.retain(|ca| ca.fields.ends > now);
+        let is_late = |last: &Authority| last.fields.ends - now < CA_RENEWAL;
         if self.signers().next_back().is_none_or(is_late) {
             self.add(name, now)?;
             return Ok(true);
@@ -166,41 +163,43 @@ impl Authorities {
         Ok(self.all.len() != count)
     }
 
-    /// Makes a new authority. Its name begins with `name`.
+    /// Creates a CA with the name prefix `name`.
     ///
     /// # Errors
-    /// [`Error::Sign`].
+    ///
+    /// Fails if signing fails.
     pub(crate) fn add(&mut self, name: &str, now: i64) -> Result<(), Error> {
-        // Nobody must take it for another authority with other keys.
+        // CAs with different keys must have different subjects.
         let name = format!("{name}-{}", random_text(&rand::random::<[u8; 8]>()));
         self.all.push(Authority::new(&name, now)?);
         Ok(())
     }
 
-    /// The certificates of all authorities: whom to trust.
+    /// The PEM trust bundle of all CAs.
     #[must_use]
     pub(crate) fn certificates(&self) -> String {
-        self.all.iter().map(|authority| authority.certificate.as_str()).collect()
+        self.all.iter().map(|ca| ca.certificate.as_str()).collect()
     }
 
     #[must_use]
     pub(crate) fn keys(&self) -> Secret {
-        let keys = self.all.iter().filter_map(|authority| Some(authority.key.as_ref()?.reveal()));
+        let keys = self.all.iter().filter_map(|ca| Some(ca.key.as_ref()?.reveal()));
         Secret::new(keys.collect::<String>())
     }
 
-    /// A new key, with a certificate for `subject` (a common name), and for hosts if it is for a
-    /// server.
+    /// Issues a key and a certificate with the common name `subject`. Server certificates also list
+    /// `hosts`.
     ///
     /// # Errors
-    /// There is no authority, or the library refuses.
+    ///
+    /// Fails if no CA has a key or signing fails.
     pub(crate) fn issue(
         &self,
         subject: &str,
         hosts: &[String],
         now: i64,
     ) -> Result<Identity, Error> {
-        let signer = self.signer(now).ok_or(Error::NoAuthority)?;
+        let signer = self.signer(now).ok_or(Error::NoSigningCa)?;
         let mut params = CertificateParams::new(hosts.to_vec())?;
         params.distinguished_name = common_name(subject);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -209,15 +208,15 @@ impl Authorities {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;
-        limit(&mut params, now, signer.facts.ends.min(now + CERTIFICATE));
+        limit(&mut params, now, signer.fields.ends.min(now + CERTIFICATE_VALIDITY));
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &signer.issuer()?)?;
         let key = Secret::new(key.serialize_pem());
         Ok(Identity { certificate: certificate.pem(), key })
     }
 
-    /// Whether nodes that run trust what is signed now. They do not yet if the keys of all other
-    /// authorities have just been lost.
+    /// Whether running nodes trust the current signer. Briefly false after all older CAs have lost
+    /// their keys.
     #[must_use]
     pub(crate) fn is_known(&self, now: i64) -> bool {
         match self.takeover {
@@ -226,72 +225,70 @@ impl Authorities {
         }
     }
 
-    /// Whether a certificate is for this subject and these hosts, fits its key, need not be signed
-    /// by another authority, and lasts for a while, or at least as long as a new one could.
+    /// Whether a certificate can be kept: it matches the subject, hosts and key, its issuer is in
+    /// use, and renewal is not due or would not extend it.
     #[must_use]
     pub(crate) fn vouch_for(
         &self,
-        own: &Identity,
+        identity: &Identity,
         subject: &str,
         hosts: &[String],
         now: i64,
     ) -> bool {
-        let is_good =
-            |issuer: &str| self.in_use().iter().any(|authority| authority.facts.subject == issuer);
+        let is_good = |issuer: &str| self.in_use().iter().any(|ca| ca.fields.subject == issuer);
         let has_begun = matches!(self.takeover, Some(Takeover::Begun { .. }));
         let renewal = if has_begun { RENEWAL_LATEST } else { RENEWAL };
         let lasts = |ends: i64| {
-            let is_last = |signer: &Authority| signer.facts.ends <= ends;
+            let is_last = |signer: &Authority| signer.fields.ends <= ends;
             ends - now > renewal || ends > now && self.signer(now).is_some_and(is_last)
         };
-        read(&own.certificate).is_some_and(|facts| {
-            facts.subject == subject
-                && facts.names == hosts
-                && lasts(facts.ends)
-                && is_good(&facts.issuer)
-                && own.has_key(&facts.public_key)
+        read(&identity.certificate).is_some_and(|fields| {
+            fields.subject == subject
+                && fields.names == hosts
+                && lasts(fields.ends)
+                && is_good(&fields.issuer)
+                && identity.has_key(&fields.public_key)
         })
     }
 
-    /// Whether the newest authority signed a certificate.
+    /// Whether the newest CA issued the certificate.
     #[must_use]
-    pub(crate) fn is_of_newest(&self, own: &Identity) -> bool {
-        let issuer = read(&own.certificate).map(|facts| facts.issuer);
-        self.all.last().is_some_and(|newest| Some(&newest.facts.subject) == issuer.as_ref())
+    pub(crate) fn is_of_newest(&self, identity: &Identity) -> bool {
+        let issuer = read(&identity.certificate).map(|fields| fields.issuer);
+        self.all.last().is_some_and(|newest| Some(&newest.fields.subject) == issuer.as_ref())
     }
 
-    /// When the authority ends that signs now. Another one signs half a year before.
+    /// The expiry of the signing CA. Its successor takes over half a year earlier.
     #[must_use]
     pub(crate) fn ends(&self, now: i64) -> Option<Timestamp> {
-        Timestamp::from_second(self.signer(now)?.facts.ends).ok()
+        Timestamp::from_second(self.signer(now)?.fields.ends).ok()
     }
 
-    /// When another authority begins to sign, if there is one that does not yet. Whoever is to
-    /// accept what it signs has to trust it by then.
+    /// When the next CA, if any, starts signing. Peers must trust it by then.
     #[must_use]
     pub(crate) fn succession(&self, now: i64) -> Option<Timestamp> {
-        let asked = match self.takeover {
+        let rotation = match self.takeover {
             Some(Takeover::Begun { signs_at, .. }) => Some(signs_at),
             Some(Takeover::Complete) | None => None,
         };
         let signer = self.signer(now)?;
         let later = self.signers().skip_while(|it| !std::ptr::eq(*it, signer)).skip(1);
         let in_time = later.map(|next| next.signs_after(signer));
-        Timestamp::from_second(in_time.chain(asked).min()?).ok()
+        Timestamp::from_second(in_time.chain(rotation).min()?).ok()
     }
 
-    /// The newest authority that everybody has had time to trust.
+    /// The newest CA whose distribution period is over.
     fn signer(&self, now: i64) -> Option<&Authority> {
         self.signers()
             .reduce(|before, next| if now >= next.signs_after(before) { next } else { before })
     }
 
-    /// The authorities that can sign.
+    /// The CAs that can sign.
     fn signers(&self) -> impl DoubleEndedIterator<Item = &Authority> {
-        self.in_use().iter().filter(|authority| authority.key.is_some())
+        self.in_use().iter().filter(|ca| ca.key.is_some())
     }
 
-    /// The authorities whose certificates need not be replaced.
+    /// The CAs whose certificates need not be reissued.
     fn in_use(&self) -> &[Authority] {
         match self.takeover {
             Some(Takeover::Complete) => &self.all[self.newest()..],
@@ -299,7 +296,7 @@ impl Authorities {
         }
     }
 
-    /// The place of the newest authority.
+    /// The index of the newest CA.
     fn newest(&self) -> usize {
         self.all.len().saturating_sub(1)
     }
@@ -308,29 +305,29 @@ impl Authorities {
 impl Authority {
     fn new(name: &str, now: i64) -> Result<Self, Error> {
         let key = KeyPair::generate()?;
-        let mut params = authority_params(name)?;
-        limit(&mut params, now, now + AUTHORITY);
+        let mut params = ca_params(name)?;
+        limit(&mut params, now, now + CA_VALIDITY);
         let certificate = params.self_signed(&key)?.pem();
-        let facts = read(&certificate).ok_or(Error::Malformed)?;
+        let fields = read(&certificate).ok_or(Error::Malformed)?;
         let key = Some(Secret::new(key.serialize_pem()));
-        Ok(Self { certificate, key, facts, chain: String::new() })
+        Ok(Self { certificate, key, fields, chain: String::new() })
     }
 
-    /// When it begins to sign in place of an older one. If it was made late, since there was no
-    /// operator, people get less time to trust it: it has to sign before the older one ends.
+    /// When this CA takes over signing from `before`. A CA created late, after operator downtime,
+    /// gets a shorter distribution period so that it signs before the older CA expires.
     fn signs_after(&self, before: &Self) -> i64 {
-        let begins = self.facts.begins;
-        begins + INTRODUCTION.min((before.facts.ends - begins) * 2 / 3)
+        let begins = self.fields.begins;
+        begins + CA_DISTRIBUTION.min((before.fields.ends - begins) * 2 / 3)
     }
 
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>, Error> {
-        let key = self.key.as_ref().ok_or(Error::NoAuthority)?;
+        let key = self.key.as_ref().ok_or(Error::NoSigningCa)?;
         let key = KeyPair::from_pem(key.reveal())?;
-        Ok(Issuer::new(authority_params(&self.facts.subject)?, key))
+        Ok(Issuer::new(ca_params(&self.fields.subject)?, key))
     }
 }
 
-fn authority_params(name: &str) -> Result<CertificateParams, Error> {
+fn ca_params(name: &str) -> Result<CertificateParams, Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = common_name(name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -344,8 +341,7 @@ fn common_name(name: &str) -> DistinguishedName {
     distinguished
 }
 
-/// Makes a certificate valid from the day before `from`, since clocks differ, to the day of
-/// `until`.
+/// Sets the validity from the day before `from`, to allow for clock skew, to the day of `until`.
 fn limit(params: &mut CertificateParams, from: i64, until: i64) {
     let midnight = |second: i64| {
         let time = Timestamp::from_second(second).unwrap_or(Timestamp::UNIX_EPOCH);
@@ -356,20 +352,20 @@ fn limit(params: &mut CertificateParams, from: i64, until: i64) {
     params.not_after = midnight(until);
 }
 
-/// What programs look at in a certificate.
+/// The hosts and validity period of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Outline {
-    /// The hosts that it is for.
+    /// Subject alternative names.
     pub hosts: Vec<String>,
-    /// When it begins.
+    /// Start of the validity period.
     pub begins: i64,
-    /// When it ends.
+    /// End of the validity period.
     pub ends: i64,
 }
 
 impl Outline {
-    /// Whether it ends within `notice` seconds. If it lasts for a short time only, it may be
-    /// replaced later: until a quarter of its time is left.
+    /// Whether the certificate expires within `notice` seconds, capped at a quarter of its
+    /// lifetime.
     #[must_use]
     pub(crate) fn ends_soon(&self, notice: i64, now: i64) -> bool {
         let notice = notice.min((self.ends - self.begins) / 4);
@@ -377,7 +373,7 @@ impl Outline {
     }
 }
 
-/// Reads the first certificate of a PEM text, also one that names no owner.
+/// Parses the first certificate in PEM text, even if it has no common name.
 #[must_use]
 pub(crate) fn outline(text: &str) -> Option<Outline> {
     first(text, |certificate| {
@@ -388,13 +384,13 @@ pub(crate) fn outline(text: &str) -> Option<Outline> {
 }
 
 /// Reads the first certificate of a PEM text.
-fn read(text: &str) -> Option<Facts> {
+fn read(text: &str) -> Option<CertificateFields> {
     let common_name = |name: &X509Name<'_>| {
         let found = name.iter_common_name().next()?;
         found.as_str().ok().map(str::to_owned)
     };
     first(text, |certificate| {
-        Some(Facts {
+        Some(CertificateFields {
             subject: common_name(certificate.subject())?,
             issuer: common_name(certificate.issuer())?,
             names: hosts_of(certificate)?,
@@ -405,13 +401,13 @@ fn read(text: &str) -> Option<Facts> {
     })
 }
 
-/// Looks at the first certificate of a PEM text.
-fn first<T>(text: &str, look: impl FnOnce(&X509Certificate<'_>) -> Option<T>) -> Option<T> {
+/// Applies `inspect` to the first certificate in PEM text.
+fn first<T>(text: &str, inspect: impl FnOnce(&X509Certificate<'_>) -> Option<T>) -> Option<T> {
     let is_certificate = |block: &String| block.contains("-----BEGIN CERTIFICATE-----");
     let certificate = blocks(text).into_iter().find(is_certificate)?;
     let (_, pem) = parse_x509_pem(certificate.as_bytes()).ok()?;
     let parsed = pem.parse_x509().ok()?;
-    look(&parsed)
+    inspect(&parsed)
 }
 
 fn hosts_of(certificate: &X509Certificate<'_>) -> Option<Vec<String>> {
@@ -431,7 +427,7 @@ fn address_of(bytes: &[u8]) -> Option<String> {
     address.ok().map(|address| address.to_string())
 }
 
-/// The objects of a PEM text, each as PEM.
+/// Splits PEM text into its blocks.
 fn blocks(text: &str) -> Vec<String> {
     let (mut blocks, mut block) = (Vec::new(), String::new());
     for line in text.lines() {
@@ -448,69 +444,69 @@ fn blocks(text: &str) -> Vec<String> {
 mod tests {
     use super::*;
 
-    const BEGUN: i64 = 1_800_000_000;
+    const START: i64 = 1_800_000_000;
 
-    fn authorities() -> Authorities {
-        let mut authorities = Authorities::default();
-        assert!(authorities.renew("events-clients", BEGUN).unwrap());
-        authorities
+    fn cas() -> Authorities {
+        let mut cas = Authorities::default();
+        assert!(cas.renew("events-clients", START).unwrap());
+        cas
     }
 
     #[test]
-    fn what_is_stored_is_read_back_and_signs_as_before() {
-        let first = authorities();
+    fn stored_cas_round_trip() {
+        let first = cas();
         let second = Authorities::parse(&first.certificates(), first.keys().reveal()).unwrap();
         assert_eq!(second.certificates(), first.certificates());
         let hosts = ["*.events-brokers.kafka.svc", "172.18.0.3", "fd00::3"].map(str::to_owned);
-        let node = second.issue("events-node", &hosts, BEGUN).unwrap();
-        let is_vouched_for = |subject: &str, hosts: &[String], days: i64| {
-            first.vouch_for(&node, subject, hosts, BEGUN + days * DAY)
+        let node = second.issue("events-node", &hosts, START).unwrap();
+        let is_current = |subject: &str, hosts: &[String], days: i64| {
+            first.vouch_for(&node, subject, hosts, START + days * DAY)
         };
-        assert!(is_vouched_for("events-node", &hosts, 0));
-        assert!(is_vouched_for("events-node", &hosts, 200));
-        assert!(!is_vouched_for("events-node", &hosts, 300), "it is replaced in time");
-        assert!(!is_vouched_for("other", &hosts, 0) && !is_vouched_for("events-node", &[], 0));
-        assert!(!authorities().vouch_for(&node, "events-node", &hosts, BEGUN));
+        assert!(is_current("events-node", &hosts, 0));
+        assert!(is_current("events-node", &hosts, 200));
+        assert!(!is_current("events-node", &hosts, 300), "renewal is due");
+        assert!(!is_current("other", &hosts, 0) && !is_current("events-node", &[], 0));
+        assert!(!cas().vouch_for(&node, "events-node", &hosts, START));
         let text = format!("{}{}", node.key.reveal(), node.certificate);
         let read = Identity::parse(&text).unwrap();
         assert_eq!(read.hosts(), hosts);
-        assert!(first.vouch_for(&read, "events-node", &hosts, BEGUN));
-        let key = second.issue("events-node", &hosts, BEGUN).unwrap().key;
-        assert!(!first.vouch_for(&Identity { key, ..read }, "events-node", &hosts, BEGUN));
+        assert!(first.vouch_for(&read, "events-node", &hosts, START));
+        let key = second.issue("events-node", &hosts, START).unwrap().key;
+        assert!(!first.vouch_for(&Identity { key, ..read }, "events-node", &hosts, START));
         assert!(Authorities::parse("", first.keys().reveal()).is_err());
     }
 
     #[test]
-    fn whoever_loses_the_keys_still_trusts_what_they_signed() {
-        let first = authorities();
-        let old = first.issue("events-node", &[], BEGUN).unwrap();
+    fn ca_with_lost_key_stays_trusted() {
+        let first = cas();
+        let old = first.issue("events-node", &[], START).unwrap();
         let mut second = Authorities::parse(&first.certificates(), "").unwrap();
-        assert!(second.issue("events-node", &[], BEGUN).is_err());
-        assert!(second.renew("events-nodes", BEGUN + DAY).unwrap(), "a new one signs from now on");
-        let new = second.issue("events-node", &[], BEGUN + DAY).unwrap();
+        assert!(second.issue("events-node", &[], START).is_err());
+        assert!(second.renew("events-nodes", START + DAY).unwrap(), "a new CA is created");
+        let new = second.issue("events-node", &[], START + DAY).unwrap();
         let third = Authorities::parse(&second.certificates(), second.keys().reveal()).unwrap();
-        for own in [&old, &new] {
-            assert!(third.vouch_for(own, "events-node", &[], BEGUN + DAY));
+        for identity in [&old, &new] {
+            assert!(third.vouch_for(identity, "events-node", &[], START + DAY));
         }
-        assert!(!first.vouch_for(&new, "events-node", &[], BEGUN + DAY));
-        assert!(!second.renew("events-nodes", BEGUN + 2 * DAY).unwrap());
-        assert!(third.issue("events-node", &[], BEGUN + 2 * DAY).is_ok());
+        assert!(!first.vouch_for(&new, "events-node", &[], START + DAY));
+        assert!(!second.renew("events-nodes", START + 2 * DAY).unwrap());
+        assert!(third.issue("events-node", &[], START + 2 * DAY).is_ok());
     }
 
     #[test]
     fn a_successor_is_trusted_for_long_before_it_signs() {
-        let mut all = authorities();
+        let mut all = cas();
         let first = all.certificates();
         let issuer = |all: &Authorities, now: i64| {
             read(&all.issue("app", &[], now).unwrap().certificate).unwrap().issuer
         };
-        let old = issuer(&all, BEGUN);
+        let old = issuer(&all, START);
         let (mut signed_by_new, mut announced) = (None, None);
-        // An operator that looks once a week.
-        for time in (0..6 * 365).step_by(7).map(|day| BEGUN + day * DAY) {
+        // Reconcile once a week.
+        for time in (0..6 * 365).step_by(7).map(|day| START + day * DAY) {
             all.renew("events-clients", time).unwrap();
             let signer = issuer(&all, time);
-            assert!(all.all.iter().any(|authority| authority.facts.subject == signer));
+            assert!(all.all.iter().any(|ca| ca.fields.subject == signer));
             let left = all.ends(time).unwrap().as_second() - time;
             assert!(left > 90 * DAY, "the alert KafkaCertificateExpires would fire");
             if signer != old && signed_by_new.is_none() {
@@ -527,21 +523,21 @@ mod tests {
         }
         let signed_by_new = signed_by_new.unwrap();
         let late = signed_by_new - announced.unwrap().as_second();
-        assert!((0..7 * DAY).contains(&late), "it signs from the day on that was announced");
+        assert!((0..7 * DAY).contains(&late), "signing starts on the announced day");
         let successor = &all.all[0];
-        assert!(signed_by_new - successor.facts.begins >= INTRODUCTION);
-        assert!(!all.certificates().contains(&first), "the old one has ended");
+        assert!(signed_by_new - successor.fields.begins >= CA_DISTRIBUTION);
+        assert!(!all.certificates().contains(&first), "the old CA has expired");
     }
 
     #[test]
-    fn an_operator_that_was_away_for_long_lets_the_successor_sign_in_time() {
-        let mut all = authorities();
-        let end = all.all[0].facts.ends;
+    fn late_successor_signs_before_old_ca_expires() {
+        let mut all = cas();
+        let end = all.all[0].fields.ends;
         let back = end - 90 * DAY;
         assert!(all.renew("events-clients", back).unwrap());
         let first = all.issue("app", &[], back).unwrap();
-        assert!(first.expires().unwrap().as_second() <= end, "nobody trusts the successor yet");
-        assert!(all.vouch_for(&first, "app", &[], back + DAY), "a new one would last no longer");
+        assert!(first.expires().unwrap().as_second() <= end, "the successor is not trusted yet");
+        assert!(all.vouch_for(&first, "app", &[], back + DAY), "renewal would not extend it");
         assert!(!all.vouch_for(&first, "app", &[], end));
         let late = end - 20 * DAY;
         assert!(!all.renew("events-clients", late).unwrap());
@@ -553,7 +549,7 @@ mod tests {
 
     #[test]
     fn keys_are_not_shown() {
-        let all = authorities();
+        let all = cas();
         assert!(!format!("{all:?}").contains("PRIVATE"), "{all:?}");
     }
 }

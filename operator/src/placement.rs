@@ -1,4 +1,4 @@
-//! Where replicas go: pure.
+//! Replica placement. No I/O.
 //!
 //! The controllers place new topics and partitions, unless a topic is restricted to some brokers.
 //! Replicas on eligible brokers are not moved. New replicas go to the racks, and to the brokers in
@@ -15,18 +15,18 @@ pub(crate) type Brokers = BTreeMap<i32, Option<String>>;
 /// The brokers that a topic may be on.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EligibleBrokers {
-    /// Those that serve, all of them.
+    /// All live brokers.
     brokers: Brokers,
-    /// Ids of brokers of the topic's node pools, whether they serve or not; `None` is any.
+    /// Broker IDs in the topic's node pools, live or not. `None` allows any broker.
     members: Option<BTreeSet<i32>>,
-    /// Racks that it may be in; none named is any.
+    /// Allowed racks. Empty allows any rack.
     racks: BTreeSet<String>,
-    /// Brokers that are to go: they keep what they have, and get no more.
+    /// Brokers being removed, which keep their replicas but get no new ones.
     leaving: BTreeSet<i32>,
 }
 
 impl EligibleBrokers {
-    /// The eligible ones of the brokers that serve.
+    /// Restricts the live `brokers` to `members` and `racks`.
     #[must_use]
     pub(crate) fn new(
         brokers: &Brokers,
@@ -37,42 +37,41 @@ impl EligibleBrokers {
         Self { brokers: brokers.clone(), members, racks: racks.clone(), leaving }
     }
 
-    /// The same, but those that are to leave keep their replicas and get no new ones.
+    /// Excludes the `leaving` brokers from new replicas.
     #[must_use]
     pub(crate) fn without_new_on(self, leaving: BTreeSet<i32>) -> Self {
         Self { leaving, ..self }
     }
 
-    /// The brokers that serve and may get replicas of the topic.
+    /// Live brokers that may receive replicas of the topic.
     pub(crate) fn brokers(&self) -> impl Iterator<Item = i32> {
         let known = |rack: &Option<String>| self.racks.is_empty() || rack.is_some();
         let ids = self.brokers.iter().filter(move |(_, rack)| known(rack)).map(|(id, _)| *id);
         ids.filter(|id| !self.excludes(*id) && !self.leaving.contains(id))
     }
 
-    /// The brokers that serve and could have the topic if their rack is the right one: it is not
-    /// known.
+    /// Live brokers that are ineligible only because their rack is unknown.
     pub(crate) fn without_rack(&self) -> impl Iterator<Item = i32> {
-        let asks = !self.racks.is_empty();
-        let ids = self.brokers.iter().filter(move |(_, rack)| asks && rack.is_none());
+        let needs_rack = !self.racks.is_empty();
+        let ids = self.brokers.iter().filter(move |(_, rack)| needs_rack && rack.is_none());
         ids.map(|(id, _)| *id).filter(|id| !self.excludes(*id) && !self.leaving.contains(id))
     }
 
-    /// How many brokers its pools have, if it has pools.
+    /// The number of brokers in the topic's node pools, if it specifies any.
     #[must_use]
     pub(crate) fn size(&self) -> Option<usize> {
         self.members.as_ref().map(BTreeSet::len)
     }
 
-    /// Whether a broker must not have replicas of the topic. A broker whose rack is not known keeps
-    /// those that it has: it does not serve, or it started without an operator.
+    /// Whether a broker must not host the topic. A broker with an unknown rack (down, or started
+    /// without an operator) keeps its replicas.
     fn excludes(&self, id: i32) -> bool {
-        let stranger = self.members.as_ref().is_some_and(|members| !members.contains(&id));
+        let ineligible = self.members.as_ref().is_some_and(|members| !members.contains(&id));
         let rack = self.brokers.get(&id);
         let elsewhere = |rack: &Option<String>| {
             !self.racks.is_empty() && rack.as_ref().is_some_and(|rack| !self.racks.contains(rack))
         };
-        stranger || rack.is_some_and(elsewhere)
+        ineligible || rack.is_some_and(elsewhere)
     }
 
     /// How many of `replicas` are in the rack of a broker; without racks, each broker is one.
@@ -83,7 +82,7 @@ impl EligibleBrokers {
     }
 }
 
-/// How many replicas of a topic brokers have, and how many of those lead.
+/// A topic's replica and preferred leader counts per broker.
 #[derive(Default)]
 struct Load {
     replicas: BTreeMap<i32, usize>,
@@ -126,7 +125,7 @@ pub(crate) fn settle(
     for partition in partitions {
         let mut replicas = partition.replicas.clone();
         while replicas.len() > wanted {
-            let position = dispensable(&replicas, &partition.isr, eligible, &load)?;
+            let position = replica_to_remove(&replicas, &partition.isr, eligible, &load)?;
             load.remove(replicas.remove(position), position);
         }
         for position in 0..wanted {
@@ -134,14 +133,14 @@ pub(crate) fn settle(
             if id.is_some_and(|id| !eligible.excludes(id)) {
                 continue;
             }
-            let newcomer = newcomer(&replicas, position, eligible, &load)?;
-            load.add(newcomer, position);
+            let next_broker = next_broker(&replicas, position, eligible, &load)?;
+            load.add(next_broker, position);
             match id {
-                Some(stranger) => {
-                    load.remove(stranger, position);
-                    replicas[position] = newcomer;
+                Some(ineligible) => {
+                    load.remove(ineligible, position);
+                    replicas[position] = next_broker;
                 }
-                None => replicas.push(newcomer),
+                None => replicas.push(next_broker),
             }
         }
         if replicas != partition.replicas {
@@ -165,7 +164,7 @@ pub(crate) fn added(
     for _ in 0..count {
         let mut replicas = Vec::new();
         for position in 0..wanted {
-            let id = newcomer(&replicas, position, eligible, &load)?;
+            let id = next_broker(&replicas, position, eligible, &load)?;
             load.add(id, position);
             replicas.push(id);
         }
@@ -174,10 +173,10 @@ pub(crate) fn added(
     Some(new)
 }
 
-/// The broker that is to have one more replica: in the rack with the fewest of this partition,
-/// with the fewest of the topic; of several the next by id, so that followers of one leader are
-/// not all on one broker. The first replica goes where fewest lead.
-fn newcomer(
+/// Picks the broker for a new replica: first by fewest replicas of the partition in its rack, then
+/// by fewest replicas of the topic, then the next ID, which spreads a leader's followers. The first
+/// replica goes to the broker with the fewest leaders.
+fn next_broker(
     replicas: &[i32],
     position: usize,
     eligible: &EligibleBrokers,
@@ -195,7 +194,7 @@ fn newcomer(
 /// The position of the replica to remove. Replicas on brokers that are not eligible or are to leave
 /// go first, then those that are out of sync, then those in the rack with most replicas, then those
 /// on the broker with most. The preferred leader goes last.
-fn dispensable(
+fn replica_to_remove(
     replicas: &[i32],
     isr: &[i32],
     eligible: &EligibleBrokers,

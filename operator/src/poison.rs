@@ -1,11 +1,11 @@
-//! Locks that were held when a thread panicked.
+//! Lock poisoning.
 
 use std::sync::{LockResult, PoisonError};
 
-/// What a lock guards, whether or not a thread has panicked with it. A released operator ends with
-/// the first panic. Elsewhere, the panic is what a test has to show, not the locks that it left.
+/// Ignores lock poisoning. The operator aborts on the first panic, and a test should report that
+/// panic rather than a poisoned lock.
 pub(crate) trait Unpoisoned<T> {
-    /// What the lock gives.
+    /// Returns the guard even if the lock is poisoned.
     fn unpoisoned(self) -> T;
 }
 

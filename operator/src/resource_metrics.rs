@@ -1,4 +1,4 @@
-//! What the statuses of resources say, as metrics: how they stand, and when certificates end.
+//! Metrics derived from resource statuses: conditions and certificate expiry.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -15,12 +15,12 @@ use prometheus::{Gauge, Opts};
 use crate::key::Key;
 use crate::poison::Unpoisoned;
 
-/// Resources of a kind that have series of their own, the first by namespace and name.
+/// Maximum number of exported resources per kind, ordered by namespace and name.
 const RESOURCES_MAX: usize = 10_000;
 
 const SECONDS_PER_DAY: f64 = 24.0 * 3600.0;
 
-/// When the authorities of a cluster end that sign now, by whom they sign for.
+/// Expiry of a cluster's signing CAs, by purpose.
 pub(crate) type AuthorityEnds = BTreeMap<&'static str, Timestamp>;
 
 /// A resource whose status is exported as metrics.
@@ -30,18 +30,18 @@ pub(crate) trait Reported:
     /// `status.conditions`.
     fn conditions(&self) -> &[Condition];
 
-    /// When certificates end, as the status says it. Each has the name of its listener, and an
-    /// empty one if the operator made it.
+    /// Listener name and expiry of each certificate in the status. The name is empty for
+    /// operator-issued certificates.
     fn certificates(&self) -> Vec<(&str, &str)> {
         Vec::new()
     }
 
-    /// `status.brokers`: those that are ready, a slash, and all.
+    /// `status.brokers`, as `ready/total`.
     fn brokers(&self) -> Option<&str> {
         None
     }
 
-    /// How many of its nodes have to be restarted, if it has nodes.
+    /// The number of nodes pending restart, if the resource has nodes.
     fn to_restart(&self) -> Option<usize> {
         None
     }
@@ -94,44 +94,44 @@ impl Reported for KafkaUser {
     }
 }
 
-/// The resources that the operator watches. Their series are made anew for each scrape, and go when
-/// a resource does. Clones share them.
+/// Collector for watched resources. Series are rebuilt on each scrape, so they disappear with their
+/// resource. Clones share state.
 #[derive(Clone, Default)]
 pub(crate) struct Resources {
     kinds: Arc<Mutex<BTreeMap<String, Scrape>>>,
-    /// What no status says.
-    authorities: Arc<Mutex<BTreeMap<Key, AuthorityEnds>>>,
-    /// When the certificates of the nodes of clusters end.
+    /// CA expiry, which is not part of any status.
+    cas: Arc<Mutex<BTreeMap<Key, AuthorityEnds>>>,
+    /// Node certificate expiry by cluster.
     certificates: Arc<Mutex<BTreeMap<Key, Timestamp>>>,
 }
 
-/// What all resources of a kind say at a time.
+/// Collects the series of all resources of a kind.
 type Scrape = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
 
 impl Resources {
-    /// Exports the resources that a watch knows from now on.
+    /// Starts exporting the resources in `store`.
     pub(crate) fn watch<K: Reported>(&self, store: Store<K>) {
         let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
             let shown = resources.iter().take(RESOURCES_MAX);
-            shown.flat_map(|resource| of_status(&**resource, now)).collect()
+            shown.flat_map(|resource| status_series(&**resource, now)).collect()
         };
         let mut kinds = self.kinds.lock().unpoisoned();
         kinds.insert(K::kind(&()).into_owned(), Box::new(scrape));
     }
 
-    /// Records when the authorities of a cluster end, if it has some.
-    pub(crate) fn note_authorities(&self, cluster: &Key, ends: AuthorityEnds) {
-        let mut authorities = self.authorities.lock().unpoisoned();
-        if ends.is_empty() {
-            authorities.remove(cluster);
+    /// Records the expiry of a cluster's CAs, if any.
+    pub(crate) fn note_authorities(&self, cluster: &Key, expiry: AuthorityEnds) {
+        let mut cas = self.cas.lock().unpoisoned();
+        if expiry.is_empty() {
+            cas.remove(cluster);
         } else {
-            authorities.insert(cluster.clone(), ends);
+            cas.insert(cluster.clone(), expiry);
         }
     }
 
-    /// Records when the certificate of a cluster's nodes ends, if they have one.
+    /// Records the expiry of a cluster's node certificate, if any.
     pub(crate) fn note_certificate(&self, cluster: &Key, expires: Option<Timestamp>) {
         let mut certificates = self.certificates.lock().unpoisoned();
         if let Some(expires) = expires {
@@ -144,13 +144,13 @@ impl Resources {
     /// Exports no resources until others are watched.
     pub(crate) fn clear(&self) {
         self.kinds.lock().unpoisoned().clear();
-        self.authorities.lock().unpoisoned().clear();
+        self.cas.lock().unpoisoned().clear();
         self.certificates.lock().unpoisoned().clear();
     }
 }
 
 impl Collector for Resources {
-    /// None: the families are made when they are read. A registry takes one such collector.
+    /// Empty, because families are built on collection. A registry accepts only one such collector.
     fn desc(&self) -> Vec<&Desc> {
         Vec::new()
     }
@@ -161,8 +161,8 @@ impl Collector for Resources {
         for scrape in self.kinds.lock().unpoisoned().values() {
             series.extend(scrape(now));
         }
-        for (cluster, ends) in self.authorities.lock().unpoisoned().iter().take(RESOURCES_MAX) {
-            series.extend(of_authorities(cluster, ends, now));
+        for (cluster, expiry) in self.cas.lock().unpoisoned().iter().take(RESOURCES_MAX) {
+            series.extend(ca_series(cluster, expiry, now));
         }
         for (cluster, expires) in self.certificates.lock().unpoisoned().iter().take(RESOURCES_MAX) {
             let labels = [&*cluster.namespace, &*cluster.cluster];
@@ -187,19 +187,19 @@ const CONDITIONS: Family<4> = Family {
 
 const CERTIFICATES: Family<5> = Family {
     name: "barnabas_certificate_days_left",
-    help: "Days until the certificate of a user, cluster, listener or authority ends",
+    help: "Days until the certificate of a user, cluster, listener or CA expires",
     labels: ["kind", "namespace", "name", "listener", "authority"],
 };
 
 const NODE_CERTIFICATES: Family<2> = Family {
     name: "barnabas_operator_certificate_expiration_timestamp_seconds",
-    help: "When the certificate of a cluster's nodes ends; replaced four months before",
+    help: "Expiry time of a cluster's node certificate, which is renewed four months earlier",
     labels: ["namespace", "cluster"],
 };
 
 const BROKERS: Family<3> = Family {
     name: "barnabas_brokers",
-    help: "Brokers of a cluster: ready, and expected",
+    help: "Number of ready and expected brokers in a cluster",
     labels: ["namespace", "cluster", "state"],
 };
 
@@ -225,7 +225,7 @@ impl<const N: usize> Family<N> {
     }
 }
 
-fn of_status<K: Reported>(resource: &K, now: Timestamp) -> Vec<MetricFamily> {
+fn status_series<K: Reported>(resource: &K, now: Timestamp) -> Vec<MetricFamily> {
     let (kind, name) = (K::kind(&()), resource.name_any());
     let namespace = resource.namespace().unwrap_or_default();
     let mut series = Vec::new();
@@ -251,12 +251,12 @@ fn of_status<K: Reported>(resource: &K, now: Timestamp) -> Vec<MetricFamily> {
     series
 }
 
-fn of_authorities(cluster: &Key, ends: &AuthorityEnds, now: Timestamp) -> Vec<MetricFamily> {
+fn ca_series(cluster: &Key, expiry: &AuthorityEnds, now: Timestamp) -> Vec<MetricFamily> {
     let kind = KafkaCluster::kind(&());
     let mut series = Vec::new();
-    for (authority, ends) in ends {
-        let labels = [&*kind, &*cluster.namespace, &*cluster.cluster, "", authority];
-        series.extend(CERTIFICATES.series(labels, days(now, *ends)));
+    for (ca, expiry) in expiry {
+        let labels = [&*kind, &*cluster.namespace, &*cluster.cluster, "", ca];
+        series.extend(CERTIFICATES.series(labels, days(now, *expiry)));
     }
     series
 }
@@ -312,16 +312,16 @@ mod tests {
     }
 
     #[test]
-    fn a_status_becomes_numbers() {
+    fn exports_status_as_metrics() {
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
         let now = at("2026-01-01T00:00:00Z");
         let (nodes, clients) = (at("2026-01-03T00:00:00Z"), at("2026-01-04T00:00:00Z"));
-        let ends = AuthorityEnds::from([("nodes", nodes), ("clients", clients)]);
-        let series = [of_status(&stalled(), now), of_authorities(&events(), &ends, now)].concat();
+        let expiry = AuthorityEnds::from([("nodes", nodes), ("clients", clients)]);
+        let series = [status_series(&stalled(), now), ca_series(&events(), &expiry, now)].concat();
         let text = TextEncoder::new().encode_to_string(&series).unwrap();
-        let certificate = |authority: &str, listener: &str, days: i32| {
+        let certificate = |ca: &str, listener: &str, days: i32| {
             format!(
-                "barnabas_certificate_days_left{{authority=\"{authority}\",kind=\"KafkaCluster\",\
+                "barnabas_certificate_days_left{{authority=\"{ca}\",kind=\"KafkaCluster\",\
                  listener=\"{listener}\",name=\"events\",namespace=\"kafka\"}} {days}"
             )
         };
@@ -331,7 +331,7 @@ mod tests {
              namespace=\"kafka\",type=\"Stalled\"} 1"
                 .to_owned(),
             certificate("", "", 10),
-            // It has ended.
+            // Already expired.
             certificate("", "web", -1),
             format!("barnabas_brokers{{{cluster},state=\"ready\"}} 1"),
             format!("barnabas_brokers{{{cluster},state=\"expected\"}} 3"),
@@ -355,8 +355,8 @@ mod tests {
             resource.metadata.name = Some(key.cluster.clone());
             writer.apply_watcher_event(&Event::Apply(resource));
             metrics.note_certificate(&key, Some(Timestamp::UNIX_EPOCH));
-            let ends = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
-            metrics.resources.note_authorities(&key, ends);
+            let expiry = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
+            metrics.resources.note_authorities(&key, expiry);
         }
         let text = metrics.text();
         let shown = |name: &str| text.lines().filter(|line| line.contains(name)).count();
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_chart_asks_the_operator_for_is_there() {
+    fn exports_all_metrics_used_by_chart() {
         let metrics = Metrics::new().unwrap();
         let (store, mut writer) = reflector::store();
         metrics.resources.watch(store);
@@ -418,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn an_operator_that_no_longer_acts_shows_no_resources() {
+    fn former_leader_exports_no_resources() {
         let (store, mut writer) = reflector::store();
         let metrics = Metrics::new().unwrap();
         writer.apply_watcher_event(&Event::Apply(stalled()));
@@ -426,8 +426,8 @@ mod tests {
         for _ in 0..2 {
             metrics.resources.watch(store.clone());
             metrics.note_certificate(&events(), Some(Timestamp::UNIX_EPOCH));
-            let ends = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
-            metrics.resources.note_authorities(&events(), ends);
+            let expiry = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
+            metrics.resources.note_authorities(&events(), expiry);
             assert_eq!(shown(), 8);
             metrics.stand_down();
             assert_eq!(shown(), 0);

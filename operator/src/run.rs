@@ -1,4 +1,4 @@
-//! Wiring: the controllers whenever this process holds the lease, until a signal.
+//! Runs the controllers while this process is the leader, until a shutdown signal.
 
 use std::future::pending;
 use std::net::SocketAddr;
@@ -24,28 +24,28 @@ use crate::metrics::Metrics;
 use crate::tenant::{self, Tenants};
 use crate::{http, topic, uninstall, user};
 
-/// How long passes that have begun may take when the operator ends.
-const PASSES_END_MAX: Duration = Duration::from_secs(5);
-/// How long topics and users may take to be released then: tens of thousands. The chart's grace
-/// period has room for both, and a longer one would hold up the deletion of a namespace.
-const RELEASE_MAX: Duration = Duration::from_secs(12);
+/// Time for in-flight reconciliations to finish at shutdown.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time to remove finalizers at shutdown, enough for tens of thousands of resources. The chart's
+/// grace period covers both timeouts; a longer one would delay namespace deletion.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(12);
 /// The namespace of the mounted ServiceAccount.
 const NAMESPACE_FILE: &str = "/var/run/secrets/kubernetes.io/serviceaccount/namespace";
 
-/// Why the operator ended.
+/// A fatal operator error.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// No API server is configured, or it cannot be talked to.
+    /// The API server is not configured or is unreachable.
     #[error("cannot reach a Kubernetes API server: {0}")]
     Client(#[from] kube::Error),
-    /// The process has no signals.
+    /// Signal handlers could not be installed.
     #[error("{0}")]
     Io(#[from] std::io::Error),
-    /// Nobody could see whether it works.
+    /// The health and metrics server could not bind.
     #[error("cannot listen on {address} for /livez, /readyz and /metrics: {source}; see --http")]
     Http {
-        /// What was asked for.
+        /// The configured address.
         address: SocketAddr,
         /// The operating system's reason.
         source: std::io::Error,
@@ -53,7 +53,7 @@ pub enum Error {
     /// The metrics could not be set up.
     #[error("{0}")]
     Metrics(#[from] prometheus::Error),
-    /// There is an operator, which looks after the topics.
+    /// An operator is still running.
     #[error("{0}")]
     LeaseHeld(#[from] lease::Held),
     /// A watch ended.
@@ -61,13 +61,14 @@ pub enum Error {
     Watch(#[from] kube::runtime::watcher::Error),
 }
 
-/// Done when the operator is to end.
+/// Completes when shutdown is requested.
 type Stop = Shared<BoxFuture<'static, ()>>;
 
 /// Runs the operator until SIGTERM or SIGINT.
 ///
 /// # Errors
-/// It cannot start.
+///
+/// Fails if the operator cannot start.
 pub async fn run(options: Run) -> Result<(), Error> {
     let (mut term, mut int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let signalled = async move {
@@ -82,7 +83,7 @@ pub async fn run(options: Run) -> Result<(), Error> {
     operate(&client, &options, &metrics, &ready, &signalled.boxed().shared()).await
 }
 
-/// Acts whenever this process holds the lease, until `stop` is done.
+/// Runs the controllers whenever this process holds the lease, until `stop` completes.
 async fn operate(
     client: &Client,
     options: &Run,
@@ -96,8 +97,8 @@ async fn operate(
     let election = Election::new(client.clone(), &namespace, &options.lease_name, &identity);
     let events = Events::new(client.clone(), &identity);
     tokio::select! {
-        answered = answers(client) => {
-            answered?;
+        reachable = answers(client) => {
+            reachable?;
             ready.store(true, Ordering::Relaxed);
         }
         () = stop.clone() => {}
@@ -121,18 +122,18 @@ async fn operate(
                 None => pending().await,
             }
         };
-        tracing::info!("acting");
+        tracing::info!("starting controllers");
         metrics.leader.set(1);
-        // However this ends, the work is dropped, and its tasks are aborted. The process has one
-        // thread, so none of them does anything more, and another operator may begin.
+        // Every branch drops the controllers and aborts their tasks. The runtime is
+        // single-threaded, so no task runs afterwards and another operator can safely take over.
         tokio::select! {
             biased;
             () = lost => {}
             () = Box::pin(controllers(client, options, &events, metrics, stop)) => break,
-            () = stop.clone().then(|()| sleep(PASSES_END_MAX)) => break,
+            () = stop.clone().then(|()| sleep(SHUTDOWN_TIMEOUT)) => break,
         }
         metrics.stand_down();
-        tracing::warn!("the lease was lost: all work has stopped");
+        tracing::warn!("lost the lease; stopped all controllers");
     }
     leave(client, &namespace, &options.watched_namespaces()).await;
     if !options.no_leader_election {
@@ -141,34 +142,34 @@ async fn operate(
     Ok(())
 }
 
-/// Releases topics and users if the operator goes for good, because the namespace that it runs in
-/// is being deleted: Kubernetes deletes the pods there first, and waits for the finalizers
-/// afterwards.
+/// Removes finalizers from topics and users if the operator's own namespace is terminating.
+/// Kubernetes deletes the pods first and then waits for finalizers.
 async fn leave(client: &Client, own: &str, namespaces: &[String]) {
-    match timeout(RELEASE_MAX, uninstall::leave(client, own, &scopes(namespaces))).await {
+    match timeout(RELEASE_TIMEOUT, uninstall::leave(client, own, &scopes(namespaces))).await {
         Ok(Ok(0)) => {}
         Ok(Ok(released)) => tracing::info!(
             released,
-            "the operator's namespace is being deleted: KafkaTopics and KafkaUsers can go without \
-             the operator"
+            "the operator's namespace is being deleted; removed finalizers from KafkaTopics and \
+             KafkaUsers"
         ),
         Ok(Err(error)) => tracing::warn!(
             error = error_text(&error),
-            "cannot see whether the operator's namespace is being deleted, nor release its \
-             KafkaTopics and KafkaUsers: if they do not go, run `barnabas-operator \
+            "failed to check whether the operator's namespace is being deleted, or to remove \
+             finalizers: if KafkaTopics or KafkaUsers are stuck, run `barnabas-operator \
              release-topics`"
         ),
         Err(_) => tracing::warn!(
-            "not all KafkaTopics and KafkaUsers were released in time: run `barnabas-operator \
-             release-topics`"
+            "timed out removing finalizers from KafkaTopics and KafkaUsers: run \
+             `barnabas-operator release-topics`"
         ),
     }
 }
 
-/// Takes the operator's finalizers off topics and users.
+/// Removes the operator's finalizers from topics and users.
 ///
 /// # Errors
-/// An operator still runs, or the API server refused or did not answer.
+///
+/// Fails if an operator is still running or an API request fails.
 pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
     let client = client().await?;
     if let Some(name) = &options.lease_name {
@@ -181,12 +182,12 @@ pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
     Ok(())
 }
 
-/// Each of these namespaces, or all that there are.
+/// One watch scope per namespace, or a cluster-wide scope if there are none.
 fn scopes(namespaces: &[String]) -> Vec<Option<String>> {
     if namespaces.is_empty() { vec![None] } else { namespaces.iter().cloned().map(Some).collect() }
 }
 
-/// Reconciles all resources until `stop` is done, and then ends the passes that have begun.
+/// Reconciles all resources until `stop` completes, then finishes in-flight reconciliations.
 async fn controllers(
     client: &Client,
     options: &Run,
@@ -196,7 +197,7 @@ async fn controllers(
 ) {
     let namespaces = scopes(&options.watched_namespaces());
     let address = options.broker_address.clone();
-    let reach = Arc::new(Reach::new(Box::new(move |key: &Key| {
+    let connections = Arc::new(Reach::new(Box::new(move |key: &Key| {
         address.replace("{namespace}", &key.namespace).replace("{cluster}", &key.cluster)
     })));
     let context = Arc::new(cluster::Context {
@@ -207,7 +208,7 @@ async fn controllers(
             assigned_users: options.assigned_users,
             operator_namespace: pod_namespace(options),
         },
-        admins: cluster::Admins::new(Arc::clone(&reach)),
+        admins: cluster::Admins::new(Arc::clone(&connections)),
         certificates: cluster::Certificates::default(),
         failures: cluster::Failures::default(),
         views: cluster::Views::default(),
@@ -221,19 +222,19 @@ async fn controllers(
     let (all_tenants, writer) = Tenants::new();
     metrics.resources.watch(all_tenants.store.clone());
     let sinks = (events.clone(), metrics.clone());
-    let site = (reach, Arc::clone(&all_tenants));
+    let shared = (connections, Arc::clone(&all_tenants));
     let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
     let users = dispatcher::run::<user::UserReconciler>(
         client.clone(),
         &namespaces,
-        site.clone(),
+        shared.clone(),
         sinks.clone(),
         stop.clone(),
     );
     let topics = dispatcher::run::<topic::TopicReconciler>(
         client.clone(),
         &namespaces,
-        site,
+        shared,
         sinks,
         stop.clone(),
     );
@@ -241,7 +242,7 @@ async fn controllers(
     let (ended, _, rest) =
         select_all([clusters, topics.boxed(), users.boxed(), tenants.boxed()]).await;
     if let Err(error) = ended {
-        tracing::error!(%error, "a controller ended");
+        tracing::error!(%error, "a controller exited");
     }
     join_all(rest).await;
 }

@@ -1,8 +1,7 @@
-//! Topics and users of a cluster that are in other namespaces: what KafkaTenants allow them.
+//! Multi-tenancy: KafkaTenants grant other namespaces access to a cluster.
 //!
-//! The workers of topics and users ask [`Tenants`] what a namespace may have, and [`rule`] says
-//! which of its resources keep to that. What they use is written into the status of the
-//! KafkaTenant.
+//! The topic and user workers get each namespace's grant from [`Tenants`], and [`rule`] checks
+//! resources against it. Usage is reported in the KafkaTenant's status.
 
 mod admission;
 mod controller;
@@ -24,5 +23,5 @@ pub(crate) use grant::tests::tenant;
 pub(crate) use grant::{Broken, Grant, Grants};
 pub(crate) use limits::{Amounts, ClaimState, Used};
 pub(crate) use registry::{Kind, Tenants};
-pub(crate) use reserved::never_gets_its_name;
+pub(crate) use reserved::is_name_rejected;
 pub(crate) use warning::{Warning, warn};

@@ -1,8 +1,7 @@
-//! The controller of `KafkaTopic`.
+//! The `KafkaTopic` controller.
 //!
-//! One worker for each Kafka cluster looks after all of its topics: what changed is collected and
-//! handled in one pass, with one request of each kind however many topics there are. A pass over
-//! all topics every few seconds finds what others changed in Kafka.
+//! One worker per Kafka cluster manages all of its topics. Changes are reconciled in batches, with
+//! one request of each type per batch. A full resync every few seconds detects drift in Kafka.
 
 mod apply;
 mod finalizer;

@@ -1,5 +1,5 @@
-//! Takes the finalizers off resources when the operator goes for good: nobody else would, and
-//! neither they nor their namespaces could be deleted any more.
+//! Removes finalizers when the operator is uninstalled. Otherwise the resources and their
+//! namespaces could not be deleted.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -17,21 +17,21 @@ use crate::k8s::api_server::{api, asked_to_wait, may_pass};
 use crate::k8s::patch;
 use crate::{topic, user};
 
-/// Resources in one answer of the API server.
+/// Page size of list requests.
 const PAGE: u32 = 200;
-/// Resources that are written at the same time.
+/// Maximum number of concurrent writes.
 const WRITES: usize = 16;
-/// How often the API server is asked for the same.
+/// Maximum number of attempts per request.
 const ATTEMPTS: usize = 5;
-/// How long it is left alone in between, unless it says otherwise.
-const PAUSE: Duration = Duration::from_secs(1);
+/// Delay between attempts, unless the API server specifies one.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Releases resources if the namespace that the operator runs in, `own`, is being deleted: those in
-/// it first, then the others that the operator looks after. Answers with how many had the
-/// finalizer.
+/// Removes finalizers if the operator's namespace `own` is terminating, starting with that
+/// namespace. Returns the number of released resources.
 ///
 /// # Errors
-/// As [`release`].
+///
+/// See [`release`].
 pub(crate) async fn leave(
     client: &Client,
     own: &str,
@@ -49,11 +49,12 @@ pub(crate) async fn leave(
     release(client, &scopes).await
 }
 
-/// Releases the resources of some namespaces, or of all. Answers with how many had a finalizer.
-/// What they stand for stays in Kafka as it is.
+/// Removes the operator's finalizers in the given scopes, without changing Kafka. Returns the
+/// number of released resources.
 ///
 /// # Errors
-/// The API server refused or did not answer; some resources may have been released.
+///
+/// Fails if an API request fails. Some resources may have been released.
 pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> kube::Result<usize> {
     let mut released = 0;
     let mut failed = None;
@@ -64,7 +65,7 @@ pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> k
             release_in(client, &topics, topic::FINALIZER, &mut released).await,
             release_in(client, &users, user::FINALIZER, &mut released).await,
         ];
-        // The others can still go.
+        // Continue with the remaining namespaces.
         failed = results.into_iter().find_map(Result::err).or(failed);
     }
     failed.map_or(Ok(released), Err)
@@ -82,8 +83,8 @@ where
 {
     let mut page = ListParams::default().limit(PAGE);
     loop {
-        let listed = match again(|| all.list(&page)).await {
-            // Without the definition there are none.
+        let listed = match with_retries(|| all.list(&page)).await {
+            // The CRD is not installed.
             Err(Error::Api(status)) if status.code == 404 => return Ok(()),
             listed => listed?,
         };
@@ -103,7 +104,7 @@ where
     let writes = guarded.map(|resource| {
         let namespace = resource.namespace().unwrap_or_default();
         let api: Api<K> = Api::namespaced(client.clone(), &namespace);
-        async move { again(|| patch::finalizer(&api, &resource, finalizer, false)).await }
+        async move { with_retries(|| patch::finalizer(&api, &resource, finalizer, false)).await }
     });
     futures::stream::iter(writes.collect::<Vec<_>>())
         .buffer_unordered(WRITES)
@@ -111,19 +112,21 @@ where
         .await
 }
 
-/// Asks a few times where the API server may only be busy: nobody comes back for these resources.
-async fn again<T, F: Future<Output = kube::Result<T>>>(ask: impl Fn() -> F) -> kube::Result<T> {
+/// Retries transient errors, because there will be no later reconciliation.
+async fn with_retries<T, F: Future<Output = kube::Result<T>>>(
+    send: impl Fn() -> F,
+) -> kube::Result<T> {
     for _ in 1..ATTEMPTS {
-        match ask().await {
+        match send().await {
             Err(error) if may_pass(&error) => {
-                let asked =
-                    if let Error::Api(answer) = &error { asked_to_wait(answer) } else { None };
-                sleep(asked.unwrap_or(PAUSE)).await;
+                let delay =
+                    if let Error::Api(response) = &error { asked_to_wait(response) } else { None };
+                sleep(delay.unwrap_or(RETRY_DELAY)).await;
             }
-            answer => return answer,
+            response => return response,
         }
     }
-    ask().await
+    send().await
 }
 
 #[cfg(test)]
@@ -155,11 +158,10 @@ mod tests {
         (name, user)
     }
 
-    /// An API server with resources, in pages of one, and with a namespace `kafka` that ends or
-    /// not.
-    async fn serve(resources: Resources, ends: bool) -> Client {
+    /// A fake API server with a page size of one and a namespace `kafka` that may be terminating.
+    async fn serve(resources: Resources, terminating: bool) -> Client {
         let namespace = warp::path!("api" / "v1" / "namespaces" / "kafka").map(move || {
-            let deleted = ends.then_some("2026-11-21T12:00:00Z");
+            let deleted = terminating.then_some("2026-11-21T12:00:00Z");
             warp::reply::json(&json!({
                 "apiVersion": "v1", "kind": "Namespace",
                 "metadata": {"name": "kafka", "deletionTimestamp": deleted},
@@ -200,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_resource_loses_the_finalizer_of_the_operator_only() {
+    async fn removes_only_own_finalizers() {
         let all = [
             topic("a", &[FINALIZER]),
             topic("b", &["x"]),
@@ -216,14 +218,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_operator_whose_namespace_is_deleted_releases_what_it_looks_after() {
-        for (ends, scope) in [(true, None), (true, Some("kafka".to_owned())), (false, None)] {
+    async fn releases_resources_if_own_namespace_is_terminating() {
+        for (terminating, scope) in [(true, None), (true, Some("kafka".to_owned())), (false, None)]
+        {
             let topics: Resources = Arc::new(Mutex::new([topic("a", &[FINALIZER])].into()));
-            let client = serve(Arc::clone(&topics), ends).await;
+            let client = serve(Arc::clone(&topics), terminating).await;
             let released = leave(&client, "kafka", &[scope]).await.unwrap();
-            assert_eq!(released, usize::from(ends));
+            assert_eq!(released, usize::from(terminating));
             let left = &topics.lock().unwrap()["a"]["metadata"]["finalizers"];
-            assert_eq!(left, &if ends { json!([]) } else { json!([FINALIZER]) });
+            assert_eq!(left, &if terminating { json!([]) } else { json!([FINALIZER]) });
         }
     }
 }

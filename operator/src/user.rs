@@ -1,7 +1,7 @@
-//! The controller of `KafkaUser`.
+//! The `KafkaUser` controller.
 //!
-//! As for topics, one worker for each Kafka cluster looks after all of its users, with one request
-//! of each kind however many users there are. A user without a KafkaUser is never touched.
+//! One worker per Kafka cluster manages all of its users, with one request of each type per batch.
+//! A user without a KafkaUser is never modified.
 
 mod apply;
 mod client_config;

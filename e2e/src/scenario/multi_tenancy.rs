@@ -101,7 +101,7 @@ metadata: {{name: world}}
 spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes: [public.]}}
 "
     ))?;
-    let expected = format!("namespace {} goes to KafkaTenant shop", shop.namespace);
+    let expected = format!("namespace {} is assigned to KafkaTenant shop", shop.namespace);
     let warns = || -> Result<bool> {
         let tenant = stage.get("kafkatenant/world")?;
         let warning = condition(&tenant, "Warning")?;

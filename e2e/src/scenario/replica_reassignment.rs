@@ -176,7 +176,7 @@ fn check_progress(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()
     stage.say(&format!(
         "status of {BULK}: {}; {}",
         progress.join("; "),
-        "the topic is as the spec says"
+        "the topic matches the spec"
     ));
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Who may hold a lease: pure.
+//! Lease acquisition rules. No I/O.
 
 use std::time::Duration;
 
@@ -7,26 +7,26 @@ use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use tokio::time::Instant;
 
-/// What to do about a lease.
+/// The action to take on a lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
-    /// Somebody else holds it.
+pub(super) enum LeaseAction {
+    /// Another process holds the lease.
     Wait,
-    /// There is none.
+    /// The lease does not exist.
     Create,
-    /// It is this process's, was given up, or has run out.
+    /// The lease is held by this process, released or expired.
     Replace,
 }
 
-/// A lease as this process saw it last. The time that is written in it is that of another clock,
-/// which may be wrong: what counts is for how long nobody has renewed it by this one.
+/// The last observed lease. Expiry is measured on the local clock, because the holder's clock may
+/// be skewed.
 #[derive(Debug, Default)]
-pub(super) struct Sight {
+pub(super) struct ObservedLease {
     last: Option<(Option<LeaseSpec>, Instant)>,
 }
 
-impl Sight {
-    /// How long the lease has been as it was found at `now`.
+impl ObservedLease {
+    /// How long the lease has been unchanged at `now`.
     pub(super) fn unchanged(&mut self, found: Option<&Lease>, now: Instant) -> Duration {
         let spec = found.and_then(|lease| lease.spec.clone());
         match &self.last {
@@ -39,23 +39,23 @@ impl Sight {
     }
 }
 
-/// What `identity` may do with a lease that has been as it was found for so long.
-pub(super) fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration) -> Step {
+/// Chooses the action of `identity` on a lease that has not changed for `unchanged`.
+pub(super) fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration) -> LeaseAction {
     let Some(spec) = found.map(|lease| lease.spec.clone().unwrap_or_default()) else {
-        return Step::Create;
+        return LeaseAction::Create;
     };
     let holder = spec.holder_identity.unwrap_or_default();
     let seconds = u64::try_from(spec.lease_duration_seconds.unwrap_or_default());
     let holds = Duration::from_secs(seconds.unwrap_or_default());
     if holder.is_empty() || holder == identity || unchanged >= holds {
-        Step::Replace
+        LeaseAction::Replace
     } else {
-        Step::Wait
+        LeaseAction::Wait
     }
 }
 
-/// The lease held by `identity` from now on. It keeps the version that was read, so that of two
-/// processes that take it at once, one is refused.
+/// The lease with `identity` as its holder. Keeps the resource version, so that only one of two
+/// concurrent updates succeeds.
 pub(super) fn renewed(
     found: Option<Lease>,
     name: &str,
@@ -100,32 +100,32 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_is_taken_when_nobody_holds_it() {
-        assert_eq!(decide(None, "a", Duration::ZERO), Step::Create);
+    fn acquires_free_lease() {
+        assert_eq!(decide(None, "a", Duration::ZERO), LeaseAction::Create);
         let held = renewed(None, "lease", "a", 15, at(0));
-        assert_eq!(decide(Some(&held), "a", Duration::ZERO), Step::Replace);
-        assert_eq!(decide(Some(&held), "b", Duration::ZERO), Step::Wait);
+        assert_eq!(decide(Some(&held), "a", Duration::ZERO), LeaseAction::Replace);
+        assert_eq!(decide(Some(&held), "b", Duration::ZERO), LeaseAction::Wait);
         let free = released(held, "a").unwrap();
-        assert_eq!(decide(Some(&free), "b", Duration::ZERO), Step::Replace);
+        assert_eq!(decide(Some(&free), "b", Duration::ZERO), LeaseAction::Replace);
     }
 
     #[test]
-    fn a_lease_runs_out_when_this_process_has_seen_no_renewal() {
-        let begun = Instant::now();
-        let mut sight = Sight::default();
+    fn lease_expires_by_local_clock() {
+        let start = Instant::now();
+        let mut observed = ObservedLease::default();
         let mut step = |held: &Lease, second: u64| {
-            let unchanged = sight.unchanged(Some(held), begun + Duration::from_secs(second));
+            let unchanged = observed.unchanged(Some(held), start + Duration::from_secs(second));
             decide(Some(held), "b", unchanged)
         };
         // The holder's clock is an hour behind, or ahead.
         for (renewal, seen) in [(-3_600, 0), (3_600, 100)] {
             let held = renewed(None, "lease", "a", 15, at(renewal));
-            assert_eq!(step(&held, seen), Step::Wait);
-            assert_eq!(step(&held, seen + 14), Step::Wait);
+            assert_eq!(step(&held, seen), LeaseAction::Wait);
+            assert_eq!(step(&held, seen + 14), LeaseAction::Wait);
             let again = renewed(Some(held), "lease", "a", 15, at(renewal + 14));
-            assert_eq!(step(&again, seen + 15), Step::Wait);
-            assert_eq!(step(&again, seen + 29), Step::Wait);
-            assert_eq!(step(&again, seen + 30), Step::Replace);
+            assert_eq!(step(&again, seen + 15), LeaseAction::Wait);
+            assert_eq!(step(&again, seen + 29), LeaseAction::Wait);
+            assert_eq!(step(&again, seen + 30), LeaseAction::Replace);
         }
     }
 

@@ -48,12 +48,13 @@ pub(crate) enum ChainError {
     Constraints,
 }
 
-/// Verifies `chain`, which starts with the server's certificate, against the `trusted` CAs.
-/// Without CAs only the key usage is checked: clients then use their own roots, which are unknown
-/// here. The caller checks the host names and the validity period of the first certificate.
+/// Verifies `chain`, which starts with the server's certificate, against the `trusted` CAs. Without
+/// CAs only the key usage is checked: clients then use their own roots, which are unknown here. The
+/// caller checks the host names and the validity period of the first certificate.
 ///
 /// # Errors
-/// Why clients would reject the chain.
+///
+/// Fails if clients would reject the chain.
 pub(crate) fn verify_server(
     chain: &[CertificateDer<'_>],
     trusted: &[CertificateDer<'_>],

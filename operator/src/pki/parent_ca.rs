@@ -1,8 +1,8 @@
-//! An authority of somebody else that vouches for those of the operator.
+//! A user-provided CA that cross-signs the operator's CAs.
 //!
-//! It signs a second certificate for the name and the key of each (a cross-certificate). So all
-//! that they signed and will sign leads to it, too. Whoever trusts the operator's authorities goes
-//! on as before. Nodes trust no others, so this one cannot vouch for a node.
+//! Every certificate that the operator has issued or will issue then also chains to the parent CA.
+//! Clients that trust the operator's CAs are unaffected. Nodes trust only the operator's CAs, so
+//! the parent cannot issue node certificates.
 
 use std::collections::BTreeSet;
 
@@ -13,50 +13,53 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::certificate::X509Certificate;
 
 use super::{
-    Authorities, Authority, Error, Identity, Outline, authority_params, blocks, first, limit,
-    outline, read,
+    Authorities, Authority, Error, Identity, Outline, blocks, ca_params, first, limit, outline,
+    read,
 };
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
-/// How long its certificates may be, in bytes. Each handshake has them, and each KafkaUser's Secret
-/// several times.
+/// Maximum size of the parent's chain, in bytes. The chain is sent in every handshake and stored
+/// several times in each KafkaUser's Secret.
 const CERTIFICATES_MAX: usize = 16 * 1024;
 
-/// An authority of somebody else, with its key.
+/// A user-provided CA with its key.
 #[derive(Clone, Debug)]
 pub(crate) struct Parent {
-    /// Its certificate, and those that lead further up.
+    /// The CA certificate and its chain.
     certificates: String,
     key: Secret,
     ends: i64,
 }
 
-/// Why an authority cannot vouch for others, as the end of a sentence about its Secret.
+/// The reason that a CA cannot cross-sign. Messages complete a sentence about its Secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Unfit {
-    /// Clients would refuse what the others sign.
+    /// The CA may not sign intermediate CAs.
     #[error(
-        "has a tls.crt that may not vouch for other authorities: make it with isCA: true, and \
-         without a path length of 0"
+        "has a tls.crt that cannot sign intermediate CAs: issue it with isCA: true and without a \
+         path length of 0"
     )]
     Last,
-    /// The library cannot sign in its name.
+    /// rcgen does not support the CA's key type or subject.
     #[error(
-        "has an authority with a rare kind of key, or whose subject has several values of a kind, \
-         such as two DC or OU: make one with an RSA or ECDSA key and a simpler subject"
+        "has a CA with an unsupported key type or a repeated subject attribute, such as two DC \
+         or OU: use a CA with an RSA or ECDSA key and a simpler subject"
     )]
     Unusual,
-    /// There would be too much in each handshake.
-    #[error("has more than 16 KiB of certificates in tls.crt: leave out those that clients have")]
+    /// The chain is too large to send in every handshake.
+    #[error(
+        "has more than 16 KiB of certificates in tls.crt: omit those that clients already trust"
+    )]
     Long,
 }
 
 impl Parent {
-    /// An authority by its certificate, which others may follow that lead further up, and its key.
+    /// Loads a CA from its certificate chain and key.
     ///
     /// # Errors
-    /// It cannot vouch for others.
+    ///
+    /// Fails if the CA cannot cross-sign.
     pub(crate) fn new(certificates: &str, key: &str) -> Result<Self, Unfit> {
         let certificate = |block: &String| Some(format!("{BEGIN}{}", block.split_once(BEGIN)?.1));
         let certificates: String = blocks(certificates).iter().filter_map(certificate).collect();
@@ -65,7 +68,7 @@ impl Parent {
         }
         let own = first(&certificates, |own| {
             let ends = own.validity().not_after.timestamp();
-            may_vouch(own).then(|| (ends, has_simple_subject(own)))
+            can_sign_cas(own).then(|| (ends, has_simple_subject(own)))
         });
         let (ends, is_simple) = own.ok_or(Unfit::Last)?;
         let parent = Self { certificates, key: Secret::new(key), ends };
@@ -79,57 +82,57 @@ impl Parent {
         Ok(Issuer::from_ca_cert_der(&own, KeyPair::try_from(&key)?)?)
     }
 
-    /// A second certificate for the name and the key of an authority.
-    fn certify(&self, authority: &Authority, now: i64) -> Result<String, Error> {
-        let mut params = authority_params(&authority.facts.subject)?;
-        // By default it would follow from the key, and no two certificates may share it.
+    /// Issues a cross-certificate for the subject and key of `ca`.
+    fn cross_sign(&self, ca: &Authority, now: i64) -> Result<String, Error> {
+        let mut params = ca_params(&ca.fields.subject)?;
+        // The default serial number is derived from the key, but must be unique per certificate.
         params.serial_number = Some(SerialNumber::from(rand::random::<u64>()));
         params.use_authority_key_identifier_extension = true;
-        limit(&mut params, now, authority.facts.ends.min(self.ends));
-        let key = first(&authority.certificate, |it| Some(it.public_key().raw.to_vec()));
+        limit(&mut params, now, ca.fields.ends.min(self.ends));
+        let key = first(&ca.certificate, |it| Some(it.public_key().raw.to_vec()));
         let key = SubjectPublicKeyInfo::from_der(&key.ok_or(Error::Malformed)?)?;
         Ok(params.signed_by(&key, &self.issuer()?)?.pem())
     }
 }
 
 impl Authorities {
-    /// Takes over what [`Authorities::chains`] wrote.
+    /// Restores the output of [`Authorities::chains`].
     #[must_use]
     pub(crate) fn with_chains(mut self, text: &str) -> Self {
         let mut last = None;
         for block in blocks(text) {
             let key = first(&block, |it| Some(it.public_key().subject_public_key.data.to_vec()));
-            let found = self.all.iter().position(|it| Some(&it.facts.public_key) == key.as_ref());
+            let found = self.all.iter().position(|it| Some(&it.fields.public_key) == key.as_ref());
             last = found.or(last);
-            if let Some(authority) = last.and_then(|at| self.all.get_mut(at)) {
-                authority.chain.push_str(&block);
+            if let Some(ca) = last.and_then(|at| self.all.get_mut(at)) {
+                ca.chain.push_str(&block);
             }
         }
         self
     }
 
-    /// What leads from these to an authority of somebody else; empty if there is none.
+    /// The chains to the parent CA; empty without a parent.
     #[must_use]
     pub(crate) fn chains(&self) -> String {
-        self.all.iter().map(|authority| authority.chain.as_str()).collect()
+        self.all.iter().map(|ca| ca.chain.as_str()).collect()
     }
 
-    /// Has an authority of somebody else vouch for these from now on, or none. Answers whether that
-    /// changed anything.
+    /// Sets or removes the parent CA. Returns whether anything changed.
     ///
     /// # Errors
-    /// The library refuses.
+    ///
+    /// Fails if cross-signing fails.
     pub(crate) fn follow(&mut self, parent: Option<&Parent>, now: i64) -> Result<bool, Error> {
         let mut has_changed = false;
-        for authority in &mut self.all {
-            let chain = authority.chain.as_str();
+        for ca in &mut self.all {
+            let chain = ca.chain.as_str();
             let is_as_before = parent.map_or(chain.is_empty(), |parent| {
                 let own = chain.strip_suffix(parent.certificates.as_str());
                 own.is_some_and(|own| blocks(own).len() == 1)
             });
             if !is_as_before {
-                authority.chain = match parent {
-                    Some(parent) => parent.certify(authority, now)? + &parent.certificates,
+                ca.chain = match parent {
+                    Some(parent) => parent.cross_sign(ca, now)? + &parent.certificates,
                     None => String::new(),
                 };
                 has_changed = true;
@@ -138,28 +141,28 @@ impl Authorities {
         Ok(has_changed)
     }
 
-    /// A certificate that one of these signed, with what leads to an authority of somebody else.
+    /// Appends the chain to the parent CA to a certificate issued by these CAs.
     #[must_use]
     pub(crate) fn complete(&self, own: Identity) -> Identity {
         let Some(certificate) = blocks(&own.certificate).into_iter().next() else { return own };
-        let issuer = read(&certificate).map(|facts| facts.issuer);
-        let authority = self.all.iter().find(|it| Some(&it.facts.subject) == issuer.as_ref());
-        let chain = authority.map_or("", |authority| authority.chain.as_str());
+        let issuer = read(&certificate).map(|fields| fields.issuer);
+        let ca = self.all.iter().find(|it| Some(&it.fields.subject) == issuer.as_ref());
+        let chain = ca.map_or("", |ca| ca.chain.as_str());
         Identity { certificate: certificate + chain, key: own.key }
     }
 }
 
 impl Identity {
-    /// The authority of somebody else to which the certificate leads, if there is one.
+    /// The parent CA in the certificate's chain, if any.
     #[must_use]
     pub(crate) fn parent(&self) -> Option<Outline> {
-        // After its own certificate and that of the operator's authority.
+        // Skip the leaf and the cross-certificate.
         outline(&blocks(&self.certificate).into_iter().nth(2)?)
     }
 }
 
-/// Whether an authority may vouch for others, which sign in turn.
-fn may_vouch(certificate: &X509Certificate<'_>) -> bool {
+/// Whether the certificate may sign intermediate CAs.
+fn can_sign_cas(certificate: &X509Certificate<'_>) -> bool {
     let constraints = certificate.basic_constraints().ok().flatten();
     let usage = certificate.key_usage();
     constraints.is_some_and(|it| it.value.ca && it.value.path_len_constraint != Some(0))

@@ -1,10 +1,9 @@
-//! The replacement of authorities before their time: because somebody asks for it, for example
-//! after a theft, or because their keys are lost.
+//! Early CA rotation, on request (for example after a key compromise) or because the keys are lost.
 //!
-//! First everybody learns to trust the new ones. Then these sign, and what the old ones signed is
-//! replaced. At last nobody trusts the old ones any more. Clients may read their Secret only when
-//! they start, and nodes may be cut off for a day, so each step leaves them time. That counts from
-//! the moment when the operator took the step: one that was away skips nothing.
+//! The new CAs are distributed first. Then they start signing and certificates are reissued.
+//! Finally the old CAs are removed. Each phase has a waiting period, because clients may read their
+//! Secret only at startup and nodes may be partitioned for a day. The period starts when the
+//! operator enters the phase, so operator downtime skips nothing.
 
 use std::fmt;
 
@@ -12,35 +11,35 @@ use jiff::Timestamp;
 
 use super::{Authorities, Authority, DAY, Takeover};
 
-/// The text by which people ask for a replacement.
-const ASKED: &str = "true";
-/// What is between a step and its time in the text of a replacement.
+/// The annotation value that requests a rotation.
+const REQUESTED: &str = "true";
+/// Separates the phase from its start time in the annotation.
 const SINCE: &str = " since ";
-/// How long nodes that run may take to read whom to trust: kubelets write the files within a minute
-/// or so.
-const READ: i64 = 2 * 60;
+/// Time for running nodes to load a new trust bundle. The kubelet updates the files in about a
+/// minute.
+const PROPAGATION_DELAY: i64 = 2 * 60;
 
-/// How far the new authorities of a cluster are. Its text is for people, too.
+/// The state of a CA rotation, stored as human-readable text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Replacement {
-    step: Step,
-    /// When the operator took this step.
+    phase: RotationPhase,
+    /// The start of the current phase.
     since: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
-    /// Nodes and clients are given the new authorities to trust.
+enum RotationPhase {
+    /// The new CAs are distributed to nodes and clients.
     Trusted,
-    /// One of them signs for clients: it is the brokers that have to trust that one.
+    /// The new clients CA signs, so brokers must trust it.
     ForClients,
-    /// The other one signs for nodes, too: clients have to trust it.
+    /// The new nodes CA also signs, so clients must trust it.
     ForNodes,
-    /// The old ones are not trusted any more.
+    /// The old CAs are no longer trusted.
     Done,
 }
 
-impl Step {
+impl RotationPhase {
     const ALL: [Self; 4] = [Self::Trusted, Self::ForClients, Self::ForNodes, Self::Done];
 
     fn name(self) -> &'static str {
@@ -52,11 +51,11 @@ impl Step {
         }
     }
 
-    /// What follows, and after how long.
+    /// The next phase and the delay before it.
     fn next(self) -> Option<(Self, i64)> {
         match self {
             Self::Trusted => Some((Self::ForClients, 2 * DAY)),
-            // Clients that start again in this time find all that is new in their Secret.
+            // Clients that restart in this period load both the new CA and their new certificate.
             Self::ForClients => Some((Self::ForNodes, 12 * DAY)),
             Self::ForNodes => Some((Self::Done, 7 * DAY)),
             Self::Done => None,
@@ -65,88 +64,93 @@ impl Step {
 }
 
 impl Replacement {
-    /// Whether people ask for a replacement by this text.
+    /// Whether the annotation requests a rotation.
     #[must_use]
-    pub(crate) fn is_asked(said: &str) -> bool {
-        said == ASKED
+    pub(crate) fn is_asked(annotation: &str) -> bool {
+        annotation == REQUESTED
     }
 
-    /// Reads the text of a replacement.
+    /// Parses the stored state.
     #[must_use]
-    pub(crate) fn parse(said: &str) -> Option<Self> {
-        let (name, since) = said.split_once(SINCE)?;
-        let step = Step::ALL.into_iter().find(|step| step.name() == name)?;
-        Some(Self { step, since: since.parse::<Timestamp>().ok()?.as_second() })
+    pub(crate) fn parse(annotation: &str) -> Option<Self> {
+        let (name, since) = annotation.split_once(SINCE)?;
+        let phase = RotationPhase::ALL.into_iter().find(|phase| phase.name() == name)?;
+        Some(Self { phase, since: since.parse::<Timestamp>().ok()?.as_second() })
     }
 
-    /// Whether there are steps left.
+    /// Whether the rotation is in progress.
     #[must_use]
     pub(crate) fn goes_on(self) -> bool {
-        self.step != Step::Done
+        self.phase != RotationPhase::Done
     }
 
-    /// Whether the nodes are to have a certificate of the new authority.
+    /// Whether the new CA must issue the node certificate.
     #[must_use]
     pub(crate) fn signs_for_nodes(self) -> bool {
-        self.step == Step::ForNodes
+        self.phase == RotationPhase::ForNodes
     }
 
-    /// Begins a replacement by the newest authorities, or takes its next step, if it is time.
-    /// `said` is the text of the last step, or that of people who ask for it.
-    /// `is_distributed` is whether the nodes have been given all authorities that there are, and
-    /// the certificate that this step is for.
+    /// Starts a rotation to the newest CAs, or enters the next phase when due. `annotation` is the
+    /// stored state or a rotation request. `is_distributed` is whether the nodes have received all
+    /// CAs and the certificate for the current phase.
     pub(crate) fn advance(
-        said: Option<&str>,
+        annotation: Option<&str>,
         is_distributed: bool,
         [nodes, clients]: [&mut Authorities; 2],
         now: i64,
     ) -> Option<Self> {
-        let before = said.and_then(Self::parse);
-        let going_on = before.filter(|it| it.goes_on());
-        let is_due = said.is_some_and(Self::is_asked)
+        let before = annotation.and_then(Self::parse);
+        let in_progress = before.filter(|it| it.goes_on());
+        let is_due = annotation.is_some_and(Self::is_asked)
             || has_lost_keys(nodes, now)
             || has_lost_keys(clients, now);
-        let after = match going_on {
-            Some(it) if is_distributed && leads_on(nodes) && leads_on(clients) => {
+        let after = match in_progress {
+            Some(it)
+                if is_distributed && keeps_parent_chain(nodes) && keeps_parent_chain(clients) =>
+            {
                 Some(it.next(now))
             }
             Some(it) => Some(it),
-            None if is_due => Some(Self { step: Step::Trusted, since: now }),
+            None if is_due => Some(Self { phase: RotationPhase::Trusted, since: now }),
             None => before,
         };
-        let ends = going_on.is_some() && after.is_some_and(|it| it.step == Step::Done);
-        for (authorities, signs) in [(nodes, Step::ForNodes), (clients, Step::ForClients)] {
+        let ends = in_progress.is_some() && after.is_some_and(|it| it.phase == RotationPhase::Done);
+        for (cas, signs) in [(nodes, RotationPhase::ForNodes), (clients, RotationPhase::ForClients)]
+        {
             if ends {
-                let newest = authorities.newest();
-                authorities.all = authorities.all.split_off(newest);
+                let newest = cas.newest();
+                cas.all = cas.all.split_off(newest);
             }
-            authorities.takeover = after.and_then(|it| it.takeover(signs));
+            cas.takeover = after.and_then(|it| it.takeover(signs));
         }
         after
     }
 
     fn next(self, now: i64) -> Self {
-        match self.step.next() {
-            Some((step, pause)) if now - self.since >= pause => Self { step, since: now },
+        match self.phase.next() {
+            Some((phase, pause)) if now - self.since >= pause => Self { phase, since: now },
             _ => self,
         }
     }
 
-    /// How far an authority is that signs from this step on.
-    fn takeover(self, signs: Step) -> Option<Takeover> {
+    /// The state of a CA that starts signing in phase `signs`.
+    fn takeover(self, signs: RotationPhase) -> Option<Takeover> {
         let signs_at = self.reaches(signs);
-        match self.step {
-            Step::Done => None,
-            step if step >= signs => Some(Takeover::Complete),
-            Step::Trusted => Some(Takeover::Begun { known_at: self.since + READ, signs_at }),
+        match self.phase {
+            RotationPhase::Done => None,
+            phase if phase >= signs => Some(Takeover::Complete),
+            RotationPhase::Trusted => {
+                Some(Takeover::Begun { known_at: self.since + PROPAGATION_DELAY, signs_at })
+            }
             _ => Some(Takeover::Begun { known_at: self.since, signs_at }),
         }
     }
 
-    /// When it comes to a later step, if nothing holds it up.
-    fn reaches(self, later: Step) -> i64 {
-        let between = Step::ALL.into_iter().filter(|step| (self.step..later).contains(step));
-        let pauses = between.filter_map(Step::next).map(|(_, pause)| pause);
+    /// The earliest start of phase `later`.
+    fn reaches(self, later: RotationPhase) -> i64 {
+        let between =
+            RotationPhase::ALL.into_iter().filter(|phase| (self.phase..later).contains(phase));
+        let pauses = between.filter_map(RotationPhase::next).map(|(_, pause)| pause);
         self.since + pauses.sum::<i64>()
     }
 }
@@ -154,24 +158,24 @@ impl Replacement {
 impl fmt::Display for Replacement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since = Timestamp::from_second(self.since).unwrap_or_default();
-        write!(f, "{}{SINCE}{since}", self.step.name())
+        write!(f, "{}{SINCE}{since}", self.phase.name())
     }
 }
 
-/// Whether the newest authority has just been made because no other has its key any more. If that
-/// was long ago, nobody expects a replacement.
-fn has_lost_keys(authorities: &Authorities, now: i64) -> bool {
-    let [others @ .., newest] = authorities.all.as_slice() else { return false };
-    // It begins at midnight of the day before it was made.
-    let is_new = now - newest.facts.begins < 2 * DAY;
-    is_new && !others.is_empty() && others.iter().all(|authority| authority.key.is_none())
+/// Whether the newest CA was just created because all others lost their keys. An old loss must not
+/// trigger an unexpected rotation.
+fn has_lost_keys(cas: &Authorities, now: i64) -> bool {
+    let [others @ .., newest] = cas.all.as_slice() else { return false };
+    // Validity starts at midnight on the day before creation.
+    let is_new = now - newest.fields.begins < 2 * DAY;
+    is_new && !others.is_empty() && others.iter().all(|ca| ca.key.is_none())
 }
 
-/// Whether the newest authority leads to one of somebody else, if older ones do. It may not yet,
-/// because that one cannot be used: clients that trust no other would refuse what the newest signs.
-fn leads_on(authorities: &Authorities) -> bool {
-    let leads = |authority: &Authority| !authority.chain.is_empty();
-    authorities.all.last().is_some_and(leads) || !authorities.all.iter().any(leads)
+/// Whether the newest CA is cross-signed, or no CA is. If the parent CA is unusable the rotation
+/// must wait, or clients that trust only the parent would reject new certificates.
+fn keeps_parent_chain(cas: &Authorities) -> bool {
+    let has_chain = |ca: &Authority| !ca.chain.is_empty();
+    cas.all.last().is_some_and(has_chain) || !cas.all.iter().any(has_chain)
 }
 
 #[cfg(test)]

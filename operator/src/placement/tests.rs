@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::{Brokers, EligibleBrokers, added, settle};
 use crate::kafka::{Assignment, Partition};
 
-/// Anywhere.
+/// Changes the replication factor without placement constraints.
 fn resize(partitions: &[Partition], wanted: usize, brokers: &Brokers) -> Option<Assignment> {
     settle(partitions, wanted, &EligibleBrokers::new(brokers, None, &BTreeSet::new()))
 }
@@ -43,7 +43,7 @@ fn new_replicas_go_to_racks_and_brokers_that_have_fewest() {
 }
 
 #[test]
-fn partitions_that_have_the_number_are_left_alone() {
+fn keeps_partitions_with_desired_replica_count() {
     let before = partitions(&[&[0, 1, 2], &[1, 2], &[2, 0, 1]]);
     let after = resize(&before, 3, &six()).unwrap();
     assert_eq!(after.keys().copied().collect::<Vec<_>>(), [1]);
@@ -98,11 +98,11 @@ fn replicas_elsewhere_are_replaced_and_leaders_stay_spread() {
         leaders.insert(replicas[0]);
     }
     assert_eq!((after.len(), leaders.len()), (4, 3), "{after:?}");
-    assert_eq!(after[&3][0], 3, "who is in its place stays where it is");
+    assert_eq!(after[&3][0], 3, "an eligible leader is kept");
 }
 
 #[test]
-fn replicas_elsewhere_go_first_when_there_are_to_be_fewer() {
+fn removes_ineligible_replicas_first() {
     assert_eq!(settle(&partitions(&[&[0, 4, 5]]), 2, &half(&six())).unwrap()[&0], [4, 5]);
 }
 
@@ -112,7 +112,7 @@ fn a_member_that_does_not_serve_keeps_its_replicas() {
     brokers.remove(&4);
     let before = partitions(&[&[3, 4]]);
     assert!(settle(&before, 2, &half(&brokers)).unwrap().is_empty());
-    // In a rack of which nobody can say whether it is one of those asked for.
+    // The offline broker's rack is unknown.
     let rack = BTreeSet::from(["zone-0".to_owned()]);
     let eligible = EligibleBrokers::new(&brokers, Some((3..6).collect()), &rack);
     assert!(settle(&before, 2, &eligible).unwrap().is_empty());
@@ -120,7 +120,7 @@ fn a_member_that_does_not_serve_keeps_its_replicas() {
 }
 
 #[test]
-fn a_broker_that_does_not_know_its_rack_keeps_its_replicas_and_gets_no_more() {
+fn broker_with_unknown_rack_keeps_replicas_but_gets_none() {
     let mut brokers = six();
     brokers.insert(3, None);
     let racks = BTreeSet::from(["zone-0".to_owned(), "zone-1".to_owned()]);
@@ -130,7 +130,7 @@ fn a_broker_that_does_not_know_its_rack_keeps_its_replicas_and_gets_no_more() {
 }
 
 #[test]
-fn new_partitions_spread_leaders_and_racks_and_join_those_that_are_there() {
+fn new_partitions_balance_with_existing_ones() {
     let before = partitions(&[&[3, 4], &[4, 5]]);
     let new = added(&before, 4, 2, &half(&six())).unwrap();
     let leaders: Vec<i32> = new.iter().map(|replicas| replicas[0]).collect();

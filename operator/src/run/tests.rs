@@ -16,52 +16,52 @@ use crate::cli::{Cli, Command};
 /// How long Kubernetes waits after SIGTERM: `terminationGracePeriodSeconds` of the chart.
 const GRACE: Duration = Duration::from_secs(20);
 
-/// What an API server does with requests.
+/// The behavior of the fake API server.
 #[derive(Clone, Copy, Debug, Default)]
-enum Mood {
+enum Behavior {
     #[default]
-    Answers,
+    Responds,
     Hangs,
-    Refuses(u16),
+    Rejects(u16),
 }
 
-/// An API server with a lease, and without resources. No socket is between it and its client, so a
-/// paused clock stands still while it answers.
+/// A fake API server with a lease and no resources. It uses no socket, so a paused clock does not
+/// advance during a request.
 #[derive(Clone, Default)]
 struct Server {
-    mood: Arc<Mutex<Mood>>,
+    behavior: Arc<Mutex<Behavior>>,
     lease: Arc<Mutex<Option<Value>>>,
-    asked: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
     fn client(&self) -> Client {
         let server = self.clone();
-        let answer = move |request: Request<Body>| server.clone().answer(request);
-        Client::new(service_fn(answer), "kafka")
+        let respond = move |request: Request<Body>| server.clone().respond(request);
+        Client::new(service_fn(respond), "kafka")
     }
 
-    async fn answer(self, request: Request<Body>) -> Result<Response<Body>, Infallible> {
+    async fn respond(self, request: Request<Body>) -> Result<Response<Body>, Infallible> {
         let (head, body) = request.into_parts();
         let body = body.collect_bytes().await.unwrap();
-        self.asked.lock().unwrap().push(head.uri.path().to_owned());
-        let mood = *self.mood.lock().unwrap();
+        self.requests.lock().unwrap().push(head.uri.path().to_owned());
+        let behavior = *self.behavior.lock().unwrap();
         let is_watch = head.uri.query().is_some_and(|query| query.contains("watch=true"));
-        let found = match mood {
-            Mood::Hangs => pending().await,
-            Mood::Refuses(code) => Err(code),
-            Mood::Answers if is_watch => {
+        let found = match behavior {
+            Behavior::Hangs => pending().await,
+            Behavior::Rejects(code) => Err(code),
+            Behavior::Responds if is_watch => {
                 sleep(Duration::from_secs(1)).await;
                 return Ok(Response::new(Body::empty()));
             }
-            Mood::Answers if head.uri.path().contains("/leases") => {
+            Behavior::Responds if head.uri.path().contains("/leases") => {
                 let mut lease = self.lease.lock().unwrap();
                 if head.method != Method::GET {
                     *lease = Some(serde_json::from_slice(&body).unwrap());
                 }
                 lease.clone().ok_or(404)
             }
-            Mood::Answers => Ok(json!({"metadata": {"resourceVersion": "1"}, "items": []})),
+            Behavior::Responds => Ok(json!({"metadata": {"resourceVersion": "1"}, "items": []})),
         };
         let (code, reply) = match found {
             Ok(found) => (200, found),
@@ -73,13 +73,13 @@ impl Server {
         Ok(response)
     }
 
-    fn set(&self, mood: Mood) {
-        *self.mood.lock().unwrap() = mood;
+    fn set(&self, behavior: Behavior) {
+        *self.behavior.lock().unwrap() = behavior;
     }
 
-    /// The paths that were asked for since the last call.
-    fn asked(&self) -> Vec<String> {
-        take(&mut *self.asked.lock().unwrap())
+    /// The paths requested since the last call.
+    fn requests(&self) -> Vec<String> {
+        take(&mut *self.requests.lock().unwrap())
     }
 
     fn holder(&self) -> Value {
@@ -87,7 +87,7 @@ impl Server {
         lease.as_ref().map_or(Value::Null, |lease| lease["spec"]["holderIdentity"].clone())
     }
 
-    /// Runs an operator, which is asked to end after `script`, and has to do so in time.
+    /// Runs an operator during `script`, then asserts that it shuts down within the grace period.
     async fn operate(&self, script: impl AsyncFnOnce(&Metrics, &AtomicBool)) -> Result<(), Error> {
         let arguments = ["barnabas-operator", "run", "--identity=a", "--lease-namespace=kafka"];
         let Command::Run(options) = Cli::parse_from(arguments).command else { panic!() };
@@ -95,15 +95,15 @@ impl Server {
         let (end, ended) = oneshot::channel::<()>();
         let stop = ended.map(drop).boxed().shared();
         let client = self.client();
-        let played = async {
+        let scripted = async {
             script(&metrics, &ready).await;
             drop(end);
             Instant::now()
         };
         let operator = operate(&client, &options, &metrics, &ready, &stop);
-        let (outcome, stopped_at) = tokio::join!(operator, played);
+        let (outcome, stopped_at) = tokio::join!(operator, scripted);
         let took = stopped_at.elapsed();
-        assert!(took < GRACE, "it takes {took:?}: Kubernetes kills it");
+        assert!(took < GRACE, "shutdown took {took:?}, longer than the grace period");
         outcome
     }
 }
@@ -113,23 +113,26 @@ async fn seconds(count: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_operator_that_lost_its_lease_stops_all_work_until_it_holds_it_again() {
-    for outage in [Mood::Hangs, Mood::Refuses(503)] {
+async fn stops_controllers_until_lease_is_reacquired() {
+    for outage in [Behavior::Hangs, Behavior::Rejects(503)] {
         let server = Server::default();
         let outages = async |metrics: &Metrics, _: &AtomicBool| {
             for _ in 0..2 {
-                server.set(Mood::Answers);
+                server.set(Behavior::Responds);
                 seconds(5).await;
                 assert_eq!(metrics.leader.get(), 1);
-                assert!(server.asked().iter().any(|path| path.ends_with("/kafkatopics")));
+                assert!(server.requests().iter().any(|path| path.ends_with("/kafkatopics")));
                 server.set(outage);
                 seconds(11).await;
                 assert_eq!(metrics.leader.get(), 0);
-                server.asked();
+                server.requests();
                 seconds(60).await;
-                let asked = server.asked();
+                let requests = server.requests();
                 let is_lease = |path: &String| path.contains("/leases");
-                assert!(!asked.is_empty() && asked.iter().all(is_lease), "{outage:?}: {asked:?}");
+                assert!(
+                    !requests.is_empty() && requests.iter().all(is_lease),
+                    "{outage:?}: {requests:?}"
+                );
             }
         };
         server.operate(outages).await.unwrap();
@@ -137,14 +140,14 @@ async fn an_operator_that_lost_its_lease_stops_all_work_until_it_holds_it_again(
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_api_server_that_is_away_at_the_start_is_waited_for() {
-    for outage in [Mood::Hangs, Mood::Refuses(503)] {
+async fn waits_for_api_server_at_startup() {
+    for outage in [Behavior::Hangs, Behavior::Rejects(503)] {
         let server = Server::default();
         server.set(outage);
         let start = async |metrics: &Metrics, ready: &AtomicBool| {
             seconds(300).await;
             assert!(!ready.load(Ordering::Relaxed));
-            server.set(Mood::Answers);
+            server.set(Behavior::Responds);
             seconds(15).await;
             assert!(ready.load(Ordering::Relaxed));
             assert_eq!(metrics.leader.get(), 1);
@@ -155,22 +158,22 @@ async fn an_api_server_that_is_away_at_the_start_is_waited_for() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_operator_whose_credentials_are_refused_ends() {
+async fn exits_if_credentials_are_rejected() {
     let server = Server::default();
-    server.set(Mood::Refuses(401));
+    server.set(Behavior::Rejects(401));
     let outcome = server.operate(async |_: &Metrics, _: &AtomicBool| seconds(5).await).await;
     assert!(matches!(outcome, Err(Error::Client(_))), "{outcome:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_operator_ends_when_it_is_asked_to_while_it_waits() {
+async fn shuts_down_while_waiting_for_lease() {
     let server = Server::default();
     let lease = json!({"metadata": {"name": "barnabas-operator"}, "spec": {
         "holderIdentity": "b", "leaseDurationSeconds": 15,
     }});
     *server.lease.lock().unwrap() = Some(lease);
-    for mood in [Mood::Answers, Mood::Hangs, Mood::Refuses(503)] {
-        server.set(mood);
+    for behavior in [Behavior::Responds, Behavior::Hangs, Behavior::Rejects(503)] {
+        server.set(behavior);
         let wait = async |metrics: &Metrics, _: &AtomicBool| {
             seconds(5).await;
             assert_eq!(metrics.leader.get(), 0);

@@ -1,4 +1,4 @@
-//! Watches KafkaTenants, and writes into their statuses how they stand and what is used.
+//! Watches KafkaTenants and reports their conditions and usage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
@@ -27,15 +27,16 @@ use crate::k8s::patch;
 use crate::k8s::watch::watch;
 use crate::key::Key;
 
-/// How often statuses are compared with what is used.
+/// Interval between status updates.
 const STATUS_EVERY: Duration = Duration::from_secs(5);
-/// Most namespaces of a cluster that are read only because a selector names them.
+/// Maximum number of namespaces per cluster that are read only because a selector names them.
 const NAMED_MAX: usize = 256;
 
-/// Keeps `tenants` up to date until `stop` is done.
+/// Keeps `tenants` up to date until `stop` completes.
 ///
 /// # Errors
-/// The watch ended, which it never does by itself.
+///
+/// Fails if the watch ends unexpectedly.
 pub(crate) async fn run(
     client: Client,
     namespaces: &[Option<String>],
@@ -55,7 +56,7 @@ pub(crate) async fn run(
                 Some((scope, Event::InitDone)) => {
                     unlisted.remove(&scope);
                     if unlisted.is_empty() {
-                        tenants.note_listed();
+                        tenants.mark_listed();
                     }
                 }
                 Some(_) => {}
@@ -73,7 +74,7 @@ async fn write_statuses(
     watched: &[Option<String>],
     namespaces: &mut Namespaces,
 ) {
-    // Before the KafkaClusters are known, nobody can say that one does not exist.
+    // A cluster cannot be reported missing before KafkaClusters are listed.
     let Some(clusters) = tenants.clusters() else { return };
     let all = tenants.store.state();
     let keys: BTreeSet<Key> = all.iter().map(|tenant| key_of(tenant)).collect();
@@ -86,7 +87,7 @@ async fn write_statuses(
         let (spec, used) = (&tenant.spec, tenants.used(&tenant));
         let namespace = tenant.namespace().unwrap_or_default();
         let cluster = clusters.get(&ObjectRef::new(&spec.cluster_ref.name).within(&namespace));
-        // Who has something exists.
+        // A namespace with usage must exist.
         let lacks_namespace =
             used.is_empty() && namespaces.lack(client, &spec.namespace_selector).await;
         let cluster = cluster.as_deref();
@@ -94,13 +95,13 @@ async fn write_statuses(
         let warnings = warnings.unwrap_or_default();
         let seen = Seen { cluster, watched, lacks_namespace, namespaces: used, warnings };
         let status = status(&tenant, seen, Timestamp::now());
-        if tenant.status.as_ref().is_some_and(|said| is_same(said, &status)) {
+        if tenant.status.as_ref().is_some_and(|current| is_same(current, &status)) {
             continue;
         }
         let api: Api<KafkaTenant> = Api::namespaced(client.clone(), &namespace);
         if let Err(error) = patch::status(&api, &*tenant, &status).await {
             let (name, error) = (tenant.name_any(), error_text(&error));
-            tracing::warn!(namespace, name, error, "status of a KafkaTenant not written");
+            tracing::warn!(namespace, name, error, "failed to update KafkaTenant status");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The warnings of the KafkaTenants of one cluster: pure.
+//! Computes the warnings of a cluster's KafkaTenants. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -14,12 +14,12 @@ use super::overlap::{filled_in, resolve};
 use super::warning::Warning;
 use crate::key::Key;
 
-/// Most examples in the message of a warning.
+/// Maximum number of examples in a warning message.
 const EXAMPLES_MAX: usize = 3;
 
 /// The causes of warnings, the most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Cause {
+enum WarningCause {
     AllNamespaces,
     NamespaceTaken,
     PrefixWithheld,
@@ -27,9 +27,9 @@ enum Cause {
     OwnerTopics,
 }
 
-impl Cause {
+impl WarningCause {
     /// The reason of the condition, and the next step.
-    fn words(self) -> (&'static str, &'static str) {
+    fn reason_and_advice(self) -> (&'static str, &'static str) {
         match self {
             Self::AllNamespaces => (
                 "AllNamespaces",
@@ -58,10 +58,10 @@ impl Cause {
 
 /// Examples by KafkaTenant and cause: the first few, and one more if there are more.
 #[derive(Default)]
-struct Findings(BTreeMap<(String, Cause), BTreeSet<String>>);
+struct Findings(BTreeMap<(String, WarningCause), BTreeSet<String>>);
 
 impl Findings {
-    fn add(&mut self, tenant: &KafkaTenant, cause: Cause, example: String) {
+    fn add(&mut self, tenant: &KafkaTenant, cause: WarningCause, example: String) {
         let examples = self.0.entry((tenant.name_any(), cause)).or_default();
         examples.insert(example);
         if examples.len() > EXAMPLES_MAX + 1 {
@@ -70,7 +70,7 @@ impl Findings {
     }
 }
 
-/// A prefix that is in force.
+/// An effective prefix.
 struct Prefix {
     scope: Scope,
     text: String,
@@ -110,7 +110,7 @@ pub(super) fn warnings(
     check_prefixes(&prefixes, owner_topics, &mut findings);
     let mut all: BTreeMap<String, Vec<Warning>> = BTreeMap::new();
     for ((tenant, cause), examples) in findings.0 {
-        let (reason, advice) = cause.words();
+        let (reason, advice) = cause.reason_and_advice();
         let more = if examples.len() > EXAMPLES_MAX { "; and more" } else { "" };
         let examples: Vec<String> = examples.into_iter().take(EXAMPLES_MAX).collect();
         let message = format!("{}{more}: {advice}", examples.join("; "));
@@ -129,12 +129,12 @@ fn check_selectors(
         let selector = &tenant.spec.namespace_selector;
         if selector.is_empty() {
             let example = "namespaceSelector is empty, so every namespace gets this grant";
-            findings.add(tenant, Cause::AllNamespaces, example.to_owned());
+            findings.add(tenant, WarningCause::AllNamespaces, example.to_owned());
         }
         let mut earlier = tenants.iter().take(index);
         if let Some(first) = earlier.find(|it| it.spec.namespace_selector.includes(selector)) {
             let example = format!("KafkaTenant {} selects all of its namespaces", first.name_any());
-            findings.add(tenant, Cause::NamespaceTaken, example);
+            findings.add(tenant, WarningCause::NamespaceTaken, example);
         }
     }
     for (namespace, facts) in directory.iter().filter(|(name, _)| **name != key.namespace) {
@@ -143,13 +143,14 @@ fn check_selectors(
             tenants.iter().filter(|it| it.spec.namespace_selector.selects(&facts.labels));
         let Some(first) = selecting.next() else { continue };
         for tenant in selecting {
-            let example = format!("namespace {namespace} goes to KafkaTenant {}", first.name_any());
-            findings.add(tenant, Cause::NamespaceTaken, example);
+            let example =
+                format!("namespace {namespace} is assigned to KafkaTenant {}", first.name_any());
+            findings.add(tenant, WarningCause::NamespaceTaken, example);
         }
     }
 }
 
-/// The prefixes that are in force, sorted. Those that are withheld become findings.
+/// The effective prefixes, sorted. Withheld prefixes become findings.
 fn prefixes(
     tenants: &[Arc<KafkaTenant>],
     key: &Key,
@@ -171,7 +172,7 @@ fn prefixes(
             if let Some(other) = grant.overlap(scope, &text) {
                 let example =
                     format!("namespace {namespace} does not get {text}, which overlaps {other}");
-                findings.add(&grant.tenant, Cause::PrefixWithheld, example);
+                findings.add(&grant.tenant, WarningCause::PrefixWithheld, example);
             } else {
                 let (tenant, namespace) = (Arc::clone(&grant.tenant), Some(namespace.clone()));
                 all.push(Prefix { scope, text, tenant, namespace });
@@ -190,10 +191,10 @@ fn check_prefixes(prefixes: &[Prefix], owner_topics: &BTreeSet<String>, findings
             later.take_while(|it| it.scope == wide.scope && it.text.starts_with(&wide.text));
         for narrow in within.filter(|narrow| !wide.has_holder_of(narrow)) {
             let example = format!("{} covers {}", wide.describe(), narrow.describe());
-            findings.add(&wide.tenant, Cause::PrefixOverlap, example.clone());
-            findings.add(&narrow.tenant, Cause::PrefixOverlap, example);
+            findings.add(&wide.tenant, WarningCause::PrefixOverlap, example.clone());
+            findings.add(&narrow.tenant, WarningCause::PrefixOverlap, example);
         }
-        // The owner wrote a prefix without `{namespace}` out, and knows what it covers.
+        // A literal prefix is the cluster owner's explicit choice.
         if wide.scope != Scope::Topics || wide.namespace.is_none() {
             continue;
         }
@@ -204,7 +205,7 @@ fn check_prefixes(prefixes: &[Prefix], owner_topics: &BTreeSet<String>, findings
                 "{} covers topic {topic}, whose KafkaTopic is in the namespace of the KafkaCluster",
                 wide.describe()
             );
-            findings.add(&wide.tenant, Cause::OwnerTopics, example);
+            findings.add(&wide.tenant, WarningCause::OwnerTopics, example);
         }
     }
 }
@@ -229,7 +230,7 @@ mod tests {
         lines
     }
 
-    fn assert_begin(found: &[String], expected: &[&str]) {
+    fn assert_starts_with(found: &[String], expected: &[&str]) {
         let begin = found.iter().zip(expected).all(|(line, start)| line.starts_with(start));
         assert!(begin && found.len() == expected.len(), "{found:#?}");
     }
@@ -243,38 +244,41 @@ mod tests {
     #[test]
     fn ordinary_tenants_have_no_warning() {
         let own = json!({"topicPrefixes": ["{namespace}.", "public.", "orders."]});
-        assert_begin(&found(&[own], &["shop", "shop-eu", "kafka"]), &[]);
+        assert_starts_with(&found(&[own], &["shop", "shop-eu", "kafka"]), &[]);
         let apart = [named(&["shop"], &["shop.", "{namespace}.x."]), named(&["b", "c"], &["b."])];
-        assert_begin(&found(&apart, &["shop", "b", "c"]), &[]);
+        assert_starts_with(&found(&apart, &["shop", "b", "c"]), &[]);
     }
 
     #[test]
     fn an_empty_selector_is_reported_and_so_is_the_tenant_that_it_shadows() {
         let all = json!({"namespaceSelector": {"matchLabels": null}});
         let expected = ["a AllNamespaces", "b NamespaceTaken: KafkaTenant a selects all"];
-        assert_begin(&found(&[all, json!({})], &[]), &expected);
+        assert_starts_with(&found(&[all, json!({})], &[]), &expected);
     }
 
     #[test]
-    fn a_tenant_names_a_few_of_the_namespaces_that_it_loses() {
+    fn warning_lists_some_shadowed_namespaces() {
         let names = ["n1", "n2", "n3", "n4", "n5"];
         let lines = found(&[named(&names, &["x."]), json!({})], &names);
-        assert_begin(&lines, &["b NamespaceTaken: namespace n1 goes to KafkaTenant a; "]);
-        assert!(lines[0].contains("n3 goes to KafkaTenant a; and more: "), "{lines:?}");
+        assert_starts_with(
+            &lines,
+            &["b NamespaceTaken: namespace n1 is assigned to KafkaTenant a; "],
+        );
+        assert!(lines[0].contains("n3 is assigned to KafkaTenant a; and more: "), "{lines:?}");
     }
 
     #[test]
     fn overlaps_are_reported() {
         let dlq = json!({"topicPrefixes": ["{namespace}.", "dlq.{namespace}."]});
         let expected = ["a PrefixWithheld: namespace dlq does not get dlq., which overlaps"];
-        assert_begin(&found(&[dlq], &["dlq", "shop"]), &expected);
+        assert_starts_with(&found(&[dlq], &["dlq", "shop"]), &expected);
         let specs = [named(&["audit"], &["shop."]), named(&["shop"], &["{namespace}."])];
         let expected = [
             "a PrefixOverlap: prefix shop. of KafkaTenant a covers prefix shop. of namespace shop",
             "b PrefixOverlap",
         ];
-        assert_begin(&found(&specs, &["audit", "shop"]), &expected);
+        assert_starts_with(&found(&specs, &["audit", "shop"]), &expected);
         let expected = ["a OwnerTopics: prefix orders. of namespace orders covers topic orders.v1"];
-        assert_begin(&found(&[json!({})], &["orders"]), &expected);
+        assert_starts_with(&found(&[json!({})], &["orders"]), &expected);
     }
 }

@@ -1,4 +1,4 @@
-//! What a KafkaTenant allows a namespace: pure.
+//! The access that a KafkaTenant grants a namespace. No I/O.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,25 +10,24 @@ use kube::ResourceExt;
 use crate::condition::Health;
 use crate::key::Key;
 
-/// A rule that a resource breaks.
+/// A violation of a tenant rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Broken {
-    /// Its name, which is the reason of the condition.
+    /// The rule's name, used as the condition reason.
     pub rule: &'static str,
-    /// What to do about it.
+    /// The cause and the next step.
     pub message: String,
 }
 
 impl Broken {
-    /// How a resource stands that breaks it.
+    /// The `Stalled` health of the violating resource.
     #[must_use]
     pub(crate) fn health(&self) -> Health {
         Health::stalled(self.rule, self.message.clone())
     }
 }
 
-/// What namespaces may have of a cluster: nothing, without a grant. Those that nothing is known of
-/// at the moment are not in it.
+/// Grants by namespace. `None` means no access; a missing entry means not known yet.
 pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
 /// The kinds of names that have prefixes of their own.
@@ -51,7 +50,7 @@ impl Scope {
     }
 }
 
-/// Whether a KafkaTenant is in force for a cluster.
+/// Whether a KafkaTenant applies to a cluster.
 #[must_use]
 pub(super) fn is_of(tenant: &KafkaTenant, key: &Key) -> bool {
     tenant.metadata.namespace.as_deref() == Some(key.namespace.as_str())
@@ -59,7 +58,7 @@ pub(super) fn is_of(tenant: &KafkaTenant, key: &Key) -> bool {
         && tenant.metadata.deletion_timestamp.is_none()
 }
 
-/// What a namespace may have of a cluster.
+/// A namespace's access to a cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Grant {
     /// The KafkaTenant.
@@ -71,7 +70,7 @@ pub(crate) struct Grant {
 }
 
 impl Grant {
-    /// What a KafkaTenant allows a namespace.
+    /// Resolves the tenant's prefixes for `namespace`.
     #[must_use]
     pub(crate) fn new(tenant: Arc<KafkaTenant>, namespace: &str) -> Self {
         let topic_prefixes = tenant.spec.topic_prefixes_of(namespace).collect();
@@ -79,7 +78,7 @@ impl Grant {
         Self { tenant, topic_prefixes, group_prefixes, withheld: BTreeMap::new() }
     }
 
-    /// What the KafkaTenants of a cluster allow a namespace with these labels.
+    /// The grant of the first KafkaTenant, by name, that selects these labels.
     #[must_use]
     pub(crate) fn find(
         tenants: &[Arc<KafkaTenant>],
@@ -94,8 +93,7 @@ impl Grant {
         Some(Self::new(Arc::clone(first), namespace))
     }
 
-    /// Removes a filled-in prefix that overlaps `other`. It stays if the spec also has it written
-    /// out.
+    /// Removes an expanded prefix that overlaps `other`, unless the spec also lists it literally.
     pub(super) fn withhold(&mut self, scope: Scope, prefix: &str, other: String) {
         if scope.prefixes(&self.tenant).iter().any(|text| text == prefix) {
             return;
@@ -108,31 +106,31 @@ impl Grant {
         self.withheld.insert((scope, prefix.to_owned()), other);
     }
 
-    /// What a prefix overlaps, if it is withheld.
+    /// Describes the overlap if the prefix is withheld.
     #[must_use]
     pub(super) fn overlap(&self, scope: Scope, prefix: &str) -> Option<&str> {
         self.withheld.get(&(scope, prefix.to_owned())).map(String::as_str)
     }
 
-    /// Whether the names of topics may begin so.
+    /// Whether a topic name or prefix is within the grant.
     #[must_use]
     pub(crate) fn has_topics(&self, name: &str) -> bool {
         self.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
-    /// The same for consumer groups and transactional ids.
+    /// Whether a group ID, transactional ID or prefix of either is within the grant.
     #[must_use]
     pub(crate) fn has_groups(&self, name: &str) -> bool {
         self.group_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
-    /// How topics have to begin, for people.
+    /// The topic prefixes, formatted for messages.
     #[must_use]
     pub(crate) fn topic_prefixes(&self) -> String {
         self.describe(Scope::Topics, &self.topic_prefixes)
     }
 
-    /// The same for consumer groups and transactional ids.
+    /// The group and transactional ID prefixes, formatted for messages.
     #[must_use]
     pub(crate) fn group_prefixes(&self) -> String {
         self.describe(Scope::Groups, &self.group_prefixes)
@@ -149,20 +147,20 @@ impl Grant {
         }
     }
 
-    /// Whether there are rules that only KafkaTopics keep to, and not topics that clients make.
+    /// Whether the tenant has rules that topics created directly by clients would bypass.
     #[must_use]
     pub(crate) fn has_rules_for_topics(&self) -> bool {
         self.tenant.spec.topic_configs.is_some() || self.has_limits_for_topics()
     }
 
-    /// Whether topics are counted.
+    /// Whether a topic, partition or storage limit is set.
     #[must_use]
     pub(crate) fn has_limits_for_topics(&self) -> bool {
         let limits = self.limits();
         [limits.topics, limits.partitions, limits.storage_bytes].iter().any(Option::is_some)
     }
 
-    /// How much the namespace may have.
+    /// The namespace's limits.
     #[must_use]
     pub(crate) fn limits(&self) -> TenantLimits {
         self.tenant.spec.limits.unwrap_or_default()
@@ -196,7 +194,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_namespace_gets_what_the_first_tenant_with_its_labels_says() {
+    fn first_matching_tenant_applies() {
         let tenants = [
             tenant("b", &json!({})),
             tenant("a", &json!({"topicPrefixes": ["first-"], "groupPrefixes": ["g-"]})),
@@ -219,12 +217,12 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn no_namespace_has_the_names_of_another_one() {
+    fn namespace_prefixes_do_not_overlap() {
         let grant = |namespace: &str| Grant::new(tenant("a", &json!({})), namespace);
         assert!(grant("shop").has_topics("shop.orders"));
         assert!(!grant("shop").has_topics("shop-eu.orders"));
         assert!(grant("shop-eu").has_groups("shop-eu.orders"));
-        // `*` stands for all names.
+        // `*` is the wildcard.
         assert!(!grant("shop").has_topics("*") && !grant("shop").has_topics("shop"));
     }
 }

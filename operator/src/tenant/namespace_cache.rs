@@ -1,17 +1,17 @@
-//! What is known of namespaces: pure.
+//! Cached namespace metadata.
 
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-/// Longest name of a namespace.
+/// Maximum length of a namespace name.
 const NAME_MAX: usize = 63;
 
 /// Namespaces by name: `None` for one that does not exist. Those that were not read are absent.
 pub(super) type Directory = BTreeMap<String, Option<Facts>>;
 
-/// What grants depend on.
+/// The namespace metadata that grants depend on.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
     pub labels: BTreeMap<String, String>,

@@ -1,7 +1,7 @@
-//! The namespaces that KafkaTenants name, as far as statuses report them.
+//! Looks up the namespaces that KafkaTenants name, for status reporting only.
 //!
-//! What a namespace gets does not follow from this: labels that are read ahead of its resources
-//! would delay what a new label gives them.
+//! Grants do not use this cache: labels cached before a namespace has resources would delay the
+//! effect of a new label.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::event::error_text;
 /// How often a namespace is read.
 const READ_EVERY: Duration = Duration::from_secs(30);
 
-/// Namespaces that were read lately.
+/// Recently read namespaces.
 #[derive(Debug, Default)]
 pub(super) struct Namespaces(BTreeMap<String, Read>);
 
@@ -63,7 +63,7 @@ async fn find(client: &Client, name: &str) -> Option<Option<Facts>> {
         Ok(found) => Some(found.map(Facts::from)),
         Err(error) => {
             let error = error_text(&error);
-            tracing::debug!(namespace = name, error, "cannot see whether a namespace exists");
+            tracing::debug!(namespace = name, error, "failed to get namespace");
             None
         }
     }
@@ -78,8 +78,8 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// An API server with the namespaces `shop` and `dev-shop`. It does not let anybody see
-    /// `secret` and `secret-shop`.
+    /// A fake API server with the namespaces `shop` and `dev-shop`. It denies access to `secret`
+    /// and `secret-shop`.
     pub(crate) async fn api_server() -> Client {
         let all = warp::path::full().map(|path: warp::path::FullPath| {
             let (code, reply) = match path.as_str().rsplit('/').next() {
@@ -101,7 +101,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_namespace_that_was_looked_for_is_said_to_be_missing() {
+    async fn reports_namespace_missing_only_after_lookup() {
         let (client, mut namespaces) = (api_server().await, Namespaces::default());
         let name = "kubernetes.io/metadata.name";
         for (labels, expected) in [

@@ -1,4 +1,4 @@
-//! Prefixes with `{namespace}` that reach into the names of another namespace. Pure.
+//! Detects `{namespace}` prefixes that overlap those of another namespace. No I/O.
 //!
 //! Such a prefix promises each namespace names of its own, and a namespace must not break that by
 //! its choice of name. The prefix is withheld:
@@ -46,7 +46,9 @@ pub(super) fn needed(
     let facts = directory.get(namespace).and_then(Option::as_ref);
     let grant = facts.and_then(|facts| Grant::find(tenants, key, namespace, &facts.labels));
     let own = grant.map(|grant| filled_in(&grant.tenant, namespace)).unwrap_or_default();
-    let all = own.iter().flat_map(|(scope, prefix)| rivals(tenants, *scope, namespace, prefix));
+    let all = own
+        .iter()
+        .flat_map(|(scope, prefix)| colliding_namespaces(tenants, *scope, namespace, prefix));
     all.map(|(other, _)| other).collect()
 }
 
@@ -69,7 +71,7 @@ pub(super) fn resolve(
             grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
             continue;
         }
-        for (other, tenant) in rivals(tenants, scope, namespace, &prefix) {
+        for (other, tenant) in colliding_namespaces(tenants, scope, namespace, &prefix) {
             let Some(theirs) = directory.get(&other)? else { continue };
             let has_it = Grant::find(tenants, key, &other, &theirs.labels)
                 .is_some_and(|grant| grant.tenant.metadata.name == tenant.metadata.name);
@@ -122,7 +124,7 @@ fn covered<'a>(
 }
 
 /// The namespaces that would collide with `prefix`, each if it exists and has the KafkaTenant.
-fn rivals<'a>(
+fn colliding_namespaces<'a>(
     tenants: &'a [Arc<KafkaTenant>],
     scope: Scope,
     namespace: &str,

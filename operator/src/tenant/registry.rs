@@ -1,4 +1,4 @@
-//! The KafkaTenants that there are, and what is known of the namespaces that they are for.
+//! Shared cache of KafkaTenants, namespace labels and usage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -26,22 +26,22 @@ use crate::event::error_text;
 use crate::key::Key;
 use crate::poison::Unpoisoned;
 
-/// How long after a start the KafkaTenants are waited for.
-const LISTED_MAX: Duration = Duration::from_secs(5);
+/// How long to wait for the initial KafkaTenant list after startup.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the labels of a namespace are read.
 const LABELS_EVERY: Duration = Duration::from_secs(60);
-/// The same while they could not be read.
+/// Retry interval after a failed namespace read.
 const RETRY: Duration = Duration::from_secs(5);
-/// After how long the labels of a namespace that nobody asks about are forgotten.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(600);
+/// Unused namespace labels are evicted after this long.
+const EVICT_AFTER: Duration = Duration::from_secs(600);
 /// How long the statuses of KafkaTenants use labels that were not read again.
 const REPORTED_FOR: Duration = Duration::from_secs(180);
-/// Namespaces that are read at the same time.
+/// Maximum number of concurrent namespace reads.
 const REQUESTS: usize = 16;
-/// Most namespaces in the status of a KafkaTenant.
+/// Maximum number of namespaces in a KafkaTenant's status.
 const NAMESPACES_MAX: usize = 100;
 
-/// The kind of resources that use something.
+/// The resource kind that usage is recorded for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     /// KafkaTopics.
@@ -50,21 +50,21 @@ pub(crate) enum Kind {
     Users,
 }
 
-/// The KafkaTenants that there are.
+/// The registry of KafkaTenants.
 pub(crate) struct Tenants {
-    /// What a watch knows of them.
+    /// The watch cache.
     pub store: Store<KafkaTenant>,
     clusters: OnceLock<Store<KafkaCluster>>,
     topics: OnceLock<Store<KafkaTopic>>,
     is_listed: watch::Sender<bool>,
     listed_by: Instant,
-    labels: Mutex<BTreeMap<String, Known>>,
+    labels: Mutex<BTreeMap<String, CachedNamespace>>,
     used: Mutex<BTreeMap<(Key, Kind), Used>>,
 }
 
-/// What is known of a namespace.
+/// A cached namespace lookup.
 #[derive(Clone)]
-struct Known {
+struct CachedNamespace {
     read_at: Instant,
     /// None if it was never read.
     facts: Option<Facts>,
@@ -72,16 +72,16 @@ struct Known {
     is_missing: bool,
 }
 
-/// Why a namespace is read.
+/// The purpose of a namespace lookup.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Lookup {
-    /// It has resources, so it should exist.
+    /// The namespace has resources, so it should exist.
     Member,
-    /// Its name is part of a prefix or of a user name. Usually there is no such namespace.
+    /// The name comes from a prefix or user name. Usually no such namespace exists.
     Name,
 }
 
-impl Known {
+impl CachedNamespace {
     fn is_fresh(&self, lookup: Lookup) -> bool {
         let is_settled =
             if self.is_missing { lookup == Lookup::Name } else { self.facts.is_some() };
@@ -98,32 +98,32 @@ impl Known {
 }
 
 impl Tenants {
-    /// None yet, and what a watch writes them with.
+    /// Creates an empty registry and the writer for its watch.
     #[must_use]
     pub(crate) fn new() -> (Arc<Self>, Writer<KafkaTenant>) {
         let (store, writer) = reflector::store();
-        let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LISTED_MAX);
+        let (is_listed, listed_by) = (watch::Sender::new(false), Instant::now() + LIST_TIMEOUT);
         let (clusters, topics, labels, used) = Default::default();
         (Arc::new(Self { store, clusters, topics, is_listed, listed_by, labels, used }), writer)
     }
 
-    /// Notes that all KafkaTenants are known.
-    pub(super) fn note_listed(&self) {
+    /// Marks the initial KafkaTenant list as complete.
+    pub(super) fn mark_listed(&self) {
         self.is_listed.send_replace(true);
     }
 
-    /// Notes where all KafkaClusters are, once they are known. Each watch of them says so.
-    pub(crate) fn note_clusters(&self, clusters: &Store<KafkaCluster>) {
+    /// Sets the KafkaCluster store once it is listed. Only the first call has an effect.
+    pub(crate) fn set_clusters(&self, clusters: &Store<KafkaCluster>) {
         self.clusters.get_or_init(|| clusters.clone());
     }
 
-    /// All KafkaClusters; none before they are known.
+    /// The KafkaCluster store, once listed.
     pub(super) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
         self.clusters.get()
     }
 
-    /// Notes where all KafkaTopics are.
-    pub(crate) fn note_topics(&self, topics: &Store<KafkaTopic>) {
+    /// Sets the KafkaTopic store.
+    pub(crate) fn set_topics(&self, topics: &Store<KafkaTopic>) {
         self.topics.get_or_init(|| topics.clone());
     }
 
@@ -139,31 +139,31 @@ impl Tenants {
         own.iter().map(|topic| topic.topic_name().to_owned()).collect()
     }
 
-    /// The KafkaTenants that are in force for a cluster, sorted by name.
+    /// The KafkaTenants that apply to a cluster, sorted by name.
     pub(super) fn of_cluster(&self, key: &Key) -> Vec<Arc<KafkaTenant>> {
         let mut tenants = self.store.state_filter(|tenant| is_of(tenant, key));
         tenants.sort_by_cached_key(|tenant| tenant.name_any());
         tenants
     }
 
-    /// The namespaces that were read lately.
+    /// Recently read namespaces.
     pub(super) fn recent(&self) -> Directory {
         let all = lock(&self.labels);
-        let recent = all.iter().filter(|(_, known)| known.read_at.elapsed() < REPORTED_FOR);
+        let recent = all.iter().filter(|(_, cached)| cached.read_at.elapsed() < REPORTED_FOR);
         recent
-            .filter_map(|(name, known)| Some((name.clone(), known.entry(Lookup::Name)?)))
+            .filter_map(|(name, cached)| Some((name.clone(), cached.entry(Lookup::Name)?)))
             .collect()
     }
 
-    /// Whether all KafkaTenants are known. That is waited for after a start, or resources of other
-    /// namespaces would be unknown for a moment each time.
+    /// Whether the initial list is complete. Waits briefly after startup, so that grants do not
+    /// become unknown on every restart.
     async fn are_listed(&self) -> bool {
         let mut listed = self.is_listed.subscribe();
         let listed = timeout_at(self.listed_by, listed.wait_for(|is_listed| *is_listed)).await;
         listed.is_ok_and(|listed| listed.is_ok())
     }
 
-    /// What these namespaces may have of a cluster. Those that cannot be read are left out.
+    /// The grants of these namespaces. Unreadable namespaces are omitted.
     pub(crate) async fn grants(
         &self,
         client: &Client,
@@ -188,14 +188,14 @@ impl Tenants {
         namespaces.into_iter().filter_map(grant).collect()
     }
 
-    /// Adds rulings on those of `users` that are in the cluster's own namespace and have a name of
-    /// a tenant. `elsewhere` are all KafkaUsers of the cluster in other namespaces.
+    /// Adds admission decisions for `users` in the cluster's namespace whose names are reserved for
+    /// a tenant. `elsewhere` holds the cluster's KafkaUsers in other namespaces.
     pub(crate) async fn reserve_names(
         &self,
         client: &Client,
         key: &Key,
         (users, elsewhere): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
-        rulings: &mut Rulings,
+        admissions: &mut Rulings,
     ) {
         let mut named = Vec::new();
         for user in users {
@@ -209,7 +209,7 @@ impl Tenants {
         let certified = reserved::certified(elsewhere);
         for (user, namespace) in named {
             let facts = (open.get(&namespace).copied(), certified.contains(&*user.user_name()));
-            reserved::check(user, &namespace, facts, rulings);
+            reserved::check(user, &namespace, facts, admissions);
         }
     }
 
@@ -249,44 +249,44 @@ impl Tenants {
         lookup: Lookup,
     ) -> Directory {
         let reads = names.into_iter().map(|name| async move {
-            let known = self.read(client, &name, lookup).await;
-            (name, known)
+            let cached = self.read(client, &name, lookup).await;
+            (name, cached)
         });
-        let read: Vec<(String, Known)> = futures::stream::iter(reads.collect::<Vec<_>>())
+        let read: Vec<(String, CachedNamespace)> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
             .collect()
             .await;
-        read.into_iter().filter_map(|(name, known)| Some((name, known.entry(lookup)?))).collect()
+        read.into_iter().filter_map(|(name, cached)| Some((name, cached.entry(lookup)?))).collect()
     }
 
-    async fn read(&self, client: &Client, namespace: &str, lookup: Lookup) -> Known {
-        let known = lock(&self.labels).get(namespace).cloned();
-        if let Some(known) = known.as_ref().filter(|known| known.is_fresh(lookup)) {
-            return known.clone();
+    async fn read(&self, client: &Client, namespace: &str, lookup: Lookup) -> CachedNamespace {
+        let cached = lock(&self.labels).get(namespace).cloned();
+        if let Some(cached) = cached.as_ref().filter(|cached| cached.is_fresh(lookup)) {
+            return cached.clone();
         }
         let api: Api<Namespace> = Api::all(client.clone());
         let (facts, is_missing) = match api.get(namespace).await {
             Ok(found) => (Some(Facts::from(found)), false),
             Err(error) => {
-                let facts = known.and_then(|known| known.facts);
+                let facts = cached.and_then(|cached| cached.facts);
                 // With `watchNamespaces`, the operator may read only its own namespaces.
                 let is_missing = matches!(&error, kube::Error::Api(status)
                     if status.code == 404 || (status.code == 403 && facts.is_none()));
                 if !is_missing || lookup == Lookup::Member {
                     let error = error_text(&error);
-                    tracing::warn!(namespace, error, "cannot read the labels of a namespace");
+                    tracing::warn!(namespace, error, "failed to read namespace labels");
                 }
                 (facts, is_missing)
             }
         };
-        let known = Known { read_at: Instant::now(), facts, is_missing };
+        let cached = CachedNamespace { read_at: Instant::now(), facts, is_missing };
         let mut all = lock(&self.labels);
-        all.retain(|_, known| known.read_at.elapsed() < FORGOTTEN_AFTER);
-        all.insert(namespace.to_owned(), known.clone());
-        known
+        all.retain(|_, cached| cached.read_at.elapsed() < EVICT_AFTER);
+        all.insert(namespace.to_owned(), cached.clone());
+        cached
     }
 
-    /// Notes what resources of a kind use of a cluster.
+    /// Records a cluster's usage by one resource kind.
     pub(crate) fn note(&self, key: &Key, kind: Kind, used: Used) {
         let mut all = lock(&self.used);
         if used.is_empty() {
@@ -296,7 +296,7 @@ impl Tenants {
         }
     }
 
-    /// What namespaces use of a KafkaTenant.
+    /// A KafkaTenant's usage per namespace.
     #[must_use]
     pub(crate) fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUse> {
         let namespace = tenant.namespace().unwrap_or_default();
@@ -335,22 +335,22 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_list_is_waited_for_after_a_start_and_never_again() {
+    async fn waits_for_initial_list_only_at_startup() {
         let (tenants, _writer) = Tenants::new();
-        let begun = Instant::now();
+        let start = Instant::now();
         let soon = async {
             tokio::time::sleep(Duration::from_secs(1)).await;
-            tenants.note_listed();
+            tenants.mark_listed();
         };
         assert!(tokio::join!(tenants.are_listed(), soon).0);
-        assert_eq!(begun.elapsed().as_secs(), 1);
+        assert_eq!(start.elapsed().as_secs(), 1);
 
         let (tenants, _writer) = Tenants::new();
         assert!(!tenants.are_listed().await);
-        let begun = Instant::now();
+        let start = Instant::now();
         assert!(!tenants.are_listed().await);
-        assert_eq!(begun.elapsed(), Duration::ZERO);
-        tenants.note_listed();
+        assert_eq!(start.elapsed(), Duration::ZERO);
+        tenants.mark_listed();
         assert!(tenants.are_listed().await);
     }
 
@@ -360,9 +360,9 @@ mod tests {
         let prefixes = ["{namespace}.", "dev-{namespace}.", "secret-{namespace}."];
         let tenant = tenant("a", &json!({"topicPrefixes": prefixes}));
         writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(tenant)));
-        tenants.note_listed();
-        let asked = ["shop", "dev-shop", "secret"].map(str::to_owned);
-        let grants = tenants.grants(&client, &key(), asked.into()).await;
+        tenants.mark_listed();
+        let namespaces = ["shop", "dev-shop", "secret"].map(str::to_owned);
+        let grants = tenants.grants(&client, &key(), namespaces.into()).await;
         assert_eq!(grants.keys().collect::<Vec<_>>(), ["dev-shop", "shop"], "secret is unreadable");
         let shop = grants["shop"].as_ref().unwrap();
         assert!(shop.has_topics("dev-shop.a") && shop.has_topics("secret-shop.a"));

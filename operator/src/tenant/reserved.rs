@@ -1,4 +1,4 @@
-//! User names that belong to a tenant's namespace: pure.
+//! User names that belong to a tenant's namespace. No I/O.
 //!
 //! A tenant can get a certificate for any name that begins with its namespace and a dot. The
 //! certificate cannot be revoked. So a KafkaUser in the cluster's own namespace must not have such
@@ -31,10 +31,10 @@ pub(super) fn namespace_in_name(user: &KafkaUser, key: &Key) -> Option<String> {
     (is_namespace_name(namespace) && namespace != key.namespace).then(|| namespace.to_owned())
 }
 
-/// Whether a resource was rejected for its name before it got anything. It must not take the name
-/// from the tenant's KafkaUser, whose changes would no longer reach Kafka.
+/// Whether the user was rejected for its name before it ever had access. Such a user must not take
+/// the name from the tenant's KafkaUser, whose changes would no longer reach Kafka.
 #[must_use]
-pub(crate) fn never_gets_its_name(user: &KafkaUser) -> bool {
+pub(crate) fn is_name_rejected(user: &KafkaUser) -> bool {
     is_stalled(user) && !had_access(user)
 }
 
@@ -47,7 +47,7 @@ pub(super) fn certified(elsewhere: &[Arc<KafkaUser>]) -> BTreeSet<String> {
     with_certificate.map(|user| user.user_name().into_owned()).collect()
 }
 
-/// Checks a user whose name begins with `namespace`. `is_open` says whether that namespace can
+/// Checks a user whose name begins with `namespace`. `is_open` is whether that namespace can
 /// get certificates, if known, and `is_certified` whether it has one for this name.
 ///
 /// A user that works already only gets a warning, unless the tenant has a certificate. A rejection
@@ -56,23 +56,24 @@ pub(super) fn check(
     user: &KafkaUser,
     namespace: &str,
     (is_open, is_certified): (Option<bool>, bool),
-    rulings: &mut Rulings,
+    admissions: &mut Rulings,
 ) {
     let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
     let message = format!(
-        "names that begin with \"{namespace}.\" belong to the tenant in namespace {namespace}, \
-         which may hold a certificate for {}: replace this KafkaUser by one with another userName",
+        "names starting with \"{namespace}.\" are reserved for the tenant in namespace \
+         {namespace}, which may hold a certificate for {}: recreate this KafkaUser with a \
+         different userName",
         user.user_name()
     );
     if is_stalled(user) || is_certified || (is_new && is_open == Some(true)) {
         if is_new {
-            rulings.foreign.insert(uid.clone());
+            admissions.foreign.insert(uid.clone());
         }
-        rulings.refused.insert(uid, Broken { rule: NAME_RESERVED, message });
+        admissions.refused.insert(uid, Broken { rule: NAME_RESERVED, message });
     } else if is_open == Some(true) {
-        rulings.warnings.insert(uid, Warning { reason: NAME_RESERVED, message });
+        admissions.warnings.insert(uid, Warning { reason: NAME_RESERVED, message });
     } else if is_new && is_open.is_none() {
-        rulings.unknown.insert(uid);
+        admissions.unknown.insert(uid);
     }
 }
 
@@ -106,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_name_beside_the_cluster_can_be_reserved() {
+    fn checks_only_users_in_cluster_namespace() {
         let of = |namespace: &str, name: &str| {
             namespace_in_name(&user(namespace, name, &json!({})), &key())
         };
@@ -118,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_beside_the_cluster_gives_no_tenant_its_acls() {
+    fn reserved_name_does_not_leak_acls_to_tenant() {
         let stalled = json!({"conditions": [{
             "type": STALLED, "status": "True", "reason": NAME_RESERVED, "message": "",
             "lastTransitionTime": "1970-01-01T00:00:00Z",
@@ -135,18 +136,18 @@ mod tests {
             (&working, (Some(true), true), [true, false, false, false]),
             (&working, (None, false), [false; 4]),
         ] {
-            let mut rulings = Rulings::default();
-            check(&user("kafka", "api.partner.com", status), "api", facts, &mut rulings);
+            let mut admissions = Rulings::default();
+            check(&user("kafka", "api.partner.com", status), "api", facts, &mut admissions);
             let found = [
-                rulings.refused.contains_key("1"),
-                rulings.foreign.contains("1"),
-                rulings.warnings.contains_key("1"),
-                rulings.unknown.contains("1"),
+                admissions.refused.contains_key("1"),
+                admissions.foreign.contains("1"),
+                admissions.warnings.contains_key("1"),
+                admissions.unknown.contains("1"),
             ];
             assert_eq!(found, expected, "{status} {facts:?}");
         }
-        assert!(never_gets_its_name(&user("kafka", "api.x", &stalled)));
-        assert!(!never_gets_its_name(&user("kafka", "api.x", &new)));
+        assert!(is_name_rejected(&user("kafka", "api.x", &stalled)));
+        assert!(!is_name_rejected(&user("kafka", "api.x", &new)));
     }
 
     #[test]

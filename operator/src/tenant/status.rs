@@ -1,4 +1,4 @@
-//! How a KafkaTenant stands: pure.
+//! Computes a KafkaTenant's status. No I/O.
 
 use barnabas_crds::tenant::TenantUse;
 use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTenantStatus};
@@ -8,16 +8,16 @@ use kube::ResourceExt;
 use super::warning::{Warning, warn};
 use crate::condition::Health;
 
-/// What a status follows from, beside the spec.
+/// The observed state that the status is derived from.
 #[derive(Debug)]
 pub(super) struct Seen<'a> {
     /// The KafkaCluster, if there is one.
     pub cluster: Option<&'a KafkaCluster>,
-    /// The namespaces that the operator looks after. None stands for all.
+    /// The watched namespaces. `None` means all.
     pub watched: &'a [Option<String>],
     /// Whether the namespace that the selector names does not exist, or lacks another label.
     pub lacks_namespace: bool,
-    /// What namespaces have.
+    /// Usage per namespace.
     pub namespaces: Vec<TenantUse>,
     /// The causes of the `Warning` condition.
     pub warnings: Vec<Warning>,
@@ -46,8 +46,8 @@ pub(super) fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> Ka
 
 fn health(tenant: &KafkaTenant, seen: &Seen<'_>) -> Health {
     let own = tenant.namespace().unwrap_or_default();
-    let lives = |cluster: &&KafkaCluster| cluster.metadata.deletion_timestamp.is_none();
-    let Some(cluster) = seen.cluster.filter(lives) else {
+    let exists = |cluster: &&KafkaCluster| cluster.metadata.deletion_timestamp.is_none();
+    let Some(cluster) = seen.cluster.filter(exists) else {
         let message = format!(
             "there is no KafkaCluster {} in namespace {own}: create it, or correct clusterRef",
             tenant.spec.cluster_ref.name
@@ -57,12 +57,12 @@ fn health(tenant: &KafkaTenant, seen: &Seen<'_>) -> Health {
     let named = tenant.spec.namespace_selector.namespace();
     if !is_watched(seen.watched, &own, named) {
         let which = named.map_or_else(
-            || format!("any namespace but {own}"),
+            || format!("any namespace except {own}"),
             |named| format!("namespace {named}"),
         );
         let message = format!(
-            "the operator does not look after {which}, so nobody there gets anything: add the \
-             tenant's namespace to watchNamespaces of the operator's chart"
+            "the operator does not watch {which}, so this grant has no effect: add the tenant's \
+             namespace to watchNamespaces in the operator's chart"
         );
         return Health::stalled("NotWatched", message);
     }
@@ -74,17 +74,17 @@ fn health(tenant: &KafkaTenant, seen: &Seen<'_>) -> Health {
         return Health::ready("NoNamespace", message);
     }
     let used = match seen.namespaces.len() {
-        0 => "no namespace uses it".to_owned(),
-        1 => "one namespace uses it".to_owned(),
-        count => format!("{count} namespaces use it"),
+        0 => "not used by any namespace".to_owned(),
+        1 => "used by 1 namespace".to_owned(),
+        count => format!("used by {count} namespaces"),
     };
     let mut listeners = cluster.spec.listeners.iter();
     match listeners.find(|listener| listener.authentication.is_none()) {
         None => Health::ready("Granted", used),
         Some(open) => {
             let message = format!(
-                "{used}, but its rules hold for nobody who reaches listener {}, which is open to \
-                 everybody: move its clients to a listener with authentication, and remove it",
+                "{used}, but not enforced on listener {}, which has no authentication: move its \
+                 clients to an authenticated listener and remove it",
                 open.name
             );
             Health::ready("OpenListener", message)
@@ -92,7 +92,7 @@ fn health(tenant: &KafkaTenant, seen: &Seen<'_>) -> Health {
     }
 }
 
-/// Whether the operator looks after a namespace that can be meant: the `named` one, or any but the
+/// Whether the operator watches a namespace that the selector can match: `named`, or any except the
 /// KafkaTenant's `own`, which needs no grant.
 fn is_watched(watched: &[Option<String>], own: &str, named: Option<&str>) -> bool {
     watched.iter().any(|scope| match (scope.as_deref(), named) {
@@ -111,10 +111,10 @@ mod tests {
     use super::*;
     use crate::cluster::fixtures::resource;
 
-    /// The scopes of an operator that looks after all namespaces.
+    /// A cluster-wide watch scope.
     const ALL: &[Option<String>] = &[None];
 
-    /// A cluster that asks everybody who they are.
+    /// A cluster whose only listener requires authentication.
     fn closed() -> KafkaCluster {
         let mut cluster = resource();
         let listener = json!({
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_granted_of_a_cluster_that_does_not_exist() {
+    fn waits_for_missing_cluster() {
         let mut leaving = closed();
         leaving.metadata.deletion_timestamp =
             serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap();
@@ -154,7 +154,7 @@ mod tests {
         }
         let (ready, reason, message, _) = reported(&json!({}), seen(Some(&closed()), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "Granted"));
-        assert_eq!(message, "no namespace uses it");
+        assert_eq!(message, "not used by any namespace");
     }
 
     #[test]
@@ -172,15 +172,15 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_that_passes_the_rules_by_is_named() {
+    fn reports_unauthenticated_listener() {
         let open = resource();
         let (ready, reason, message, _) = reported(&json!({}), seen(Some(&open), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "OpenListener"));
-        assert!(message.contains("listener clients, which is open to everybody"), "{message}");
+        assert!(message.contains("listener clients, which has no authentication"), "{message}");
     }
 
     #[test]
-    fn an_operator_that_does_not_look_after_the_namespace_says_so() {
+    fn reports_unwatched_namespace() {
         let (cluster, name) = (closed(), "kubernetes.io/metadata.name");
         let shop = json!({"namespaceSelector": {"matchLabels": {name: "shop"}}});
         let any = json!({});
@@ -204,7 +204,11 @@ mod tests {
         let spec = json!({"namespaceSelector": {"matchLabels": labels}});
         let seen = Seen { lacks_namespace: true, ..seen(Some(&cluster), ALL) };
         let (ready, reason, message, _) = reported(&spec, seen);
-        assert_eq!((ready.as_str(), reason.as_str()), ("True", "NoNamespace"), "it may come yet");
+        assert_eq!(
+            (ready.as_str(), reason.as_str()),
+            ("True", "NoNamespace"),
+            "may be created later"
+        );
         assert!(message.starts_with("there is no namespace shpo"), "{message}");
     }
 }

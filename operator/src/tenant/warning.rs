@@ -1,4 +1,4 @@
-//! The `Warning` condition: a resource works, but grants something other than it seems to. Pure.
+//! The `Warning` condition: a resource works, but grants something other than it seems to. No I/O.
 
 use barnabas_crds::condition::WARNING;
 use jiff::Timestamp;

@@ -1,54 +1,55 @@
-//! Carries out the steps of many topics.
+//! Applies the planned steps of a batch of topics.
 
 use std::collections::BTreeMap;
 
 use super::plan::Requests;
 use crate::kafka::{Admin, Answers, Error, NewTopic, Refusal};
 
-/// Most topics in one request that changes something.
+/// Maximum number of topics per mutating request.
 const CHANGES_MAX: usize = 200;
-/// Most records that the controllers make of one request. They refuse what is more.
+/// Maximum number of metadata records per request. The controller rejects larger requests.
 const RECORDS_MAX: usize = 10_000;
-/// What a topic without a number of partitions counts for: the default of the brokers is not known.
+/// Assumed partition count of a topic that uses the brokers' default, which is unknown here.
 const DEFAULT_PARTITIONS: usize = 100;
 
-/// Sends the requests. Answers with the topics that Kafka refused something for.
+/// Sends the requests and returns Kafka's rejections by topic.
 ///
 /// # Errors
-/// The cluster did not answer; some requests may have been carried out.
+///
+/// Fails if the cluster does not respond. Some requests may have been applied.
 pub(super) async fn apply(
     admin: &Admin,
     requests: Requests,
 ) -> Result<BTreeMap<String, Refusal>, Error> {
-    let mut refusals = BTreeMap::new();
+    let mut rejections = BTreeMap::new();
     let count = |partitions: i32| usize::try_from(partitions).unwrap_or(DEFAULT_PARTITIONS);
     let created = |topic: &NewTopic| 1 + topic.configs.len() + count(topic.partitions);
-    for topics in in_parts::<_, Vec<_>>(requests.create, created) {
-        collect(&mut refusals, admin.create_topics(&topics).await?);
+    for topics in batches::<_, Vec<_>>(requests.create, created) {
+        collect(&mut rejections, admin.create_topics(&topics).await?);
     }
     // Only the new total is known here: it is never less than what is added.
-    for totals in in_parts::<_, BTreeMap<_, _>>(requests.partitions, |(_, total)| count(*total)) {
-        collect(&mut refusals, admin.create_partitions(&totals, &requests.placed).await?);
+    for totals in batches::<_, BTreeMap<_, _>>(requests.partitions, |(_, total)| count(*total)) {
+        collect(&mut rejections, admin.create_partitions(&totals, &requests.placed).await?);
     }
-    for changes in in_parts::<_, BTreeMap<_, _>>(requests.configs, |(_, change)| change.len()) {
-        collect(&mut refusals, admin.alter_configs(&changes).await?);
+    for changes in batches::<_, BTreeMap<_, _>>(requests.configs, |(_, change)| change.len()) {
+        collect(&mut rejections, admin.alter_configs(&changes).await?);
     }
-    for topics in in_parts::<_, BTreeMap<_, _>>(requests.replicas, |(_, moved)| moved.len()) {
-        collect(&mut refusals, admin.reassign(&topics).await?);
+    for topics in batches::<_, BTreeMap<_, _>>(requests.replicas, |(_, moved)| moved.len()) {
+        collect(&mut rejections, admin.reassign(&topics).await?);
     }
-    for topics in in_parts::<_, Vec<_>>(requests.delete, |_| 1) {
-        collect(&mut refusals, admin.delete_topics(&topics).await?);
+    for topics in batches::<_, Vec<_>>(requests.delete, |_| 1) {
+        collect(&mut rejections, admin.delete_topics(&topics).await?);
     }
-    Ok(refusals)
+    Ok(rejections)
 }
 
-fn collect<T>(refusals: &mut BTreeMap<String, Refusal>, answers: Answers<T>) {
-    refusals.extend(answers.into_iter().filter_map(|(name, answer)| Some((name, answer.err()?))));
+fn collect<T>(rejections: &mut BTreeMap<String, Refusal>, results: Answers<T>) {
+    rejections.extend(results.into_iter().filter_map(|(name, result)| Some((name, result.err()?))));
 }
 
-/// Splits changes into those of one request each. `records` says how many records the controllers
-/// make of a change at most.
-fn in_parts<T, Part: Default + Extend<T>>(
+/// Splits changes into request-sized batches. `records` returns an upper bound on a change's
+/// metadata records.
+fn batches<T, Part: Default + Extend<T>>(
     changes: impl IntoIterator<Item = T>,
     records: impl Fn(&T) -> usize,
 ) -> Vec<Part> {
@@ -73,9 +74,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_no_larger_than_the_controllers_take() {
+    fn batches_respect_controller_limits() {
         let topics = |records: &[usize]| -> Vec<usize> {
-            let parts: Vec<Vec<usize>> = in_parts(records.to_vec(), |count| *count);
+            let parts: Vec<Vec<usize>> = batches(records.to_vec(), |count| *count);
             parts.iter().map(Vec::len).collect()
         };
         assert_eq!(topics(&[9_901, 9_901, 99, 1]), [1, 2, 1]);

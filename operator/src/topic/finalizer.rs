@@ -1,13 +1,13 @@
-//! What becomes of topics whose resource may not have the finalizer: pure.
+//! Handles a finalizer that the API server rejects.
 
 use super::step::Step;
 
-/// Stalls a topic whose resource may not have the finalizer, in the words of Kubernetes.
+/// Stalls the topic with the API server's error message.
 #[must_use]
-pub(super) fn refused(words: &str) -> Step {
+pub(super) fn refused(cause: &str) -> Step {
     let message = format!(
-        "deletionPolicy: Delete needs a finalizer, which Kubernetes refuses: {words}. Allow it, or \
-         set deletionPolicy: Retain"
+        "deletionPolicy: Delete needs a finalizer, which the API server rejected: {cause}. Allow \
+         it, or set deletionPolicy: Retain"
     );
     Step::Stall { reason: "FinalizerRefused".to_owned(), message }
 }

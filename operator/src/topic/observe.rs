@@ -1,4 +1,4 @@
-//! Reads topics from Kafka. Only here, and nothing is decided here.
+//! Reads the state of topics from Kafka.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,42 +7,41 @@ use super::validate::Topic;
 use crate::kafka::{Admin, Answers, Assignment, Configs, Error, Metadata, TopicState};
 use crate::placement::Brokers;
 
-/// Most topics whose configs are asked for in one request, which bounds its answer.
+/// Maximum number of topics per DescribeConfigs request, to bound the response size.
 const CONFIGS_MAX: usize = 500;
 
-/// Most bytes of configs that are kept of a cluster's topics.
+/// Maximum total size of a cluster's topic configs held in memory.
 const CONFIG_BYTES_MAX: usize = 16 << 20;
 
-/// Topics as Kafka has them.
+/// The state of topics in Kafka.
 #[derive(Debug, Default)]
 pub(super) struct Observed {
-    /// What exists; absent is what does not.
+    /// Existing topics by name.
     pub topics: Answers<TopicState>,
-    /// The configs that are set on those.
+    /// Config overrides of the existing topics.
     pub configs: Answers<Configs>,
-    /// Where replicas are going, of partitions that do not have as many as they should.
+    /// Targets of ongoing reassignments.
     pub moves: BTreeMap<String, Assignment>,
-    /// Brokers that serve, with their racks.
+    /// Live brokers with their racks.
     pub brokers: Brokers,
-    /// How many brokers there are to be.
+    /// The number of brokers in the cluster's spec.
     pub brokers_wanted: usize,
-    /// What the cluster's spec says of where topics may be, and how they move.
     pub layout: Layout,
 }
 
-/// What of a cluster's spec concerns the places of topics.
+/// The parts of a cluster's spec that affect replica placement.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Layout {
     /// Ids of the brokers of each node pool that has any.
     pub pools: BTreeMap<String, BTreeSet<i32>>,
     /// Ids of the brokers that are drained.
     pub drained: BTreeSet<i32>,
-    /// Whether there is a limit for replicas that move.
+    /// Whether reassignments are throttled.
     pub throttled: bool,
 }
 
 impl Observed {
-    /// Brokers that serve, and are in no pool of the spec any more or are drained.
+    /// Live brokers that are drained or no longer in any node pool.
     #[must_use]
     pub(super) fn leaving(&self) -> BTreeSet<i32> {
         let pools = &self.layout.pools;
@@ -51,8 +50,8 @@ impl Observed {
         self.brokers.keys().copied().filter(leaves).collect()
     }
 
-    /// Takes the configs of a topic for those that a step has set. What is not known of one that
-    /// somebody else has made meanwhile stays unknown.
+    /// Records the configs that `step` has set. The configs of a topic that another client created
+    /// in the meantime stay unknown.
     pub(super) fn set(&mut self, name: &str, step: Option<&Step>) {
         match step {
             Some(Step::Create(topic)) => {
@@ -72,10 +71,11 @@ impl Observed {
     }
 }
 
-/// Reads the topics that there are to be.
+/// Reads the state of the `wanted` topics.
 ///
 /// # Errors
-/// The cluster did not answer.
+///
+/// Fails if the cluster does not respond or the configs are too large.
 pub(super) async fn observe(
     admin: &Admin,
     wanted: &[&Topic],
@@ -90,46 +90,47 @@ pub(super) async fn observe(
         topics.iter().filter(|(_, state)| state.is_ok()).map(|(name, _)| name.clone()).collect();
     let (mut configs, mut bytes) = (BTreeMap::new(), 0);
     for chunk in found.chunks(CONFIGS_MAX) {
-        let answers = admin.configs(chunk).await?;
-        let set = answers.values().flatten().flatten();
+        let results = admin.configs(chunk).await?;
+        let set = results.values().flatten().flatten();
         bytes += set.map(|(name, value)| name.len() + value.len()).sum::<usize>();
         if bytes > CONFIG_BYTES_MAX {
             return Err(Error::TooLarge(CONFIG_BYTES_MAX));
         }
-        configs.extend(answers);
+        configs.extend(results);
     }
     let moves = moves(admin, wanted, &topics).await?;
     let brokers_wanted = layout.pools.values().map(BTreeSet::len).sum();
     Ok(Observed { topics, configs, moves, brokers, brokers_wanted, layout })
 }
 
-/// Reads where replicas are going.
+/// Reads the targets of ongoing reassignments.
 ///
 /// # Errors
-/// The cluster did not answer.
+///
+/// Fails if the cluster does not respond.
 pub(super) async fn moves(
     admin: &Admin,
     wanted: &[&Topic],
     topics: &Answers<TopicState>,
 ) -> Result<BTreeMap<String, Assignment>, Error> {
-    let mut unlike: BTreeMap<String, Vec<i32>> = BTreeMap::new();
+    let mut differing: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     for topic in wanted {
         let (Some(replicas), Some(Ok(state))) = (topic.replicas, topics.get(&topic.name)) else {
             continue;
         };
         let replicas = usize::from(replicas.unsigned_abs());
-        let unlike_spec = state.partitions.iter().filter(|partition| {
+        let differs = state.partitions.iter().filter(|partition| {
             partition.replicas.len() != replicas || partition.under_replicated()
         });
-        let indexes: Vec<i32> = unlike_spec.map(|partition| partition.index).collect();
+        let indexes: Vec<i32> = differs.map(|partition| partition.index).collect();
         if !indexes.is_empty() {
-            unlike.insert(topic.name.clone(), indexes);
+            differing.insert(topic.name.clone(), indexes);
         }
     }
-    if unlike.is_empty() {
+    if differing.is_empty() {
         return Ok(BTreeMap::new());
     }
-    match admin.reassignments(&unlike).await {
+    match admin.reassignments(&differing).await {
         // Brokers that cannot move replicas are not moving any.
         Err(Error::Unsupported(_)) => Ok(BTreeMap::new()),
         other => other,

@@ -1,4 +1,4 @@
-//! What to ask of Kafka for each topic: pure.
+//! Plans the next step of each topic. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,19 +14,19 @@ const MIN_ISR: &str = "min.insync.replicas";
 /// Configs that name the replicas of a topic that are throttled while they are not in sync.
 const THROTTLED: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-/// Most configs that a message names.
-const UNNAMED_MAX: usize = 10;
-/// All of them.
+/// Maximum number of configs listed in a message.
+const LISTED_CONFIGS_MAX: usize = 10;
+/// Throttles all replicas.
 const ALL: &str = "*";
-/// Most partitions of a topic that one request adds or moves. The controllers make up to 10,000
-/// records of a request: some are for the topic and its configs.
+/// Maximum number of partitions that one request adds or reassigns per topic. A request is limited
+/// to 10,000 metadata records, including those for the topic and its configs.
 const PARTITIONS_MAX: u16 = 9_900;
 
 /// The next step of a topic.
 #[must_use]
 pub(super) fn plan(topic: &Topic, observed: &Observed) -> Step {
     let state = match observed.topics.get(&topic.name) {
-        Some(Err(refusal)) => return refused(refusal, observed),
+        Some(Err(rejection)) => return refused(rejection, observed),
         Some(Ok(state)) => Some(state),
         None => None,
     };
@@ -34,23 +34,23 @@ pub(super) fn plan(topic: &Topic, observed: &Observed) -> Step {
         (Intent::Release, _) | (Intent::Delete, None) => Step::Release,
         (Intent::Delete, Some(state)) => delete(topic, state, observed),
         (Intent::Exist, None) => create(topic, observed),
-        (Intent::Exist, Some(state)) => keep(topic, state, observed),
+        (Intent::Exist, Some(state)) => update(topic, state, observed),
     }
 }
 
-/// What a topic that exists needs to be as its spec says.
-fn keep(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
+/// Plans the update of an existing topic.
+fn update(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
     match observed.configs.get(&topic.name) {
-        Some(Err(refusal)) => refused(refusal, observed),
+        Some(Err(rejection)) => refused(rejection, observed),
         Some(Ok(configs)) => change(topic, state, configs, observed),
-        // Deleted between two questions: the next pass creates it.
+        // Deleted between two requests. The next reconciliation creates it.
         None => Step::Nothing,
     }
 }
 
-/// What becomes of the topic when its resource is deleted. The topic that the resource has adopted
-/// is deleted, too. So is one that is exactly as the spec says: an operator created it and ended
-/// before it could write the status. Any other topic belongs to somebody else.
+/// Plans the step for a deleted resource. The topic is deleted if it was adopted, or if it matches
+/// the spec exactly, as when the operator created it and exited before writing the status. Any
+/// other topic is retained.
 fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
     if topic.has_adopted(state) {
         return Step::Delete(state.id);
@@ -58,8 +58,8 @@ fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
     if !topic.has_finalizer() {
         return Step::Release;
     }
-    match keep(topic, state, observed) {
-        // It cannot be compared with the spec at the moment.
+    match update(topic, state, observed) {
+        // The topic cannot be compared with the spec yet.
         step @ Step::Wait { reason: TRYING_AGAIN, .. } => step,
         Step::Nothing if !observed.configs.contains_key(&topic.name) => Step::Nothing,
         Step::Nothing => Step::Delete(state.id),
@@ -67,14 +67,14 @@ fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
     }
 }
 
-/// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
+/// Maps a Kafka rejection to `Wait` if it may be transient, and otherwise to `Stall`.
 #[must_use]
-pub(super) fn refused(refusal: &Refusal, observed: &Observed) -> Step {
+pub(super) fn refused(rejection: &Refusal, observed: &Observed) -> Step {
     let starting = observed.brokers.len() < observed.brokers_wanted;
-    let passes = match refusal.code {
+    let is_transient = match rejection.code {
         ErrorCode::INVALID_REPLICATION_FACTOR => starting,
-        // The plan was outdated: somebody else changed the topic, a broker left, or the broker that
-        // was asked did not have the newest metadata. The next pass plans again.
+        // The plan was stale: another client changed the topic, a broker left, or the metadata was
+        // outdated. The next reconciliation plans again.
         ErrorCode::TOPIC_ALREADY_EXISTS
         | ErrorCode::INVALID_PARTITIONS
         | ErrorCode::INVALID_REPLICA_ASSIGNMENT
@@ -82,16 +82,17 @@ pub(super) fn refused(refusal: &Refusal, observed: &Observed) -> Step {
         | ErrorCode::UNKNOWN_TOPIC_ID => true,
         code => code.is_retriable(),
     };
-    if passes {
-        return Step::Wait { reason: TRYING_AGAIN, message: refusal.to_string() };
+    if is_transient {
+        return Step::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
     }
-    let mut message = refusal.to_string();
-    if refusal.code == ErrorCode::TOPIC_DELETION_DISABLED {
-        message = "the brokers delete no topics (delete.topic.enable): allow it, or set \
-                   deletionPolicy: Retain to keep the topic and let this resource go"
-            .to_owned();
+    let mut message = rejection.to_string();
+    if rejection.code == ErrorCode::TOPIC_DELETION_DISABLED {
+        message =
+            "topic deletion is disabled (delete.topic.enable): enable it, or set deletionPolicy: \
+             Retain to delete this resource and keep the topic"
+                .to_owned();
     }
-    Step::Stall { reason: reason(refusal.code), message }
+    Step::Stall { reason: reason(rejection.code), message }
 }
 
 fn create(topic: &Topic, observed: &Observed) -> Step {
@@ -102,7 +103,7 @@ fn create(topic: &Topic, observed: &Observed) -> Step {
     if let Some(step) = too_few_brokers(topic, &eligible, observed) {
         return step;
     }
-    // Later passes add the others.
+    // Later reconciliations add the remaining partitions.
     let partitions = topic.partitions.map(|wanted| wanted.min(PARTITIONS_MAX.into()));
     Step::Create(NewTopic {
         name: topic.name.clone(),
@@ -113,7 +114,7 @@ fn create(topic: &Topic, observed: &Observed) -> Step {
     })
 }
 
-/// The brokers that may have a topic, or why that cannot be said.
+/// The brokers that may host the topic, or a stall if its placement is invalid.
 fn eligible_brokers(topic: &Topic, observed: &Observed) -> Result<EligibleBrokers, Step> {
     let pools = &observed.layout.pools;
     let Some(placement) = &topic.placement else {
@@ -123,8 +124,8 @@ fn eligible_brokers(topic: &Topic, observed: &Observed) -> Result<EligibleBroker
     if let Some(unknown) = placement.pools.iter().find(|name| !pools.contains_key(*name)) {
         let known: Vec<&str> = pools.keys().map(String::as_str).collect();
         let message = format!(
-            "the cluster has no node pool {unknown} with brokers: correct placement.pools, it has \
-             {}",
+            "the cluster has no node pool {unknown} with brokers: correct placement.pools \
+             (available: {})",
             known.join(", ")
         );
         return Err(stall("UnknownPool", &message));
@@ -154,36 +155,39 @@ fn added(
         .unwrap_or_default()
 }
 
-/// What is in the way of a topic that is to have more replicas than there are brokers for it.
+/// Waits or stalls if the replication factor exceeds the number of eligible brokers.
 fn too_few_brokers(topic: &Topic, eligible: &EligibleBrokers, observed: &Observed) -> Option<Step> {
     let replicas = usize::from(topic.replicas?.unsigned_abs());
-    let serve = eligible.brokers().count();
-    if replicas <= serve {
+    let available = eligible.brokers().count();
+    if replicas <= available {
         return None;
     }
     let unknown: Vec<String> = eligible.without_rack().map(|id| id.to_string()).collect();
-    if replicas <= serve + unknown.len() {
+    if replicas <= available + unknown.len() {
         let message = format!(
-            "the topic is to be in some racks only, and those of brokers {} are not known: they \
-             are restarted for them, unless the operator may not see Kubernetes nodes: then set \
-             rack in the node pools",
+            "the topic is restricted to specific racks, but the racks of brokers {} are unknown: \
+             the operator restarts them to set their racks; if it cannot read Kubernetes nodes, \
+             set rack in the node pools",
             unknown.join(", ")
         );
         return Some(Step::Wait { reason: "WaitingForRacks", message });
     }
     let starting = observed.brokers.len() < observed.brokers_wanted;
-    let wanted = if starting { eligible.size().unwrap_or(observed.brokers_wanted) } else { serve };
+    let wanted =
+        if starting { eligible.size().unwrap_or(observed.brokers_wanted) } else { available };
     Some(if replicas <= wanted {
         Step::Wait {
             reason: "WaitingForBrokers",
-            message: format!("the topic is to have {replicas} replicas, {serve} brokers serve"),
+            message: format!(
+                "the topic needs {replicas} replicas, but only {available} brokers are available"
+            ),
         }
     } else {
-        let whose = if topic.placement.is_some() { "its placement" } else { "the cluster" };
+        let scope = if topic.placement.is_some() { "its placement" } else { "the cluster" };
         stall(
             "NotEnoughBrokers",
             &format!(
-                "the topic is to have {replicas} replicas and {whose} has {wanted} brokers: lower \
+                "the topic needs {replicas} replicas and {scope} has {wanted} brokers: lower \
                  replicas, or add brokers"
             ),
         )
@@ -192,19 +196,19 @@ fn too_few_brokers(topic: &Topic, eligible: &EligibleBrokers, observed: &Observe
 
 fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Observed) -> Step {
     if state.internal {
-        return stall("InternalTopic", "this is a topic of Kafka's own: choose another topicName");
+        return stall("InternalTopic", "this is an internal Kafka topic: choose another topicName");
     }
-    let has = state.count();
-    if let Some(partitions) = topic.partitions.filter(|partitions| *partitions < has) {
+    let current = state.count();
+    if let Some(partitions) = topic.partitions.filter(|partitions| *partitions < current) {
         return stall(
             "PartitionsCannotDecrease",
             &format!(
-                "the topic has {has} partitions, the spec {partitions}, and Kafka cannot remove \
-                 partitions: set partitions: {has}, or choose another topicName"
+                "cannot decrease the partition count from {current} to {partitions}: \
+                 set partitions: {current}, or choose another topicName"
             ),
         );
     }
-    if let Some(step) = unnamed(topic, state, configs) {
+    if let Some(step) = not_in_spec(topic, state, configs) {
         return step;
     }
     let eligible = match eligible_brokers(topic, observed) {
@@ -215,18 +219,19 @@ fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Obser
     let Some(replicas) = replicas(topic, &settled, &eligible) else {
         return too_few_brokers(topic, &eligible, observed).unwrap_or(Step::Nothing);
     };
-    let next = has.saturating_add(PARTITIONS_MAX.into());
-    let partitions = topic.partitions.map(|wanted| wanted.min(next)).filter(|total| *total > has);
+    let next = current.saturating_add(PARTITIONS_MAX.into());
+    let partitions =
+        topic.partitions.map(|wanted| wanted.min(next)).filter(|total| *total > current);
     let placed = added(topic, &settled, partitions, &eligible);
-    let under_way = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
-    let throttle = (under_way || !replicas.is_empty()).then_some(observed.layout.throttled);
+    let in_progress = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
+    let throttle = (in_progress || !replicas.is_empty()).then_some(observed.layout.throttled);
     let mut configs = config_change(&topic.configs, configs, throttle);
     // A higher minimum would stop producers until the missing replicas are in sync.
-    let coming = settled.iter().any(|p| p.replicas.iter().any(|id| !p.isr.contains(id)));
-    let held_back = (coming || !replicas.is_empty()) && hold_back(&mut configs, state);
+    let catching_up = settled.iter().any(|p| p.replicas.iter().any(|id| !p.isr.contains(id)));
+    let deferred = (catching_up || !replicas.is_empty()) && defer_min_isr(&mut configs, state);
     if partitions.is_some() || !configs.is_empty() || !replicas.is_empty() {
         Step::Change { partitions, placed, configs, replicas }
-    } else if held_back {
+    } else if deferred {
         let message = format!("{MIN_ISR} is set as soon as that many replicas are in sync");
         Step::Wait { reason: MOVING, message }
     } else {
@@ -234,33 +239,34 @@ fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Obser
     }
 }
 
-/// What is in the way of the adoption of a topic that has configs which the spec does not name:
-/// to take them for drift could delete its records.
-fn unnamed(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<Step> {
+/// Blocks adoption of a topic with configs that are missing from the spec. Reverting them as drift
+/// could delete records.
+fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<Step> {
     if topic.has_adopted(state) {
         return None;
     }
-    let mut unnamed: Vec<String> =
-        strange(&topic.configs, configs).map(|name| format!("{name}={}", configs[name])).collect();
-    if unnamed.is_empty() {
+    let mut not_in_spec: Vec<String> = extra_configs(&topic.configs, configs)
+        .map(|name| format!("{name}={}", configs[name]))
+        .collect();
+    if not_in_spec.is_empty() {
         return None;
     }
-    let more = unnamed.len().saturating_sub(UNNAMED_MAX);
-    unnamed.truncate(UNNAMED_MAX);
+    let more = not_in_spec.len().saturating_sub(LISTED_CONFIGS_MAX);
+    not_in_spec.truncate(LISTED_CONFIGS_MAX);
     if more > 0 {
-        unnamed.push(format!("and {more} more"));
+        not_in_spec.push(format!("and {more} more"));
     }
     let message = format!(
-        "the topic exists and has configs that the spec does not name: add them to spec.config \
-         with the values that they are to have, or delete them from the topic. They are {}",
-        unnamed.join(", ")
+        "the existing topic has configs that are not in the spec: add them to spec.config with \
+         the desired values, or delete them from the topic. Missing from the spec: {}",
+        not_in_spec.join(", ")
     );
     Some(stall("ConfigsNotInSpec", &message))
 }
 
-/// Names of configs that a topic has and its spec does not name.
-fn strange<'a>(wanted: &Configs, found: &'a Configs) -> impl Iterator<Item = &'a String> {
-    // Whoever moves replicas sets which of them are throttled: that is no drift.
+/// Names of the topic's configs that are not in its spec.
+fn extra_configs<'a>(wanted: &Configs, found: &'a Configs) -> impl Iterator<Item = &'a String> {
+    // Throttled replica lists belong to a reassignment and are not drift.
     found.keys().filter(|name| !wanted.contains_key(*name) && !THROTTLED.contains(&&***name))
 }
 
@@ -287,9 +293,9 @@ fn replicas(
     Some(moved.into_iter().take(PARTITIONS_MAX.into()).collect())
 }
 
-/// Leaves `min.insync.replicas` for later while some partition has fewer in sync; says whether it
-/// did.
-fn hold_back(configs: &mut ConfigChange, state: &TopicState) -> bool {
+/// Defers raising `min.insync.replicas` while any partition has a smaller ISR. Returns whether it
+/// was deferred.
+fn defer_min_isr(configs: &mut ConfigChange, state: &TopicState) -> bool {
     let in_sync = state.partitions.iter().map(|partition| partition.isr.len()).min().unwrap_or(0);
     let value = configs.get(MIN_ISR).and_then(Option::as_ref);
     let raised = value.and_then(|value| value.parse::<usize>().ok());
@@ -297,13 +303,13 @@ fn hold_back(configs: &mut ConfigChange, state: &TopicState) -> bool {
     too_early && configs.remove(MIN_ISR).is_some()
 }
 
-/// What turns the configs that a topic has into those that it should have. `throttle` says, while
-/// replicas move, whether they are throttled.
+/// The changes that turn `found` into `wanted`. During a reassignment, `throttle` is whether to
+/// throttle it.
 fn config_change(wanted: &Configs, found: &Configs, throttle: Option<bool>) -> ConfigChange {
     let set = wanted.iter().filter(|(name, value)| found.get(*name) != Some(value));
     let mut change: ConfigChange =
         set.map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
-    change.extend(strange(wanted, found).map(|name| (name.clone(), None)));
+    change.extend(extra_configs(wanted, found).map(|name| (name.clone(), None)));
     for name in THROTTLED.iter().filter(|name| !wanted.contains_key(**name)) {
         match (throttle, found.get(*name).map(String::as_str)) {
             (Some(true), None) => change.insert((*name).to_owned(), Some(ALL.to_owned())),
@@ -314,13 +320,13 @@ fn config_change(wanted: &Configs, found: &Configs, throttle: Option<bool>) -> C
     change
 }
 
-/// Whether a step does nothing but to begin or end the throttling of replicas.
+/// Whether a step only sets or removes the replication throttle.
 #[must_use]
 pub(super) fn only_throttles(step: &Step) -> bool {
     only_moves(step) && matches!(step, Step::Change { replicas, .. } if replicas.is_empty())
 }
 
-/// Whether a step does nothing but to move replicas, or to wait for those that move.
+/// Whether a step only reassigns replicas or waits for a reassignment.
 #[must_use]
 pub(super) fn only_moves(step: &Step) -> bool {
     match step {

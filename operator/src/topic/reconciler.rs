@@ -36,7 +36,7 @@ pub(crate) struct TopicReconciler {
     key: Key,
     context: Arc<Context<KafkaTopic>>,
     admin: Admin,
-    /// Statuses as written last, by uid: the watch lags behind.
+    /// The last written statuses by UID, because the watch cache lags.
     written: BTreeMap<String, KafkaTopicStatus>,
     /// The topics of tenants, if they have limits.
     found: Option<TenantTopics>,
@@ -49,7 +49,7 @@ impl Reconciler for TopicReconciler {
 
     fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
         let admin = context.reach.admin(&key);
-        context.tenants.note_topics(&context.members);
+        context.tenants.set_topics(&context.members);
         Self { key, context, admin, written: BTreeMap::new(), found: None }
     }
 
@@ -73,7 +73,7 @@ impl Reconciler for TopicReconciler {
                 topics.iter().filter_map(|topic| topic.resource.uid()).collect();
             self.written.retain(|uid, _| uids.contains(uid));
         }
-        let rulings = self.rulings(topics, full).await;
+        let admissions = self.admissions(topics, full).await;
         if topics.is_empty() {
             return Ok(Vec::new());
         }
@@ -85,32 +85,33 @@ impl Reconciler for TopicReconciler {
                     self.key.cluster, self.key.namespace
                 ),
             );
-            self.settle_without_kafka(topics, (&health, &rulings), true).await?;
+            self.report_without_kafka(topics, (&health, &admissions), true).await?;
             return Ok(Vec::new());
         }
         if !self.context.cluster_serves(&self.key) {
-            self.settle_without_kafka(topics, (&self.waiting(), &rulings), false).await?;
+            self.report_without_kafka(topics, (&self.waiting(), &admissions), false).await?;
             return Ok(Vec::new());
         }
-        let converged = self.converge(topics, &rulings).await;
+        let converged = self.converge(topics, &admissions).await;
         self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
         match converged {
             Ok(outcomes) => {
-                // A broker that is cut off from the controllers refuses for ever.
+                // A broker partitioned from the controllers would reject requests indefinitely.
                 if full && outcomes.iter().any(TopicReport::refused) {
                     self.admin.ask_another().await;
                 }
-                let unsettled = outcomes.iter().filter(|outcome| outcome.unsettled());
-                let names = unsettled.map(|outcome| outcome.topic.resource.full_name()).collect();
-                self.settle(outcomes).await?;
+                let needs_requeue = outcomes.iter().filter(|outcome| outcome.needs_requeue());
+                let names =
+                    needs_requeue.map(|outcome| outcome.topic.resource.full_name()).collect();
+                self.write_reports(outcomes).await?;
                 Ok(names)
             }
             Err(Failure::Kafka(error)) => {
                 let cluster = &self.key.cluster;
-                tracing::debug!(cluster, %error, "kafka does not answer");
-                // A broker that accepts connections and never answers would be asked for ever.
+                tracing::debug!(cluster, %error, "Kafka request failed");
+                // Switch brokers, in case this one accepts connections but never responds.
                 self.admin.ask_another().await;
-                self.settle_unseen(topics, &rulings).await?;
+                self.report_unreachable(topics, &admissions).await?;
                 Err(error.into())
             }
             Err(error) => Err(error),
@@ -131,8 +132,8 @@ impl TopicReconciler {
         self.context.members_of(&self.key)
     }
 
-    /// What KafkaTenants say about the topics of other namespaces.
-    async fn rulings(&mut self, topics: &[Topic], full: bool) -> Rulings {
+    /// Checks cross-namespace topics against their grants.
+    async fn admissions(&mut self, topics: &[Topic], full: bool) -> Rulings {
         let taken = topics.iter().map(|topic| &topic.resource);
         let elsewhere = self.context.elsewhere(&self.key, taken);
         if elsewhere.is_empty() {
@@ -143,7 +144,7 @@ impl TopicReconciler {
         let mut grants = self.context.grants(&self.key, &elsewhere).await;
         self.find(&grants, full).await;
         if self.found.is_none() {
-            // Nobody knows yet how much is left of a limit.
+            // Usage is not known yet, so limits cannot be checked.
             let is_limited =
                 |grant: &Option<Grant>| grant.as_ref().is_some_and(Grant::has_limits_for_topics);
             grants.retain(|_, grant| !is_limited(grant));
@@ -156,29 +157,31 @@ impl TopicReconciler {
             let uses = |found: &TenantTopics| found.uses(topic.topic_name());
             self.found.as_ref().map(uses).unwrap_or_default()
         };
-        let ask = |topic: &KafkaTopic, grant: &Grant| tenancy::ask(topic, grant, &has(topic));
-        let state =
-            |topic: &KafkaTopic| tenancy::state(topic, self.said(topic), has(topic).topics > 0);
-        let mut rulings = rule(&elsewhere, grants, ask, state, unclaimed);
-        self.context.tenants.note(&self.key, Kind::Topics, std::mem::take(&mut rulings.used));
-        rulings
+        let grant_request =
+            |topic: &KafkaTopic, grant: &Grant| tenancy::grant_request(topic, grant, &has(topic));
+        let state = |topic: &KafkaTopic| {
+            tenancy::state(topic, self.last_status(topic), has(topic).topics > 0)
+        };
+        let mut admissions = rule(&elsewhere, grants, grant_request, state, unclaimed);
+        self.context.tenants.note(&self.key, Kind::Topics, std::mem::take(&mut admissions.used));
+        admissions
     }
 
-    /// Looks for topics of tenants in Kafka, if there are limits that count them.
+    /// Lists tenants' topics in Kafka, if any limit applies to them.
     async fn find(&mut self, grants: &Grants, full: bool) {
         if !grants.values().flatten().any(Grant::has_limits_for_topics) {
             self.found = None;
             return;
         }
         let is_due = full || self.found.is_none();
-        let answers = self.context.cluster_serves(&self.key);
-        if !is_due || !answers || self.context.trust(&self.key).is_err() {
+        let is_serving = self.context.cluster_serves(&self.key);
+        if !is_due || !is_serving || self.context.trust(&self.key).is_err() {
             return;
         }
         match TenantTopics::read(&self.admin, grants).await {
             Ok(found) => self.found = Some(found),
-            // The pass asks the same brokers next, and reports it if they do not answer.
-            Err(error) => tracing::debug!(%error, "cannot count the topics of tenants"),
+            // The reconciliation queries the same brokers next and reports any failure.
+            Err(error) => tracing::debug!(%error, "failed to count tenant topics"),
         }
     }
 
@@ -194,79 +197,78 @@ impl TopicReconciler {
         }
     }
 
-    /// Brings Kafka in line with the topics, and says how each stands.
+    /// Converges Kafka to the specs and returns a report per topic.
     async fn converge(
         &self,
         topics: &[Topic],
-        rulings: &Rulings,
+        admissions: &Rulings,
     ) -> Result<Vec<TopicReport>, Failure> {
-        // Nodes with TLS would hang up on an operator that does not know of it yet.
+        // Wait for the TLS config: nodes with TLS close plaintext connections.
         self.context.trust(&self.key)?;
         let uid = |topic: &KafkaTopic| topic.uid().unwrap_or_default();
-        let apart = |uid: &str| rulings.foreign(uid).or_else(|| rulings.unknown(uid));
+        let excluded = |uid: &str| admissions.foreign(uid).or_else(|| admissions.unknown(uid));
         let mut resources = self.resources();
-        // One of which nothing is known may still own its topic: nobody takes that meanwhile.
-        resources.retain(|resource| rulings.foreign(&uid(resource)).is_none());
+        // A resource with an unknown grant keeps ownership of its topic.
+        resources.retain(|resource| admissions.foreign(&uid(resource)).is_none());
         let superseded = superseded(&resources);
-        // How a topic stands that this resource does not look after.
-        let apart = |topic: &Topic| {
+        // The health of a resource that does not manage its topic.
+        let excluded = |topic: &Topic| {
             let uid = uid(&topic.resource);
-            apart(&uid).or_else(|| superseded.get(&uid).map(|owner| taken(topic, owner)))
+            excluded(&uid).or_else(|| superseded.get(&uid).map(|owner| taken(topic, owner)))
         };
-        let owned: Vec<&Topic> = topics.iter().filter(|topic| apart(topic).is_none()).collect();
+        let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
         let mut steps: BTreeMap<String, Step> =
             owned.iter().map(|topic| (topic.name.clone(), plan::plan(topic, &observed))).collect();
-        let refused = tenancy::refused(&owned, rulings);
-        steps.extend(refused.clone());
-        let (guarded, mut unmade) = self.guard(&owned, &steps).await?;
-        unmade.extend(refused);
-        steps.extend(unmade.clone());
+        let rejected = tenancy::refused(&owned, admissions);
+        steps.extend(rejected.clone());
+        let (finalizer_added, mut blocked) = self.add_finalizers(&owned, &steps).await?;
+        blocked.extend(rejected);
+        steps.extend(blocked.clone());
         let requests = plan::gather(&steps);
         if requests != plan::Requests::default() {
             let planned = steps.clone();
             let changed = self.change(&owned, &mut observed, (steps, requests));
             steps = join(changed, self.report_changes(&owned, &planned)).await.0?;
-            steps.extend(unmade);
+            steps.extend(blocked);
         }
         let now = Timestamp::now();
-        let outcome = |topic: &Topic| match apart(topic) {
+        let outcome = |topic: &Topic| match excluded(topic) {
             None => {
                 let step = steps.get(&topic.name).cloned().unwrap_or(Step::Nothing);
                 let status = status::status(topic, &observed, &step, now);
-                let guarded = guarded.contains(&topic.name);
+                let finalizer_added = finalizer_added.contains(&topic.name);
                 let release = step == Step::Release;
-                Some(TopicReport { topic: topic.clone(), release, guarded, status })
+                Some(TopicReport { topic: topic.clone(), release, finalizer_added, status })
             }
-            Some(_) if rulings.leaves(&*topic.resource, topic.adopted.is_some()) => None,
+            Some(_) if admissions.leaves(&*topic.resource, topic.adopted.is_some()) => None,
             Some(health) => {
                 let status = status::unknown(topic, &health, now);
                 let release = topic.intent != Intent::Exist && health.unseen.is_none();
-                Some(TopicReport { topic: topic.clone(), release, guarded: false, status })
+                Some(TopicReport { topic: topic.clone(), release, finalizer_added: false, status })
             }
         };
         Ok(topics.iter().filter_map(outcome).collect())
     }
 
-    /// Sends the requests, and answers with what each topic still needs after them.
+    /// Sends the requests and returns each topic's remaining step.
     async fn change(
         &self,
         owned: &[&Topic],
         observed: &mut Observed,
         (before, requests): (BTreeMap<String, Step>, plan::Requests),
     ) -> Result<BTreeMap<String, Step>, kafka::Error> {
-        let refusals = apply(&self.admin, requests).await?;
+        let rejections = apply(&self.admin, requests).await?;
         let names: Vec<String> = owned.iter().map(|topic| topic.name.clone()).collect();
         let Metadata { topics, brokers } = self.admin.metadata(&names).await?;
         (observed.topics, observed.brokers) = (topics, brokers);
         observed.moves = moves(&self.admin, owned, &observed.topics).await?;
         let mut steps = BTreeMap::new();
         for topic in owned {
-            let step = if let Some(refusal) = refusals.get(&topic.name) {
-                plan::refused(refusal, observed)
+            let step = if let Some(rejection) = rejections.get(&topic.name) {
+                plan::refused(rejection, observed)
             } else {
-                // A config that was not refused is taken for set. The next pass over all topics
-                // compares it.
+                // Assume that accepted configs are set. The next full resync verifies them.
                 observed.set(&topic.name, before.get(&topic.name));
                 plan::plan(topic, observed)
             };
@@ -275,11 +277,10 @@ impl TopicReconciler {
         Ok(steps)
     }
 
-    /// Puts the finalizer on resources whose topic goes with them, before there is a topic: nothing
-    /// would delete it if the resource went first. Answers with the names of those topics, and with
-    /// what to do about those that must not be made: Kubernetes refuses the finalizer, or the
-    /// resource is gone.
-    async fn guard(
+    /// Adds the finalizer before creating a topic with `deletionPolicy: Delete`, so that the topic
+    /// cannot be orphaned. Returns the topics that got it, and replacement steps for those that
+    /// must not be created because the finalizer was rejected or the resource is gone.
+    async fn add_finalizers(
         &self,
         owned: &[&Topic],
         steps: &BTreeMap<String, Step>,
@@ -295,44 +296,46 @@ impl TopicReconciler {
         };
         let writes: Vec<_> = created.map(write).collect();
         let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
-        let (mut guarded, mut unmade) = (BTreeSet::new(), BTreeMap::new());
+        let (mut finalizer_added, mut blocked) = (BTreeSet::new(), BTreeMap::new());
         while let Some((name, written)) = writes.next().await {
             match written {
                 Ok(true) => {
-                    guarded.insert(name);
+                    finalizer_added.insert(name);
                 }
                 Ok(false) => {
-                    unmade.insert(name, Step::Release);
+                    blocked.insert(name, Step::Release);
                 }
                 Err(error) => {
-                    unmade.insert(name, finalizer::refused(&patch::lasting(error)?));
+                    blocked.insert(name, finalizer::refused(&patch::lasting(error)?));
                 }
             }
         }
-        Ok((guarded, unmade))
+        Ok((finalizer_added, blocked))
     }
 
-    /// Counts and reports topics that go, or are set back to a spec that they had reached before.
+    /// Publishes Events for deletions and reverted drift, and counts the drift.
     async fn report_changes(&self, topics: &[&Topic], steps: &BTreeMap<String, Step>) {
-        let news = topics.iter().filter_map(|topic| {
-            let (reason, note) = self.news(topic, steps.get(&topic.name)?)?;
+        let events = topics.iter().filter_map(|topic| {
+            let (reason, note) = self.event_for(topic, steps.get(&topic.name)?)?;
             tracing::info!(topic = topic.name, reason, "{note}");
             Some(self.context.events.publish(&*topic.resource, EventType::Normal, reason, note))
         });
-        futures::stream::iter(news.collect::<Vec<_>>()).for_each_concurrent(WRITES, |it| it).await;
+        futures::stream::iter(events.collect::<Vec<_>>())
+            .for_each_concurrent(WRITES, |it| it)
+            .await;
     }
 
-    fn news(&self, topic: &Topic, step: &Step) -> Option<(&'static str, &'static str)> {
+    fn event_for(&self, topic: &Topic, step: &Step) -> Option<(&'static str, &'static str)> {
         let before = topic.resource.status.as_ref().and_then(|status| status.observed_generation);
         let reached = before == topic.resource.metadata.generation && self.was_ready(topic);
         let note = match step {
             Step::Delete(_) => return Some(("Deleting", "deleting the topic and its records")),
             Step::Change { .. }
-                if reached && self.was_at_rest(topic) && !plan::only_throttles(step) =>
+                if reached && self.was_converged(topic) && !plan::only_throttles(step) =>
             {
-                "the topic was changed in Kafka: set back to the spec"
+                "the topic was changed in Kafka; reverted to the spec"
             }
-            Step::Create(_) if reached => "the topic was deleted in Kafka: created again, empty",
+            Step::Create(_) if reached => "the topic was deleted in Kafka; recreated it empty",
             _ => return None,
         };
         self.context.metrics.drift_reverted.inc();
@@ -340,77 +343,86 @@ impl TopicReconciler {
     }
 
     fn was_ready(&self, topic: &Topic) -> bool {
-        self.said(&topic.resource).is_some_and(|status| {
+        self.last_status(&topic.resource).is_some_and(|status| {
             status.conditions.iter().any(|c| c.type_ == READY && c.status == "True")
         })
     }
 
-    /// Whether nothing was left to do: a change that takes several steps is no drift.
-    fn was_at_rest(&self, topic: &Topic) -> bool {
-        self.said(&topic.resource)
+    /// Whether the topic had converged. A multi-step change is not drift.
+    fn was_converged(&self, topic: &Topic) -> bool {
+        self.last_status(&topic.resource)
             .is_some_and(|status| status.conditions.iter().all(|c| c.type_ == READY))
     }
 
-    /// Says how topics stand while the brokers do not answer the operator. Clients may still reach
-    /// them: what was well stays so for a while.
-    async fn settle_unseen(&mut self, topics: &[Topic], rulings: &Rulings) -> Result<(), Failure> {
+    /// Updates statuses while the brokers are unreachable. Clients may still reach them, so ready
+    /// topics stay ready for a grace period.
+    async fn report_unreachable(
+        &mut self,
+        topics: &[Topic],
+        admissions: &Rulings,
+    ) -> Result<(), Failure> {
         let silence = self.admin.silence();
-        let (stood, others): (Vec<_>, Vec<_>) =
-            topics.iter().cloned().partition(|topic| self.stood(topic));
+        let (was_in_sync, others): (Vec<_>, Vec<_>) =
+            topics.iter().cloned().partition(|topic| self.was_in_sync(topic));
         if silence >= UNSEEN_MAX {
             let health = self.waiting().unseen_for(silence);
-            self.settle_without_kafka(&stood, (&health, rulings), false).await?;
+            self.report_without_kafka(&was_in_sync, (&health, admissions), false).await?;
         }
-        self.settle_without_kafka(&others, (&self.waiting(), rulings), false).await
+        self.report_without_kafka(&others, (&self.waiting(), admissions), false).await
     }
 
-    /// Whether a topic was as its present spec says when it was seen last.
-    fn stood(&self, topic: &Topic) -> bool {
+    /// Whether the topic matched its current spec when last observed.
+    fn was_in_sync(&self, topic: &Topic) -> bool {
         topic.intent == Intent::Exist
-            && self.said(&topic.resource).is_some_and(|said| {
-                said.observed_generation == topic.resource.metadata.generation
-                    && said.conditions.iter().any(|c| c.type_ == READY && c.status != "False")
+            && self.last_status(&topic.resource).is_some_and(|last_status| {
+                last_status.observed_generation == topic.resource.metadata.generation
+                    && last_status
+                        .conditions
+                        .iter()
+                        .any(|c| c.type_ == READY && c.status != "False")
             })
     }
 
-    async fn settle_without_kafka(
+    async fn report_without_kafka(
         &mut self,
         topics: &[Topic],
-        (health, rulings): (&Health, &Rulings),
+        (health, admissions): (&Health, &Rulings),
         release: bool,
     ) -> Result<(), Failure> {
         let now = Timestamp::now();
         let outcome = |topic: &Topic| {
-            let health = rulings.unasked(&*topic.resource, topic.adopted.is_some(), health)?;
-            let goes = topic.intent == Intent::Release;
+            let health = admissions.unasked(&*topic.resource, topic.adopted.is_some(), health)?;
+            let is_released = topic.intent == Intent::Release;
             Some(TopicReport {
                 topic: topic.clone(),
-                release: goes || (release && topic.intent == Intent::Delete),
-                guarded: false,
+                release: is_released || (release && topic.intent == Intent::Delete),
+                finalizer_added: false,
                 status: status::unknown(topic, &health, now),
             })
         };
         let mut reported = 0;
         let outcomes = topics.iter().filter_map(outcome).filter(|outcome| {
-            if !self.stood(&outcome.topic) || !self.says_something_new(outcome) {
+            if !self.was_in_sync(&outcome.topic) || !self.needs_write(outcome) {
                 return true;
             }
-            // Thousands of topics may be affected, and may all be well again soon: each pass
-            // reports only some.
+            // Limit writes per reconciliation: thousands of topics may be affected and recover
+            // soon.
             reported += 1;
             reported <= REPORTED_MAX
         });
         let outcomes = outcomes.collect();
-        self.settle(outcomes).await
+        self.write_reports(outcomes).await
     }
 
     /// Writes what changed: finalizers first, then statuses.
-    async fn settle(&mut self, outcomes: Vec<TopicReport>) -> Result<(), Failure> {
-        let changed = outcomes.into_iter().filter(|outcome| self.says_something_new(outcome));
+    async fn write_reports(&mut self, outcomes: Vec<TopicReport>) -> Result<(), Failure> {
+        let changed = outcomes.into_iter().filter(|outcome| self.needs_write(outcome));
         let writes = changed.map(|outcome| {
             let api = self.context.api_of(&outcome.topic.resource);
             let events = &self.context.events;
-            let before = self.said(&outcome.topic.resource).map(|said| said.conditions.clone());
+            let before = self
+                .last_status(&outcome.topic.resource)
+                .map(|last_status| last_status.conditions.clone());
             async move {
                 let result = write(&api, &outcome).await;
                 if result.is_ok() && !outcome.release {
@@ -437,63 +449,64 @@ impl TopicReconciler {
         failed.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    fn says_something_new(&self, outcome: &TopicReport) -> bool {
+    fn needs_write(&self, outcome: &TopicReport) -> bool {
         if outcome.release {
             return outcome.topic.has_finalizer();
         }
-        let said = self.said(&outcome.topic.resource);
-        outcome.finalizer_change().is_some() || said.is_none_or(|said| !same(said, &outcome.status))
+        let last_status = self.last_status(&outcome.topic.resource);
+        outcome.finalizer_change().is_some()
+            || last_status.is_none_or(|last_status| !same(last_status, &outcome.status))
     }
 
     /// The status that was written last.
-    fn said<'a>(&'a self, resource: &'a KafkaTopic) -> Option<&'a KafkaTopicStatus> {
+    fn last_status<'a>(&'a self, resource: &'a KafkaTopic) -> Option<&'a KafkaTopicStatus> {
         let written = resource.uid().and_then(|uid| self.written.get(&uid));
         written.or(resource.status.as_ref())
     }
 }
 
-/// How a resource stands whose topic another one looks after.
+/// The health of a resource whose topic is managed by another resource.
 fn taken(topic: &Topic, owner: &str) -> Health {
     let message = format!(
-        "topic {} belongs to KafkaTopic {owner}, which is older: delete this resource, or set \
-         another topicName in a new one",
+        "topic {} belongs to KafkaTopic {owner}, which is older: delete this resource, or \
+         recreate it with a different topicName",
         topic.name
     );
     Health::stalled("TopicTaken", message)
 }
 
-/// How a topic stands after a pass.
+/// The result of reconciling one topic.
 struct TopicReport {
     topic: Topic,
-    /// Whether the resource may go.
+    /// Whether to remove the finalizer so that deletion can complete.
     release: bool,
-    /// Whether the resource got the finalizer in this pass.
-    guarded: bool,
+    /// Whether the finalizer was added in this reconciliation.
+    finalizer_added: bool,
     status: KafkaTopicStatus,
 }
 
 impl TopicReport {
-    /// As [`Topic::finalizer_change`]; what is released loses the finalizer.
+    /// Like [`Topic::finalizer_change`], but a released resource loses the finalizer.
     fn finalizer_change(&self) -> Option<bool> {
         if self.release {
             return Some(false);
         }
         let change = self.topic.finalizer_change(self.status.topic_id.is_some());
-        change.filter(|wanted| !(*wanted && self.guarded))
+        change.filter(|wanted| !(*wanted && self.finalizer_added))
     }
 
-    /// Whether Kafka needs no more than a moment.
-    fn unsettled(&self) -> bool {
+    /// Whether the topic is still reconciling and should be requeued.
+    fn needs_requeue(&self) -> bool {
         !self.release && self.status.conditions.iter().any(|c| c.type_ == "Reconciling")
     }
 
-    /// Whether Kafka refused a step that it may take later.
+    /// Whether Kafka rejected a step with a transient error.
     fn refused(&self) -> bool {
         self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
     }
 }
 
-/// Whether two statuses say the same; when they began to is left aside.
+/// Whether two statuses are equal, ignoring transition times.
 fn same(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
     let timeless = |status: &KafkaTopicStatus| {
         let conditions = condition::timeless(&status.conditions);

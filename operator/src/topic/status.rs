@@ -1,4 +1,4 @@
-//! How a topic stands after a pass: pure.
+//! Computes a KafkaTopic's status. No I/O.
 
 use std::time::Duration;
 
@@ -12,16 +12,16 @@ use super::validate::Topic;
 use crate::condition::Health;
 use crate::kafka::{Assignment, Partition, TopicState};
 
-/// How a topic stands when nothing of it is known: `health` says why.
+/// The status of a topic that was not observed, with the cause in `health`.
 #[must_use]
 pub(super) fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTopicStatus {
     let mut status = topic.resource.status.clone().unwrap_or_default();
-    // The resource may not show yet what was written last.
+    // The cached resource may lag behind the last write.
     status.topic_id.clone_from(&topic.adopted);
     with_conditions(status, topic, health, now)
 }
 
-/// How a topic stands. `step` is what it still needs after the pass.
+/// The status of an observed topic. `step` is the work that remains.
 #[must_use]
 pub(super) fn status(
     topic: &Topic,
@@ -37,7 +37,7 @@ pub(super) fn status(
         Step::Change { partitions, .. } => {
             let message = match (partitions, state, topic.partitions) {
                 (Some(_), Some(state), Some(wanted)) => {
-                    format!("partitions are being added: {} of {wanted} are there", state.count())
+                    format!("adding partitions: {} of {wanted} created", state.count())
                 }
                 _ => "the topic is being changed".to_owned(),
             };
@@ -48,23 +48,26 @@ pub(super) fn status(
         }
         Step::Nothing => match state {
             None => Health::reconciling("Creating", "the topic is being created"),
-            // Somebody has made it during this pass.
+            // Another client created the topic during this reconciliation.
             Some(_) if !is_compared(topic, observed) => {
                 Health::reconciling("Comparing", "the topic is being compared with the spec")
             }
             Some(state) => as_specified(state, observed.moves.get(&topic.name)),
         },
     };
-    // Clients notice nothing of replicas that move.
+    // Reassignments do not affect clients.
     let serves = |state: &TopicState| state.partitions.iter().all(|p| p.leader.is_some());
     if only_moves(step) && state.is_some_and(serves) {
         health.ready = (true, "InSync");
     }
-    let health =
-        if is_unseen(topic, observed, step) { health.unseen_for(Duration::ZERO) } else { health };
+    let health = if is_unobserved(topic, observed, step) {
+        health.unseen_for(Duration::ZERO)
+    } else {
+        health
+    };
     let topic_id = match state {
         Some(state) => adopts(topic, state, observed, step).then(|| state.id.to_string()),
-        // The broker that was asked may not know the topic yet, or not say.
+        // The broker may have stale metadata or have returned an error.
         None => topic.adopted.clone(),
     };
     let status = KafkaTopicStatus {
@@ -78,9 +81,9 @@ pub(super) fn status(
     with_conditions(status, topic, &health, now)
 }
 
-/// Whether a broker did not say how a topic is that the resource looks after, or did not know it
-/// yet: nothing was to be changed then, but for what the spec says anew.
-fn is_unseen(topic: &Topic, observed: &Observed, step: &Step) -> bool {
+/// Whether an adopted topic with an unchanged spec could not be observed because of a transient
+/// error or stale metadata.
+fn is_unobserved(topic: &Topic, observed: &Observed, step: &Step) -> bool {
     let status = topic.resource.status.as_ref();
     let known = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
         && !observed.configs.get(&topic.name).is_some_and(Result::is_err);
@@ -91,8 +94,8 @@ fn is_unseen(topic: &Topic, observed: &Observed, step: &Step) -> bool {
         && !known
 }
 
-/// Whether the resource looks after the topic from now on, if it did not before: as soon as it was
-/// compared with the spec and nothing is in the way.
+/// Whether the resource manages the topic. Adoption happens once the topic has been compared with
+/// the spec without a conflict.
 fn adopts(topic: &Topic, state: &TopicState, observed: &Observed, step: &Step) -> bool {
     let compared = is_compared(topic, observed);
     let fits = match step {
@@ -108,7 +111,7 @@ fn is_compared(topic: &Topic, observed: &Observed) -> bool {
     observed.configs.get(&topic.name).is_some_and(Result::is_ok)
 }
 
-/// How a topic stands that nothing has to be asked of Kafka for.
+/// The health of a topic that needs no changes.
 fn as_specified(state: &TopicState, moves: Option<&Assignment>) -> Health {
     let total = state.count();
     let offline = state.count_of(|partition| partition.leader.is_none());
@@ -121,7 +124,7 @@ fn as_specified(state: &TopicState, moves: Option<&Assignment>) -> Health {
         return Health { ready: (true, "InSync"), ..Health::reconciling(MOVING, message) };
     }
     match state.count_of(Partition::under_replicated) {
-        0 => Health::ready("InSync", "the topic is as the spec says"),
+        0 => Health::ready("InSync", "the topic matches the spec"),
         short => {
             let message = format!("{short} of {total} partitions have replicas out of sync");
             Health::ready("InSync", message)

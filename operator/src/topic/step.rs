@@ -1,49 +1,49 @@
-//! What one topic needs.
+//! The result of planning a topic.
 
 use barnabas_wire::Uuid;
 
 use crate::kafka::{Assignment, ConfigChange, NewTopic};
 
-/// The reason of a step that Kafka refused and may take later.
+/// Condition reason for a transient Kafka error.
 pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
-/// The reason of a step that waits for replicas that move.
+/// Condition reason while a reassignment is in progress.
 pub(super) const MOVING: &str = "MovingReplicas";
 
-/// What one topic needs.
+/// The next action for a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// It is as its spec says.
+    /// The topic matches its spec.
     Nothing,
-    /// It does not exist yet.
+    /// Create the topic.
     Create(NewTopic),
-    /// It differs from its spec.
+    /// Update the topic to match its spec.
     Change {
         /// The new total of partitions.
         partitions: Option<i32>,
-        /// The replicas of the new ones; empty where the controllers place them.
+        /// Replicas of the new partitions; empty if the controller assigns them.
         placed: Vec<Vec<i32>>,
         /// Configs to set and to unset.
         configs: ConfigChange,
-        /// Replicas of partitions that have another number of them, or are elsewhere.
+        /// Partitions to reassign, with their target replicas.
         replicas: Assignment,
     },
-    /// Something has to come first that will come by itself.
+    /// Wait for a transient state to clear.
     Wait {
-        /// What, for programs.
+        /// The condition reason.
         reason: &'static str,
-        /// What, for people.
+        /// The condition message.
         message: String,
     },
-    /// It goes with its resource.
+    /// Delete the topic along with its resource.
     Delete(Uuid),
-    /// Its resource goes: nothing is left to do in Kafka.
+    /// Remove the finalizer. Nothing is left to do in Kafka.
     Release,
-    /// Somebody has to change something.
+    /// User action is required.
     Stall {
-        /// Why, for programs.
+        /// The condition reason.
         reason: String,
-        /// Why and what to do, for people.
+        /// The cause and the next step.
         message: String,
     },
 }

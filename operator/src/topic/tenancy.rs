@@ -1,4 +1,4 @@
-//! What a KafkaTenant says about the KafkaTopics of a namespace: pure.
+//! Tenant rules for KafkaTopics. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -12,54 +12,54 @@ use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings};
 const RETENTION: &str = "retention.bytes";
 const POLICY: &str = "cleanup.policy";
 
-/// What a topic asks for. It counts with what it `has` in Kafka, if that is more: a spec that asks
-/// for less may be refused.
+/// The topic's request against its grant. Its `actual` usage in Kafka is charged if higher, because
+/// a spec that requests less may be rejected.
 #[must_use]
-pub(super) fn ask(topic: &KafkaTopic, grant: &Grant, has: &Amounts) -> Asked {
+pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts) -> Asked {
     let name = topic.topic_name();
     if !grant.has_topics(name) {
         let message = format!(
-            "topics of this namespace begin with {}, and {name} does not: set another topicName in \
-             a new KafkaTopic",
+            "topic {name} must start with {} in this namespace: recreate the KafkaTopic with a \
+             different topicName",
             grant.topic_prefixes()
         );
         return Asked::Foreign(Broken { rule: "TopicPrefix", message });
     }
-    let partitions = i64::from(topic.spec.partitions.unwrap_or_default()).max(has.partitions);
+    let partitions = i64::from(topic.spec.partitions.unwrap_or_default()).max(actual.partitions);
     let bytes = partitions.saturating_mul(retention_bytes(topic).unwrap_or_default());
-    let storage_bytes = bytes.max(has.storage_bytes);
+    let storage_bytes = bytes.max(actual.storage_bytes);
     let amounts = Amounts { topics: 1, partitions, storage_bytes, ..Amounts::default() };
-    Asked::Own(amounts, broken(topic, grant))
+    Asked::Own(amounts, violation(topic, grant))
 }
 
-/// The first rule that a topic breaks, whatever others have.
-fn broken(topic: &KafkaTopic, grant: &Grant) -> Option<Broken> {
+/// The first violation that does not depend on other resources.
+fn violation(topic: &KafkaTopic, grant: &Grant) -> Option<Broken> {
     let (spec, limits) = (&topic.spec, grant.limits());
     if let Some(allowed) = &grant.tenant.spec.topic_configs
         && let Some(name) = spec.config.keys().find(|name| !allowed.contains(*name))
     {
         let message = format!(
-            "topics of this namespace may not set {name}: remove it. They may set {}",
+            "topics in this namespace may not set {name}: remove it. Allowed configs: {}",
             allowed.join(", ")
         );
         return Some(Broken { rule: "TopicConfig", message });
     }
     if spec.partitions.is_none() && (limits.partitions.is_some() || limits.storage_bytes.is_some())
     {
-        let message = "this namespace has a limit that counts partitions: set partitions";
+        let message = "this namespace has a partition or storage limit: set partitions";
         return Some(Broken { rule: "PartitionsRequired", message: message.to_owned() });
     }
     if limits.storage_bytes.is_some() && retention_bytes(topic).is_none() {
         let message = format!(
-            "this namespace has a limit of storage, so each topic has to delete old records: set \
-             {RETENTION} in config, and leave out {POLICY} or let it contain delete"
+            "this namespace has a storage limit, so topics need size-based retention: set \
+             {RETENTION} in config, and omit {POLICY} or include delete in it"
         );
         return Some(Broken { rule: "RetentionRequired", message });
     }
     None
 }
 
-/// How many bytes a partition keeps; none if there is no end.
+/// Retention per partition in bytes, or `None` if unlimited.
 fn retention_bytes(topic: &KafkaTopic) -> Option<i64> {
     let value = |name: &str| {
         let value = topic.spec.config.get(name)?;
@@ -69,30 +69,30 @@ fn retention_bytes(topic: &KafkaTopic) -> Option<i64> {
     value(RETENTION)?.parse().ok().filter(|bytes| deletes && *bytes >= 0)
 }
 
-/// What a topic has, as its status says. `exists` says whether Kafka has a topic of its name.
+/// Derives the claim state from the status. `exists` is whether Kafka has a topic of this name.
 #[must_use]
 pub(super) fn state(
     topic: &KafkaTopic,
-    said: Option<&KafkaTopicStatus>,
+    status: Option<&KafkaTopicStatus>,
     exists: bool,
 ) -> ClaimState {
-    let Some(said) = said.filter(|said| said.topic_id.is_some()) else {
-        // The topic of an earlier resource needs its room, even if this one never gets it.
+    let Some(status) = status.filter(|status| status.topic_id.is_some()) else {
+        // A topic left by an earlier resource uses capacity even if it is never adopted.
         return if exists { ClaimState::Changes } else { ClaimState::New };
     };
-    let is_current = said.observed_generation == topic.metadata.generation;
-    ClaimState::new(true, is_current, &said.conditions)
+    let is_current = status.observed_generation == topic.metadata.generation;
+    ClaimState::new(true, is_current, &status.conditions)
 }
 
 /// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
 #[must_use]
-pub(super) fn refused(topics: &[&Topic], rulings: &Rulings) -> BTreeMap<String, Step> {
-    let refused = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
-        let broken = rulings.refused.get(&topic.resource.uid()?)?;
-        let (reason, message) = (broken.rule.to_owned(), broken.message.clone());
+pub(super) fn refused(topics: &[&Topic], admissions: &Rulings) -> BTreeMap<String, Step> {
+    let steps = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
+        let violation = admissions.refused.get(&topic.resource.uid()?)?;
+        let (reason, message) = (violation.rule.to_owned(), violation.message.clone());
         Some((topic.name.clone(), Step::Stall { reason, message }))
     });
-    refused.collect()
+    steps.collect()
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
     use crate::tenant::tenant;
 
-    fn asked(grant: &Value, topic: &Value) -> (i64, &'static str) {
+    fn check(grant: &Value, topic: &Value) -> (i64, &'static str) {
         let mut resource = json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
             "metadata": {"name": "shop.orders", "namespace": "shop", "uid": "1"},
@@ -110,35 +110,35 @@ mod tests {
         });
         json_patch::merge(&mut resource["spec"], topic);
         let topic: KafkaTopic = serde_json::from_value(resource).unwrap();
-        match ask(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default()) {
-            Asked::Foreign(broken) => (-1, broken.rule),
-            Asked::Own(amounts, broken) => {
-                (amounts.storage_bytes, broken.map_or("", |broken| broken.rule))
+        match grant_request(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default()) {
+            Asked::Foreign(violation) => (-1, violation.rule),
+            Asked::Own(amounts, violation) => {
+                (amounts.storage_bytes, violation.map_or("", |violation| violation.rule))
             }
         }
     }
 
     #[test]
-    fn the_rule_that_a_topic_breaks_is_named() {
+    fn reports_violated_rule() {
         let storage = json!({"limits": {"storageBytes": 1000}});
         let sized = |config: Value| json!({"partitions": 3, "config": config});
-        assert_eq!(asked(&json!({}), &json!({})), (0, ""));
-        assert_eq!(asked(&json!({}), &json!({"topicName": "other"})), (-1, "TopicPrefix"));
-        assert_eq!(asked(&storage, &json!({})), (0, "PartitionsRequired"));
-        assert_eq!(asked(&storage, &sized(json!({}))), (0, "RetentionRequired"));
+        assert_eq!(check(&json!({}), &json!({})), (0, ""));
+        assert_eq!(check(&json!({}), &json!({"topicName": "other"})), (-1, "TopicPrefix"));
+        assert_eq!(check(&storage, &json!({})), (0, "PartitionsRequired"));
+        assert_eq!(check(&storage, &sized(json!({}))), (0, "RetentionRequired"));
         let kept = sized(json!({"retention.bytes": 100}));
-        assert_eq!(asked(&storage, &kept), (300, ""));
-        assert_eq!(asked(&json!({"topicConfigs": ["retention.ms"]}), &kept), (300, "TopicConfig"));
+        assert_eq!(check(&storage, &kept), (300, ""));
+        assert_eq!(check(&json!({"topicConfigs": ["retention.ms"]}), &kept), (300, "TopicConfig"));
         let compacted = sized(json!({"retention.bytes": 100, "cleanup.policy": "compact"}));
-        assert_eq!(asked(&storage, &compacted), (0, "RetentionRequired"));
+        assert_eq!(check(&storage, &compacted), (0, "RetentionRequired"));
         let both = sized(json!({"retention.bytes": 100, "cleanup.policy": "compact, delete"}));
-        assert_eq!(asked(&storage, &both), (300, ""));
-        let endless = sized(json!({"retention.bytes": -1}));
-        assert_eq!(asked(&storage, &endless), (0, "RetentionRequired"));
+        assert_eq!(check(&storage, &both), (300, ""));
+        let unlimited = sized(json!({"retention.bytes": -1}));
+        assert_eq!(check(&storage, &unlimited), (0, "RetentionRequired"));
     }
 
     #[test]
-    fn a_topic_counts_with_what_kafka_has_of_it() {
+    fn charges_actual_usage_if_higher() {
         let topic: KafkaTopic = serde_json::from_value(json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
             "metadata": {"name": "shop.orders", "namespace": "shop", "uid": "1"},
@@ -147,17 +147,21 @@ mod tests {
         .unwrap();
         let grant = Grant::new(tenant("a", &json!({})), "shop");
         let counted = |partitions: i64, storage_bytes: i64| {
-            let has = Amounts { partitions, storage_bytes, ..Amounts::default() };
-            match ask(&topic, &grant, &has) {
+            let actual = Amounts { partitions, storage_bytes, ..Amounts::default() };
+            match grant_request(&topic, &grant, &actual) {
                 Asked::Own(amounts, _) => (amounts.partitions, amounts.storage_bytes),
-                Asked::Foreign(broken) => panic!("{broken:?}"),
+                Asked::Foreign(violation) => panic!("{violation:?}"),
             }
         };
         assert_eq!([counted(0, 0), counted(1, 0), counted(9, 5)], [(2, 0), (2, 0), (9, 5)]);
-        let refused = KafkaTopicStatus::default();
-        assert_eq!(state(&topic, Some(&refused), false), ClaimState::New);
-        assert_eq!(state(&topic, Some(&refused), true), ClaimState::Changes, "it hides no topic");
-        let adopted = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..refused };
+        let rejected = KafkaTopicStatus::default();
+        assert_eq!(state(&topic, Some(&rejected), false), ClaimState::New);
+        assert_eq!(
+            state(&topic, Some(&rejected), true),
+            ClaimState::Changes,
+            "existing topic is counted"
+        );
+        let adopted = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..rejected };
         assert_eq!(state(&topic, Some(&adopted), true), ClaimState::Has);
     }
 }

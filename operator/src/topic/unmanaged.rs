@@ -1,5 +1,5 @@
-//! Topics within the prefixes of tenants that no KafkaTopic is about. They count, too: a KafkaTopic
-//! that goes may leave its topic behind, and that needs as much room as before.
+//! Topics under a tenant's prefixes that have no KafkaTopic. They count against the limits, because
+//! deleting a KafkaTopic may leave its topic behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,20 +11,21 @@ use crate::managed::Member;
 use crate::tenant::{Amounts, Grant, Grants};
 
 const RETENTION: &str = "retention.bytes";
-/// Most topics whose configs are asked for in one request, which bounds its answer.
+/// Maximum number of topics per DescribeConfigs request, to bound the response size.
 const CONFIGS_MAX: usize = 500;
 
-/// The topics within the prefixes of tenants, with what they use.
+/// The usage of each topic under a tenant prefix.
 #[derive(Debug, Default)]
 pub(super) struct TenantTopics {
     topics: BTreeMap<String, Amounts>,
 }
 
 impl TenantTopics {
-    /// Reads them from Kafka.
+    /// Reads the topics from Kafka.
     ///
     /// # Errors
-    /// The cluster did not answer.
+    ///
+    /// Fails if the cluster does not respond.
     pub(super) async fn read(admin: &Admin, grants: &Grants) -> Result<Self, Error> {
         let mut topics = BTreeMap::new();
         for (name, state) in admin.topics().await? {
@@ -50,13 +51,13 @@ impl TenantTopics {
         Ok(Self { topics })
     }
 
-    /// What a topic uses: nothing if it is none of these.
+    /// A topic's usage, or zero if it is not listed.
     #[must_use]
     pub(super) fn uses(&self, name: &str) -> Amounts {
         self.topics.get(name).copied().unwrap_or_default()
     }
 
-    /// What those use that a namespace may name and that are not `claimed`.
+    /// The total usage of topics within `grant` that are not `claimed`.
     #[must_use]
     pub(super) fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
         let counts = |name: &String| grant.has_topics(name) && !claimed.contains(name);
@@ -65,13 +66,13 @@ impl TenantTopics {
     }
 }
 
-/// How many bytes a partition keeps. One without an end is of a time without a limit.
+/// Retention per partition in bytes. Unlimited retention predates the limit and counts as zero.
 fn retention_bytes(configs: &Configs) -> i64 {
     let bytes = configs.get(RETENTION).and_then(|bytes| bytes.parse().ok());
     bytes.unwrap_or(0_i64).max(0)
 }
 
-/// The topics that count with their KafkaTopics, or go with them.
+/// The topics that are charged to a KafkaTopic or are being deleted with it.
 #[must_use]
 pub(super) fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSet<String> {
     let claims = |topic: &&Arc<KafkaTopic>| {
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_counts_until_it_is_gone_whoever_deletes_its_resource() {
+    fn retained_topic_counts_against_limits() {
         let shop = Grant::new(tenant("a", &json!({})), "shop");
         let grants =
             Grants::from([("shop".to_owned(), Some(shop.clone())), ("x".to_owned(), None)]);
@@ -120,7 +121,7 @@ mod tests {
             topic("shop", "shop.b", &deleted),
             topic("shop", "shop.c", &leaving),
             topic("kafka", "shop.d", &json!({})),
-            // It has no say about that.
+            // This namespace has no grant.
             topic("x", "shop.e", &json!({})),
         ];
         let claimed = claimed(&resources, &grants);
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unclaimed_topic_keeps_what_its_configs_say() {
+    fn reads_retention_of_unclaimed_topic() {
         let bytes =
             |value: &str| retention_bytes(&[(RETENTION.to_owned(), value.to_owned())].into());
         assert_eq!([bytes("100"), bytes("-1")], [100, 0]);

@@ -1,4 +1,4 @@
-//! Raw resources in, typed topics out, each Kafka topic with one owner.
+//! Converts KafkaTopics to their desired state and assigns each Kafka topic one owner.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -10,7 +10,7 @@ use kube::ResourceExt;
 use super::FINALIZER;
 use crate::kafka::{Configs, TopicState};
 
-/// A topic as its spec wants it.
+/// The desired state of a topic.
 #[derive(Clone, Debug)]
 pub(super) struct Topic {
     /// The resource, for its status and metadata.
@@ -21,29 +21,28 @@ pub(super) struct Topic {
     pub partitions: Option<i32>,
     /// Replication factor, if managed.
     pub replicas: Option<i16>,
-    /// Which brokers have it, if not any.
+    /// Placement constraints, if any.
     pub placement: Option<Placement>,
     /// Configs set on the topic itself.
     pub configs: Configs,
-    /// What is to become of it.
     pub intent: Intent,
-    /// Id of the topic that the resource has looked after so far.
+    /// The ID of the adopted topic.
     pub adopted: Option<String>,
 }
 
-/// What is to become of a topic.
+/// The desired lifecycle state of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Intent {
-    /// It is to be as the spec says.
+    /// The topic must exist and match the spec.
     Exist,
-    /// The resource goes, the topic stays.
+    /// The resource is being deleted and the topic is retained.
     Release,
-    /// The resource goes, and the topic with it.
+    /// Both the resource and the topic are being deleted.
     Delete,
 }
 
 impl Topic {
-    /// Whether the resource looks after this topic already.
+    /// Whether the resource already manages this topic.
     #[must_use]
     pub(super) fn has_adopted(&self, state: &TopicState) -> bool {
         self.adopted.as_ref() == Some(&state.id.to_string())
@@ -55,17 +54,16 @@ impl Topic {
         self.resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER)
     }
 
-    /// Whether the resource is to get the finalizer (`true`) or to lose it, if either.
-    /// `looks_after` says that it has a topic, or is about to create it: one that it never had must
-    /// outlive it.
+    /// Whether to add (`true`) or remove the finalizer, if either. `is_managed` means that the
+    /// topic is adopted or about to be created. An unmanaged topic must outlive the resource.
     #[must_use]
-    pub(super) fn finalizer_change(&self, looks_after: bool) -> Option<bool> {
+    pub(super) fn finalizer_change(&self, is_managed: bool) -> Option<bool> {
         if self.intent != Intent::Exist {
             return None;
         }
         let deletes = self.resource.spec.deletion_policy == DeletionPolicy::Delete;
         match (deletes, self.has_finalizer()) {
-            (true, false) => looks_after.then_some(true),
+            (true, false) => is_managed.then_some(true),
             (false, true) => Some(false),
             _ => None,
         }
@@ -97,9 +95,8 @@ pub(super) fn validate(resource: &Arc<KafkaTopic>) -> Topic {
     }
 }
 
-/// Resources whose Kafka topic belongs to another resource, by uid, with the other's name. The
-/// oldest one owns it. A resource that is being deleted gives the topic up, so that a renamed
-/// resource keeps the records.
+/// Maps the UID of each resource whose topic has another owner to that owner's name. The oldest
+/// resource wins. A resource being deleted yields, so that renaming a resource keeps the records.
 #[must_use]
 pub(super) fn superseded(resources: &[Arc<KafkaTopic>]) -> BTreeMap<String, String> {
     let mut by_age: Vec<&Arc<KafkaTopic>> = resources.iter().collect();

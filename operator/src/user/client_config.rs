@@ -1,4 +1,4 @@
-//! Where the clients of a user connect: pure.
+//! Selects the listener and CAs for a user's clients. No I/O.
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
@@ -8,17 +8,17 @@ use kube::ResourceExt;
 use crate::connections::Trust;
 use crate::fingerprint;
 
-/// The reason of users for whom [`listener`] finds none.
+/// Condition reason if [`listener`] finds no match.
 pub(super) const NO_LISTENER: &str = "NoListener";
 
-/// Where the clients of a user connect.
+/// Connection settings for a user's clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Access {
     /// `bootstrap.servers`.
     pub bootstrap: String,
     /// The CA certificates of all listeners that the user can use, as PEM. Empty if all of them
     /// have a publicly trusted certificate.
-    pub authorities: String,
+    pub ca_bundle: String,
     /// Whether the listener of `bootstrap` has a publicly trusted certificate. Its clients need the
     /// system's trust store, which a configured one would replace.
     pub is_public: bool,
@@ -47,7 +47,8 @@ fn accepted_by(type_: AuthenticationType) -> &'static [ListenerAuthenticationTyp
 /// The listener that a user's Secret points to.
 ///
 /// # Errors
-/// There is none: what to do about it, for people.
+///
+/// Fails with a status message if no listener accepts the authentication type.
 pub(super) fn listener(
     cluster: &KafkaCluster,
     type_: AuthenticationType,
@@ -55,16 +56,18 @@ pub(super) fn listener(
     listeners(cluster, type_).first().copied().ok_or_else(|| {
         let (cluster, name) = (cluster.name_any(), accepted_by(type_)[0].name());
         format!(
-            "no listener of KafkaCluster {cluster} asks for what this user has: add one with tls: \
-             true and authentication: {{type: {name}}}, or choose another authentication here"
+            "no listener of KafkaCluster {cluster} supports this user's authentication type: add \
+             one with tls: true and authentication: {{type: {name}}}, or change the user's \
+             authentication"
         )
     })
 }
 
-/// Where the clients of a user connect, and which CAs they trust.
+/// The bootstrap address and CAs for a user's clients.
 ///
 /// # Errors
-/// As [`listener`].
+///
+/// See [`listener`].
 pub(super) fn access(
     cluster: &KafkaCluster,
     trust: &Trust,
@@ -75,14 +78,14 @@ pub(super) fn access(
         |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
     let mut private = listeners(cluster, type_);
     private.retain(|it| !is_public(it));
-    let mut authorities = private.first().map(|it| trust.at(&it.name)).unwrap_or_default();
+    let mut ca_bundle = private.first().map(|it| trust.at(&it.name)).unwrap_or_default();
     for more in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
-        if !authorities.contains(more.as_str()) {
-            authorities.push_str(more);
+        if !ca_bundle.contains(more.as_str()) {
+            ca_bundle.push_str(more);
         }
     }
     let bootstrap = bootstrap(cluster, preferred);
-    Ok(Access { bootstrap, authorities, is_public: is_public(preferred) })
+    Ok(Access { bootstrap, ca_bundle, is_public: is_public(preferred) })
 }
 
 /// Addresses outside of Kubernetes are only known from the status.
@@ -96,17 +99,22 @@ fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
     format!("{name}-bootstrap.{namespace}.svc:{}", listener.port)
 }
 
-/// Makes a number for each authentication that differs when the Secrets of its users have to: their
-/// clients connect elsewhere, or there is another authority.
-pub(super) fn marks(cluster: &KafkaCluster, trust: &Trust) -> impl Fn(AuthenticationType) -> u64 {
+/// Returns a fingerprint per authentication type that changes when user Secrets must be rewritten
+/// for a new address or CA.
+pub(super) fn config_hashes(
+    cluster: &KafkaCluster,
+    trust: &Trust,
+) -> impl Fn(AuthenticationType) -> u64 {
     use AuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls, TlsExternal};
     let clients = trust.clients.certificates() + &trust.clients.chains();
     let types = [ScramSha512, ScramSha256, Tls, TlsExternal, ServiceAccount];
-    let marks = types.map(|type_| {
+    let config_hashes = types.map(|type_| {
         let found = access(cluster, trust, type_);
         (type_, fingerprint::fnv(&format!("{found:?} {clients}")))
     });
-    move |type_| marks.iter().find(|(known, _)| *known == type_).map_or(0, |(_, mark)| *mark)
+    move |type_| {
+        config_hashes.iter().find(|(known, _)| *known == type_).map_or(0, |(_, hash)| *hash)
+    }
 }
 
 #[cfg(test)]
@@ -136,14 +144,14 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_another_when_their_listener_is() {
-        let mark = |listeners: &[(i32, &str)], given: &[(i32, &str)]| {
-            marks(&cluster(listeners), &trust(given))(AuthenticationType::ScramSha512)
+    fn fingerprint_changes_with_listener() {
+        let hash = |listeners: &[(i32, &str)], given: &[(i32, &str)]| {
+            config_hashes(&cluster(listeners), &trust(given))(AuthenticationType::ScramSha512)
         };
         let (old, new) = ((9093, SHA_512), (9095, SHA_512));
-        assert_eq!(mark(&[old], &[]), mark(&[(9094, "tls"), old, new], &[(9094, "A\n")]));
-        assert_ne!(mark(&[old], &[]), mark(&[new], &[]));
-        assert_ne!(mark(&[old, new], &[]), mark(&[old, new], &[(9095, "A\n")]));
+        assert_eq!(hash(&[old], &[]), hash(&[(9094, "tls"), old, new], &[(9094, "A\n")]));
+        assert_ne!(hash(&[old], &[]), hash(&[new], &[]));
+        assert_ne!(hash(&[old, new], &[]), hash(&[old, new], &[(9095, "A\n")]));
     }
 
     #[test]
@@ -162,7 +170,7 @@ mod tests {
             cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
         let trusted = |given: &[(i32, &str)]| {
             let found = access(&cluster, &trust(given), AuthenticationType::ScramSha512).unwrap();
-            (found.authorities, found.is_public)
+            (found.ca_bundle, found.is_public)
         };
         let given = [(9094, "B\n"), (9095, "A\n"), (9096, "C\n")];
         assert_eq!(trusted(&given), ("A\nB\n".to_owned(), false));

@@ -12,25 +12,26 @@ use super::password::Password;
 
 /// By name in Kafka.
 pub(super) type Credentials = BTreeMap<String, ScramCredentialUpsertion>;
-/// A user, and the password that Kafka is to learn for a mechanism.
-pub(super) type Lesson = (String, ScramMechanism, Password);
+/// A user name, SCRAM mechanism and password to set in Kafka.
+pub(super) type PasswordUpdate = (String, ScramMechanism, Password);
 
-/// Begins at once, on a thread of its own: each takes milliseconds, and the operator has one thread
-/// for all that it asks others meanwhile.
-pub(super) fn compute(lessons: Vec<Lesson>) -> impl Future<Output = Credentials> {
-    let computed = (!lessons.is_empty())
-        .then(|| spawn_blocking(|| lessons.into_iter().map(credential).collect::<Credentials>()));
+/// Starts immediately on a blocking thread. Each credential takes milliseconds and would stall the
+/// single-threaded runtime.
+pub(super) fn compute(password_updates: Vec<PasswordUpdate>) -> impl Future<Output = Credentials> {
+    let computed = (!password_updates.is_empty()).then(|| {
+        spawn_blocking(|| password_updates.into_iter().map(credential).collect::<Credentials>())
+    });
     async move {
         match computed {
-            // The thread ends early only when the operator does.
+            // The task is cancelled only at shutdown.
             Some(computed) => computed.await.unwrap_or_default(),
             None => Credentials::new(),
         }
     }
 }
 
-/// Never the password itself.
-fn credential((name, mechanism, password): Lesson) -> (String, ScramCredentialUpsertion) {
+/// Salts and hashes the password. The plaintext is never sent.
+fn credential((name, mechanism, password): PasswordUpdate) -> (String, ScramCredentialUpsertion) {
     let salt = random_text(&rand::random::<[u8; 26]>()).into_bytes();
     let iterations = NonZeroU32::new(password.iterations()).unwrap_or(NonZeroU32::MIN);
     let salted = mechanism.salted_password(password.text.reveal(), &salt, iterations);

@@ -1,4 +1,4 @@
-//! The configs of a user's groups: pure.
+//! Plans the configs of a user's groups. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,15 +15,15 @@ const JOIN: [i8; 2] = [2, 3];
 const DENY: i8 = 2;
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
-/// Stands for all names, and for all hosts.
+/// The wildcard for names and hosts.
 const ALL: &str = "*";
 
-/// A group whose configs a resource looks after.
+/// A group whose configs a resource manages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Group {
-    /// The configs that it is to have. None if it is given back, without any.
+    /// The desired configs. `None` resets and releases the group.
     pub configs: Option<Configs>,
-    /// Whether the resource looks after them already.
+    /// Whether the resource already manages the group.
     pub is_held: bool,
 }
 
@@ -31,9 +31,9 @@ pub(super) struct Group {
 pub(super) type Groups = BTreeMap<String, Group>;
 
 impl Group {
-    /// The configs that the group has from others, which the spec does not name: to take them for
-    /// drift could disturb its members.
-    fn strange<'a>(&self, found: &'a Configs) -> Vec<&'a String> {
+    /// Configs of an unadopted group that are not in the spec. Reverting them as drift could
+    /// disrupt its members.
+    fn extra_configs<'a>(&self, found: &'a Configs) -> Vec<&'a String> {
         let is_named = |name: &String| self.configs.iter().any(|own| own.contains_key(name));
         found.keys().filter(|name| !self.is_held && !is_named(name)).collect()
     }
@@ -56,44 +56,47 @@ pub(super) fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
         && !acls.iter().any(|acl| is_denied(acl) && is_for(acl))
 }
 
-/// What turns the configs that groups have into those that they are to have.
+/// The config changes needed for each group.
 #[must_use]
 pub(super) fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<String, ConfigChange> {
     let none = Configs::new();
     let change = |(id, group): (&String, &Group)| {
         let found = found.get(id)?.as_ref().ok()?;
         let change = difference(group.configs.as_ref().unwrap_or(&none), found);
-        let is_due = !change.is_empty() && group.strange(found).is_empty();
+        let is_due = !change.is_empty() && group.extra_configs(found).is_empty();
         is_due.then(|| (id.clone(), change))
     };
     groups.iter().filter_map(change).collect()
 }
 
-/// The groups that a resource looks after, or is about to.
+/// The groups that a resource manages or is about to adopt.
 pub(super) fn held<'a>(
     groups: &'a Groups,
     found: &'a Answers<Configs>,
 ) -> impl Iterator<Item = &'a String> {
     let is_free = move |id: &String, group: &Group| {
-        found.get(id).is_some_and(|it| it.as_ref().is_ok_and(|it| group.strange(it).is_empty()))
+        found
+            .get(id)
+            .is_some_and(|it| it.as_ref().is_ok_and(|it| group.extra_configs(it).is_empty()))
     };
     let held = groups.iter().filter(move |(id, group)| group.is_held || is_free(id, group));
     held.map(|(id, _)| id)
 }
 
-/// What to report of a group that has configs from others.
+/// Stalls if an unadopted group has configs that are not in the spec.
 #[must_use]
 pub(super) fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<Step> {
     groups.iter().find_map(|(id, group)| {
         let found = found.get(id)?.as_ref().ok()?;
-        let strange = group.strange(found).into_iter();
-        let strange: Vec<String> = strange.map(|name| format!("{name}={}", found[name])).collect();
+        let extra_configs = group.extra_configs(found).into_iter();
+        let extra_configs: Vec<String> =
+            extra_configs.map(|name| format!("{name}={}", found[name])).collect();
         let message = format!(
-            "group {id} has configs that spec.groupConfigs does not name: add them with the values \
-             that they are to have, or delete them from the group. They are {}",
-            strange.join(", ")
+            "group {id} has configs that are not in spec.groupConfigs: add them with the desired \
+             values, or delete them from the group. Missing from the spec: {}",
+            extra_configs.join(", ")
         );
-        (!strange.is_empty()).then(|| Step::stall("ConfigsNotInSpec", message))
+        (!extra_configs.is_empty()).then(|| Step::stall("ConfigsNotInSpec", message))
     })
 }
 
@@ -129,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_that_others_gave_a_group_are_no_drift_until_the_spec_has_them() {
+    fn configs_of_unadopted_group_are_not_drift() {
         let configs = |all: &[(&str, &str)]| -> Configs {
             all.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
         };
@@ -142,10 +145,10 @@ mod tests {
         assert!(changes(&group(false), &found).is_empty());
         assert_eq!(held(&group(false), &found).count(), 0);
         let Some(Step::Stall { reason, message }) = in_the_way(&group(false), &found) else {
-            panic!("nothing is told")
+            panic!("expected a stall")
         };
         assert_eq!(reason, "ConfigsNotInSpec");
-        assert!(message.ends_with("They are share.isolation.level=x"), "{message}");
+        assert!(message.ends_with("Missing from the spec: share.isolation.level=x"), "{message}");
         let change = changes(&group(true), &found).remove("g").unwrap();
         let expected = [(own.0, Some(own.1.to_owned())), (other.0, None)];
         let expected = expected.map(|(name, value)| (name.to_owned(), value));

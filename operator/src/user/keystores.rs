@@ -1,4 +1,4 @@
-//! The certificates in the Secret of a user, once more as PKCS#12.
+//! PKCS#12 copies of the certificates in a user's Secret.
 
 use std::slice;
 
@@ -6,7 +6,7 @@ use barnabas_security::sasl::{self, random_text};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 
-use super::secret::{AUTHORITIES, CERTIFICATE, KEY, kept_certificate, text};
+use super::secret::{CA_BUNDLE, CERTIFICATE, KEY, kept_certificate, text};
 use crate::pkcs12::{Error, key_store, trust_store};
 
 /// The password of the stores.
@@ -14,11 +14,12 @@ const PASSWORD: &str = "p12.password";
 const TRUST_STORE: &str = "ca.p12";
 const KEY_STORE: &str = "user.p12";
 
-/// Adds the stores to a Secret. Those that it has already, in `found`, stay as long as they are for
-/// the same certificates: no two stores are alike, and pods would get a new one for nothing.
+/// Adds the stores to a Secret. Stores in `found` are reused while their certificates are
+/// unchanged, because encoding is not deterministic and would cause needless updates.
 ///
 /// # Errors
-/// The certificates are malformed.
+///
+/// Fails if the certificates are malformed.
 pub(super) fn add(
     wanted: &mut Secret,
     found: Option<&Secret>,
@@ -28,15 +29,15 @@ pub(super) fn add(
     let password = password.map_or_else(|| random_text(&random()), str::to_owned);
     put(wanted, PASSWORD, password.clone().into_bytes());
     let password = sasl::Secret::new(password);
-    if let Some(authorities) = text(wanted, AUTHORITIES) {
-        let store = match kept(wanted, found, (TRUST_STORE, &[AUTHORITIES])) {
+    if let Some(cas) = text(wanted, CA_BUNDLE) {
+        let store = match reusable(wanted, found, (TRUST_STORE, &[CA_BUNDLE])) {
             Some(store) => store,
-            None => trust_store(authorities, &password)?,
+            None => trust_store(cas, &password)?,
         };
         put(wanted, TRUST_STORE, store);
     }
     if let Some(own) = kept_certificate(wanted) {
-        let store = match kept(wanted, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
+        let store = match reusable(wanted, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
             Some(store) => store,
             None => key_store(&own, &password)?,
         };
@@ -45,8 +46,12 @@ pub(super) fn add(
     Ok(())
 }
 
-/// The store that a Secret has, if all that it was made of is the same.
-fn kept(wanted: &Secret, found: Option<&Secret>, (store, of): (&str, &[&str])) -> Option<Vec<u8>> {
+/// The existing store, if its inputs are unchanged.
+fn reusable(
+    wanted: &Secret,
+    found: Option<&Secret>,
+    (store, of): (&str, &[&str]),
+) -> Option<Vec<u8>> {
     let found = found?;
     let is_same = |key: &&str| text(found, key) == text(wanted, key);
     let mut parts = of.iter().chain(slice::from_ref(&PASSWORD));
@@ -67,15 +72,15 @@ mod tests {
 
     const NOW: i64 = 1_800_000_000;
 
-    fn authorities() -> Authorities {
-        let mut authorities = Authorities::default();
-        authorities.renew("events-clients", NOW).unwrap();
-        authorities
+    fn cas() -> Authorities {
+        let mut cas = Authorities::default();
+        cas.renew("events-clients", NOW).unwrap();
+        cas
     }
 
     fn secret(trusted: &Authorities, own: Option<&Authorities>) -> Secret {
         let mut secret = Secret::default();
-        put(&mut secret, AUTHORITIES, trusted.certificates().into_bytes());
+        put(&mut secret, CA_BUNDLE, trusted.certificates().into_bytes());
         if let Some(identity) = own.map(|own| own.issue("app", &[], NOW).unwrap()) {
             put(&mut secret, CERTIFICATE, identity.certificate.into_bytes());
             put(&mut secret, KEY, identity.key.reveal().into());
@@ -88,14 +93,14 @@ mod tests {
     }
 
     #[test]
-    fn stores_open_with_their_password_and_hold_the_same() {
-        let authorities = authorities();
-        let mut secret = secret(&authorities, Some(&authorities));
+    fn stores_open_with_their_password() {
+        let cas = cas();
+        let mut secret = secret(&cas, Some(&cas));
         add(&mut secret, None, || [7; 32]).unwrap();
         let password = text(&secret, PASSWORD).unwrap();
         let trusted = Pkcs12Archive::from_pkcs12(value(&secret, TRUST_STORE), password).unwrap();
         assert_eq!((trusted.certs.len(), trusted.keys.len()), (1, 0));
-        assert!(trusted.certs[0].trusted, "Java takes no others");
+        assert!(trusted.certs[0].trusted, "Java requires the trusted attribute");
         let own = Pkcs12Archive::from_pkcs12(value(&secret, KEY_STORE), password).unwrap();
         assert_eq!((own.certs.len(), own.keys.len()), (1, 1));
         assert!(Pkcs12Archive::from_pkcs12(value(&secret, KEY_STORE), "other").is_err());
@@ -110,13 +115,13 @@ mod tests {
 
     #[test]
     fn a_store_stays_as_long_as_its_certificates() {
-        let authorities = authorities();
-        let mut first = secret(&authorities, None);
+        let cas = cas();
+        let mut first = secret(&cas, None);
         add(&mut first, None, || [7; 32]).unwrap();
-        let mut second = secret(&authorities, None);
+        let mut second = secret(&cas, None);
         add(&mut second, Some(&first), || [8; 32]).unwrap();
         assert_eq!(second, first);
-        let mut third = secret(&self::authorities(), None);
+        let mut third = secret(&self::cas(), None);
         add(&mut third, Some(&first), || [8; 32]).unwrap();
         assert_eq!(value(&third, PASSWORD), value(&first, PASSWORD));
         assert_ne!(value(&third, TRUST_STORE), value(&first, TRUST_STORE));

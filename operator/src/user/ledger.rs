@@ -1,6 +1,6 @@
 //! The durable record of what each KafkaUser has in Kafka.
 //!
-//! A finalizer is not enough to revoke access: whoever may edit the resource can remove it, and it
+//! A finalizer is not enough to revoke access: any editor of the resource can remove it, and it
 //! must not block a deletion while there is no cluster. So an entry is written before a resource
 //! gets anything, and removed when all of that is revoked.
 //!
@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::ownership::{Claim, Rival, Thing};
+use super::ownership::{Claim, Claimant, Entity};
 use crate::MANAGER;
 use crate::event::namespace_ends;
 use crate::k8s::patch;
@@ -35,7 +35,7 @@ const PAGE_BYTES_MAX: usize = 128 * 1024;
 /// How long to wait after Kubernetes has rejected a request, such as for RBAC or a quota.
 pub(super) const REJECTED_RETRY: Duration = Duration::from_secs(30);
 
-/// What one KafkaUser has in Kafka.
+/// The Kafka users and groups that one KafkaUser manages.
 ///
 /// Persisted as JSON: the serialized field names must not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,9 +70,9 @@ impl Entry {
             ..Self::default()
         };
         for claim in claims.into_iter().filter(|claim| claim.is_held) {
-            match claim.thing {
-                Thing::User(name) => entry.users.push(name),
-                Thing::Group(id) => entry.groups.push(id),
+            match claim.entity {
+                Entity::User(name) => entry.users.push(name),
+                Entity::Group(id) => entry.groups.push(id),
             }
         }
         entry
@@ -80,7 +80,7 @@ impl Entry {
 
     /// A placeholder for the deleted resource, through which all of its access is revoked.
     #[must_use]
-    pub(super) fn rival(&self, uid: &str, key: &Key) -> Option<Rival> {
+    pub(super) fn claimant(&self, uid: &str, key: &Key) -> Option<Claimant> {
         let resource = json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1",
             "kind": "KafkaUser",
@@ -94,10 +94,11 @@ impl Entry {
             },
         });
         let resource = Arc::new(serde_json::from_value(resource).ok()?);
-        let users = self.users.iter().cloned().map(Thing::User);
-        let things = users.chain(self.groups.iter().cloned().map(Thing::Group));
-        let claims = things.map(|thing| Claim { thing, is_wanted: false, is_held: true }).collect();
-        Some(Rival { resource, claims, had_access: true })
+        let users = self.users.iter().cloned().map(Entity::User);
+        let entities = users.chain(self.groups.iter().cloned().map(Entity::Group));
+        let claims =
+            entities.map(|entity| Claim { entity, is_wanted: false, is_held: true }).collect();
+        Some(Claimant { resource, claims, had_access: true })
     }
 
     fn size_bytes(&self, uid: &str) -> usize {
@@ -159,10 +160,10 @@ impl Ledger {
         let own = own.map(|(number, _)| *number);
         self.remove(uid);
         let size_bytes = entry.size_bytes(uid);
-        let has_room = |number: &usize| {
+        let fits = |number: &usize| {
             self.pages.get(number).is_none_or(|page| page.size_bytes + size_bytes <= PAGE_BYTES_MAX)
         };
-        let number = own.into_iter().chain(0..=self.pages.len()).find(has_room);
+        let number = own.into_iter().chain(0..=self.pages.len()).find(fits);
         let page = self.pages.entry(number.unwrap_or_default()).or_default();
         page.entries.insert(uid.to_owned(), entry);
         page.size_bytes += size_bytes;
@@ -202,7 +203,7 @@ impl Ledger {
         self.rejection.is_some() && self.unsaved.contains(uid)
     }
 
-    /// Why Kubernetes rejects writes, if it does although it allows reads.
+    /// The error message if the API server allows reads but rejects writes.
     #[must_use]
     pub(super) fn write_rejection(&self) -> Option<&str> {
         self.rejection.as_ref().filter(|_| self.is_loaded).map(|(_, reason)| reason.as_str())
@@ -211,7 +212,9 @@ impl Ledger {
     /// Reads the stored entries, once.
     ///
     /// # Errors
-    /// The API server is unavailable. A rejection is no error: the ledger then works in memory.
+    ///
+    /// Fails if the API server is unavailable. After a rejection, the ledger works in memory
+    /// instead.
     pub(super) async fn load(&mut self) -> kube::Result<()> {
         if self.is_loaded || self.is_backing_off() {
             return Ok(());
@@ -220,7 +223,7 @@ impl Ledger {
         let listed = self.api.list(&labelled).await;
         let stored = match listed {
             Ok(stored) => stored.items,
-            Err(error) => return self.note_rejection(error),
+            Err(error) => return self.record_rejection(error),
         };
         let pages = stored.iter().filter_map(|map| self.parse(map)).collect();
         let newer = std::mem::replace(&mut self.pages, pages);
@@ -235,7 +238,7 @@ impl Ledger {
     /// Writes the changes.
     ///
     /// # Errors
-    /// As [`Ledger::load`].
+    /// See [`Ledger::load`].
     pub(super) async fn save(&mut self) -> kube::Result<()> {
         if !self.is_loaded || self.is_backing_off() {
             return Ok(());
@@ -244,9 +247,10 @@ impl Ledger {
             self.pages.iter().filter(|(_, page)| page.is_dirty).map(|(at, _)| *at).collect();
         for number in dirty {
             match self.write(number).await {
-                // The cluster's volumes go with its namespace: there is nothing left to revoke.
+                // The cluster's volumes are deleted with its namespace, so nothing is left to
+                // revoke.
                 Err(error) if is_not_found(&error) || namespace_ends(&error) => {}
-                Err(error) => return self.note_rejection(error),
+                Err(error) => return self.record_rejection(error),
                 Ok(()) => {}
             }
             self.pages.entry(number).and_modify(|page| page.is_dirty = false);
@@ -275,7 +279,7 @@ impl Ledger {
         self.api.patch(&name, &manager, &Patch::Apply(&map)).await.map(drop)
     }
 
-    /// Cluster and pool names have no dots, so no other ConfigMap of the operator begins so.
+    /// Cluster and pool names have no dots, so no other ConfigMap of the operator has this prefix.
     fn prefix(&self) -> String {
         format!("{}.users.", self.key.cluster)
     }
@@ -300,7 +304,7 @@ impl Ledger {
         self.rejection.as_ref().is_some_and(|(at, _)| at.elapsed() < REJECTED_RETRY)
     }
 
-    fn note_rejection(&mut self, error: Error) -> kube::Result<()> {
+    fn record_rejection(&mut self, error: Error) -> kube::Result<()> {
         let reason = patch::lasting(error)?;
         if self.rejection.is_none() {
             let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
@@ -338,7 +342,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_that_outgrow_a_config_map_survive_a_restart_and_leave_nothing_behind() {
+    async fn entries_span_config_maps_and_survive_restart() {
         let api = FakeApi::default();
         let mut ledger = loaded(&api).await;
         let uids: Vec<String> = (0..20).map(|number: u32| number.to_string()).collect();

@@ -1,4 +1,4 @@
-//! Reads users from Kafka. Only here, and nothing is decided here.
+//! Reads the state of users from Kafka.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,17 +8,18 @@ use super::plan::Observed;
 use super::validate::User;
 use crate::kafka::{AclEntry, Admin, Answers, Configs, Error, Quotas};
 
-/// Most users that are asked about one by one. For more, everything is asked for at once.
+/// Maximum number of users queried individually. Larger batches use one unfiltered request.
 const SINGLY_MAX: usize = 16;
-/// Most users in one request about credentials.
+/// Maximum number of users per credentials request.
 const NAMES_MAX: usize = 1000;
-/// Most groups whose configs are asked for in one request, which bounds its answer.
+/// Maximum number of groups per DescribeConfigs request, to bound the response size.
 const GROUPS_MAX: usize = 500;
 
-/// Reads what Kafka has of these users.
+/// Reads the ACLs, credentials, quotas and group configs of `users`.
 ///
 /// # Errors
-/// The cluster did not answer.
+///
+/// Fails if the cluster does not respond.
 pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<Observed, Error> {
     if users.is_empty() {
         return Ok(Observed::default());
@@ -42,7 +43,7 @@ async fn acls(
 ) -> Result<BTreeMap<String, BTreeSet<AclEntry>>, Error> {
     if names.len() > SINGLY_MAX {
         match admin.acls(None).await {
-            // Others have so many that those of these users have to be asked for by name.
+            // The full ACL list is too large. Fall back to one request per user.
             Err(Error::TooLarge(_)) => {}
             other => return other,
         }

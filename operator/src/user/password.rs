@@ -1,31 +1,31 @@
-//! Which password a user has, and how Kafka shows that it knows it: pure.
+//! User passwords. A credential's SCRAM iteration count identifies the password that Kafka has. No
+//! I/O.
 
 use barnabas_security::sasl::{ITERATIONS_MIN, Secret, random_text};
 
 use super::plan::Expected;
 use crate::fingerprint;
 
-/// Random bytes for a password, and for its mark.
+/// Random bytes for a password and its nonce.
 pub(super) type Random = [[u8; 32]; 2];
 
-/// How many numbers of iterations there are to choose from. Each one more would make clients, which
-/// have to take them all, a little slower.
+/// The number of possible iteration counts. A wider range would slow down client authentication.
 const MARKS: u64 = 1024;
-/// Longest password that is taken from somebody's Secret.
+/// Maximum length of a user-provided password.
 const LENGTH_MAX: usize = 256;
 
-/// The password of a user, and a text that only its Secret has.
+/// A password with a nonce that is stored only in the user's Secret.
 #[derive(Clone, Debug)]
 pub(super) struct Password {
     pub text: Secret,
     /// Keeps the iterations from revealing anything about the password.
     pub nonce: Secret,
-    /// Whether the resource's owner chose it.
+    /// Whether the password came from `passwordFrom`.
     pub is_chosen: bool,
 }
 
 impl Password {
-    /// A new password: the `chosen` one, or else one that is made of random bytes.
+    /// Uses the `chosen` password, or generates one from `random`.
     #[must_use]
     pub(super) fn new(chosen: Option<Secret>, random: &Random) -> Self {
         let is_chosen = chosen.is_some();
@@ -33,8 +33,8 @@ impl Password {
         Self { text: chosen.unwrap_or(text), nonce, is_chosen }
     }
 
-    /// The same password with other iterations than `others`, which Kafka may have: otherwise it
-    /// would be taken for one of them, and Kafka would never learn it.
+    /// Adjusts the nonce so that the iteration count differs from `others`. On a collision, the
+    /// password would appear to be set in Kafka already.
     #[must_use]
     pub(super) fn distinct_from(self, others: &[i32]) -> Self {
         let is_distinct = |it: &Self| !others.contains(&it.expected().iterations);
@@ -50,16 +50,16 @@ impl Password {
         found.unwrap_or(self)
     }
 
-    /// The iterations of its credential, which Kafka returns. They follow from the password and the
-    /// nonce: so they show whether Kafka has this password, and to others they are any number.
+    /// The credential's iteration count, derived from the password and nonce. Kafka returns it,
+    /// which shows whether this password is set without revealing anything about it.
     #[must_use]
     pub(super) fn iterations(&self) -> u32 {
         let mark = fingerprint::fnv(&format!("{}/{}", self.nonce.reveal(), self.text.reveal()));
-        // The least number is that of credentials which others make.
+        // Skip the minimum, which other tools use by default.
         ITERATIONS_MIN + 1 + u32::try_from(mark % MARKS).unwrap_or_default()
     }
 
-    /// What the plan has to know of it.
+    /// The properties that planning needs.
     #[must_use]
     pub(super) fn expected(&self) -> Expected {
         let iterations = i32::try_from(self.iterations()).unwrap_or(i32::MAX);
@@ -75,10 +75,11 @@ pub(super) fn is_marked(iterations: i32) -> bool {
     u64::try_from(mark).is_ok_and(|mark| mark < MARKS)
 }
 
-/// The password in somebody's Secret.
+/// Validates a user-provided password.
 ///
 /// # Errors
-/// Clients could not use it: the reason, without the password.
+///
+/// Fails if clients could not use it. The message never contains the password.
 pub(super) fn chosen(bytes: &[u8]) -> Result<Secret, &'static str> {
     let text = std::str::from_utf8(bytes).unwrap_or_default();
     if bytes.is_empty() {
@@ -88,7 +89,7 @@ pub(super) fn chosen(bytes: &[u8]) -> Result<Secret, &'static str> {
     } else if bytes.ends_with(b"\n") {
         Err("ends with a line break: write it with `printf`, or with `echo -n`")
     } else if text.is_empty() || text.bytes().any(|byte| !(b' '..=b'~').contains(&byte)) {
-        Err("has characters that not all clients send alike: use those of ASCII")
+        Err("has characters that clients encode differently: use printable ASCII")
     } else {
         Ok(Secret::new(text))
     }
@@ -121,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn iterations_distinguish_passwords_and_are_never_those_of_others() {
+    fn iterations_identify_password_and_avoid_default() {
         let nonce = Secret::new("nonce");
         let iterations = |text: &str| {
             let text = Secret::new(text);
@@ -134,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_that_clients_could_not_use_are_refused_without_showing_them() {
+    fn rejects_unusable_passwords_without_leaking_them() {
         let cases: [(&[u8], &str); 4] = [
             (b"", "is empty"),
             (b"secret\n", "line break"),

@@ -1,4 +1,4 @@
-//! Gives new passwords to Kafka and to the Secrets of users, in the order that refuses no client.
+//! Writes new passwords to Kafka and to user Secrets in an order that locks out no client.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,84 +9,85 @@ use kube::Client;
 use tokio::time::sleep;
 
 use super::apply::apply;
-use super::credentials::{Lesson, compute};
+use super::credentials::{PasswordUpdate, compute};
 use super::plan::{self, Requests};
-use super::secret::Proof;
+use super::secret::Credential;
 use super::secrets::{AllPrepared, Prepared, store};
 use super::step::{Step, gives};
 use crate::failure::Failure;
 use crate::kafka::Admin;
 
-/// Secrets that are written at the same time.
+/// Maximum number of concurrent Secret writes.
 const WRITES: usize = 16;
-/// How long a broker may take to hear of a credential that another one has confirmed.
-const SPREAD: Duration = Duration::from_secs(1);
+/// Time for a confirmed credential to reach all brokers.
+const PROPAGATION_DELAY: Duration = Duration::from_secs(1);
 
 type Steps = BTreeMap<String, Step>;
 
-/// Writes the Secrets. Kafka learns a password first if the one before it stays valid: whoever
-/// takes the new Secret is let in at once. It learns any other password later, by the steps that
-/// are left: one that replaces another, and that nobody has yet, would lock out the clients.
+/// Writes the Secrets. If the previous password stays valid, the new one is set in Kafka first, so
+/// that the new Secret works immediately. Otherwise the remaining steps set it afterwards, because
+/// replacing a password before it is published would lock out clients.
 ///
-/// If the operator dies in between, the Secret still has the old password. The next pass finds the
-/// rotation due, and Kafka learns another new password in place of the one that was lost.
+/// If the operator crashes in between, the Secret keeps the old password. The next reconciliation
+/// finds the rotation due and replaces the lost password with another.
 ///
 /// # Errors
-/// The API server or the cluster did not answer.
+///
+/// Fails if the API server or the cluster does not respond.
 pub(super) async fn hand_over(
     (client, admin): (&Client, &Admin),
     prepared: &AllPrepared,
     steps: &mut Steps,
 ) -> Result<(), Failure> {
     let mut added = due(prepared, steps);
-    added.retain(|(name, it)| it.added().is_some() && to_learn(steps.get(name)).is_some());
+    added.retain(|(name, it)| it.added().is_some() && pending_mechanism(steps.get(name)).is_some());
     if !added.is_empty() {
-        // If Kubernetes refused a Secret only afterwards, Kafka would get a password in each pass.
+        // Dry run first, or a rejected Secret would cause a new password in every reconciliation.
         write(client, added.clone(), true, steps).await?;
-        teach(admin, &added, steps).await?;
+        set_in_kafka(admin, &added, steps).await?;
     }
     let due = due(prepared, steps);
     write(client, due, false, steps).await?;
     Ok(())
 }
 
-/// The Secrets of users who get, or have, what their spec says.
+/// The Secrets of users that are not blocked.
 fn due<'a>(prepared: &'a AllPrepared, steps: &Steps) -> Vec<(String, &'a Prepared)> {
     let due = prepared.iter().filter(|(name, _)| gives(steps.get(*name)));
     due.filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?))).collect()
 }
 
-/// The passwords that Kafka learns after the Secrets have them.
-pub(super) fn lessons(prepared: &AllPrepared, steps: &Steps) -> Vec<Lesson> {
+/// The passwords to set in Kafka after their Secrets are written.
+pub(super) fn password_updates(prepared: &AllPrepared, steps: &Steps) -> Vec<PasswordUpdate> {
     let others = prepared.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
     let others = others.filter(|(_, prepared)| prepared.added().is_none());
-    others.filter_map(|(name, prepared)| lesson(name, prepared, steps)).collect()
+    others.filter_map(|(name, prepared)| password_update(name, prepared, steps)).collect()
 }
 
-/// The password that a user has now, if Kafka has to learn it.
-fn lesson(name: &str, prepared: &Prepared, steps: &Steps) -> Option<Lesson> {
-    let Proof::Password(_, password) = &prepared.proof else { return None };
-    Some((name.to_owned(), to_learn(steps.get(name))?, password.clone()))
+/// The user's current password, if it must be set in Kafka.
+fn password_update(name: &str, prepared: &Prepared, steps: &Steps) -> Option<PasswordUpdate> {
+    let Credential::Password(_, password) = &prepared.credential else { return None };
+    Some((name.to_owned(), pending_mechanism(steps.get(name))?, password.clone()))
 }
 
-/// The mechanism for which Kafka has to learn a password.
-fn to_learn(step: Option<&Step>) -> Option<ScramMechanism> {
+/// The mechanism whose password must be set in Kafka.
+fn pending_mechanism(step: Option<&Step>) -> Option<ScramMechanism> {
     match step {
         Some(Step::Change(change)) => change.password,
         _ => None,
     }
 }
 
-/// Writes Secrets, or only tries whether they could be written. Notes what is in the way.
+/// Writes Secrets, optionally as a dry run, and records failures in `steps`.
 async fn write(
     client: &Client,
     secrets: Vec<(String, &Prepared)>,
-    is_trial: bool,
+    dry_run: bool,
     steps: &mut Steps,
 ) -> kube::Result<()> {
     let writes = secrets
         .into_iter()
-        .map(|(name, prepared)| async move { (name, store(client, prepared, is_trial).await) });
+        .map(|(name, prepared)| async move { (name, store(client, prepared, dry_run).await) });
     let writes: Vec<_> = writes.collect();
     let mut writes = futures::stream::iter(writes).buffer_unordered(WRITES);
     while let Some((name, stored)) = writes.next().await {
@@ -97,28 +98,30 @@ async fn write(
     Ok(())
 }
 
-/// Has Kafka learn passwords, and notes what each user still needs after that.
-async fn teach(
+/// Sets passwords in Kafka and updates each user's remaining step.
+async fn set_in_kafka(
     admin: &Admin,
     added: &[(String, &Prepared)],
     steps: &mut Steps,
 ) -> Result<(), Failure> {
-    let lessons: Vec<Lesson> =
-        added.iter().filter_map(|(name, prepared)| lesson(name, prepared, steps)).collect();
-    if lessons.is_empty() {
+    let password_updates: Vec<PasswordUpdate> = added
+        .iter()
+        .filter_map(|(name, prepared)| password_update(name, prepared, steps))
+        .collect();
+    if password_updates.is_empty() {
         return Ok(());
     }
     let passwords: Vec<_> =
-        lessons.iter().map(|(name, mechanism, _)| (name.clone(), *mechanism)).collect();
+        password_updates.iter().map(|(name, mechanism, _)| (name.clone(), *mechanism)).collect();
     let requests = Requests { passwords: passwords.clone(), ..Requests::default() };
-    let refusals = apply(admin, requests, compute(lessons).await).await?;
+    let rejections = apply(admin, requests, compute(password_updates).await).await?;
     for (name, _) in &passwords {
-        match (steps.get_mut(name), refusals.get(name)) {
-            (Some(step), Some(refusal)) => *step = plan::refused(refusal),
-            (Some(step), None) => step.note_password(),
+        match (steps.get_mut(name), rejections.get(name)) {
+            (Some(step), Some(rejection)) => *step = plan::refused(rejection),
+            (Some(step), None) => step.mark_password_set(),
             (None, _) => {}
         }
     }
-    sleep(SPREAD).await;
+    sleep(PROPAGATION_DELAY).await;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What to ask of Kafka for each user: pure.
+//! Plans the next step of each user. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,35 +12,33 @@ use crate::kafka::{
     AclEntry, Answers, ConfigChange, Configs, QuotaChange, Quotas, Refusal, UserAcls,
 };
 
-/// Users as Kafka has them.
+/// The state of users in Kafka.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Observed {
-    /// What users may do; `None` if the cluster has no access control.
+    /// ACLs by user; `None` if the cluster has no authorizer.
     pub acls: Option<BTreeMap<String, BTreeSet<AclEntry>>>,
     /// The credentials of users, with their iterations.
     pub credentials: BTreeMap<String, BTreeMap<ScramMechanism, i32>>,
-    /// What users may use.
+    /// Quotas by user.
     pub quotas: BTreeMap<String, Quotas>,
     /// The configs that are set on their groups.
     pub groups: Answers<Configs>,
 }
 
-/// What the operator knows of the password that a user is to have.
+/// The non-secret properties of a user's desired password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Expected {
-    /// Its iterations. They are drawn anew with each password, and Kafka returns them: so they show
-    /// whether Kafka has this password.
+    /// The iteration count, which differs per password and so shows whether Kafka has this one.
     pub iterations: i32,
-    /// Whether the resource's owner chose the password. Then a user that exists already loses
-    /// nothing when it is set.
+    /// Whether the password came from `passwordFrom`, and so may overwrite an existing user's.
     pub is_chosen: bool,
-    /// Whether it is for the other mechanism than the spec names.
+    /// Whether the password uses the other SCRAM mechanism instead of the spec's.
     pub is_swapped: bool,
-    /// The iterations of the password before it, while that stays valid.
+    /// The previous password's iteration count, while it is valid.
     pub last: Option<i32>,
 }
 
-/// The mechanism of the password that a user is to have.
+/// The SCRAM mechanism of the desired password.
 #[must_use]
 pub(super) fn mechanism(user: &User, password: Option<Expected>) -> Option<ScramMechanism> {
     let is_swapped = password.is_some_and(|password| password.is_swapped);
@@ -56,7 +54,7 @@ pub(super) fn other(mechanism: ScramMechanism) -> ScramMechanism {
     }
 }
 
-/// The next step of a user. `password` is known of users that have one.
+/// The next step of a user. `password` is set for SCRAM users.
 #[must_use]
 pub(super) fn plan(user: &User, observed: &Observed, password: Option<Expected>) -> Step {
     let change = change(user, observed, password);
@@ -69,38 +67,38 @@ pub(super) fn plan(user: &User, observed: &Observed, password: Option<Expected>)
         };
     }
     if observed.acls.is_none() && !user.acls.is_empty() {
-        // The cluster has a listener for users, so it will have access control.
-        let message = "the brokers are restarted to control access".to_owned();
+        // The cluster has an authenticated listener, so it will get an authorizer.
+        let message = "waiting for the brokers to restart with authorization enabled".to_owned();
         return Step::Wait { reason: "WaitingForCluster", message };
     }
     if !user.is_adopted
-        && let Some(step) = exists(user, &change, observed, password)
+        && let Some(step) = adoption_conflict(user, &change, observed, password)
     {
         return step;
     }
     if change == Change::default() { Step::Nothing } else { Step::Change(change) }
 }
 
-/// What is in the way of some configs of a user's groups. Everything else is done all the same.
+/// A problem, such as a group config conflict, that is reported but does not block other changes.
 #[must_use]
 pub(super) fn obstacle(user: &User, observed: &Observed) -> Option<Step> {
-    let refusal = |id: &String| observed.groups.get(id)?.as_ref().err().map(refused);
-    let refusal = || user.groups.keys().find_map(refusal);
-    let obstacle = user.obstacle.clone().or_else(refusal);
+    let rejection = |id: &String| observed.groups.get(id)?.as_ref().err().map(refused);
+    let rejection = || user.groups.keys().find_map(rejection);
+    let obstacle = user.obstacle.clone().or_else(rejection);
     obstacle.or_else(|| groups::in_the_way(&user.groups, &observed.groups))
 }
 
-/// What is in the way of a user that Kafka has already: to take over what others gave it could lock
+/// Blocks adoption of an existing user if that would remove or replace anything, which could lock
 /// out its clients.
-fn exists(
+fn adoption_conflict(
     user: &User,
     change: &Change,
     observed: &Observed,
     password: Option<Expected>,
 ) -> Option<Step> {
-    let mut lost = Vec::new();
+    let mut conflicts = Vec::new();
     if !change.taken.is_empty() {
-        lost.push(format!("{} ACLs that spec.acls does not have", change.taken.len()));
+        conflicts.push(format!("{} ACLs that are not in spec.acls", change.taken.len()));
     }
     let limits: Vec<&str> = change
         .quotas
@@ -109,23 +107,23 @@ fn exists(
         .map(String::as_str)
         .collect();
     if !limits.is_empty() {
-        lost.push(format!("other quotas than spec.quotas ({})", limits.join(", ")));
+        conflicts.push(format!("quotas that differ from spec.quotas ({})", limits.join(", ")));
     }
     let known = observed.credentials.get(&user.name);
     let replaced = password.is_none_or(|password| !password.is_chosen)
         && known.zip(change.password).is_some_and(|(known, own)| known.contains_key(&own));
     if replaced || !change.dropped.is_empty() {
-        lost.push("a password".to_owned());
+        conflicts.push("a password".to_owned());
     }
-    if lost.is_empty() {
+    if conflicts.is_empty() {
         return None;
     }
     let message = format!(
-        "user {} exists in Kafka and has {}: bring the spec in line (a password belongs into a \
-         Secret that authentication.passwordFrom names), or delete that in Kafka, or choose \
-         another userName",
+        "user {} exists in Kafka and has {}: update the spec to match (provide a password \
+         through authentication.passwordFrom), delete the conflicting settings in Kafka, or \
+         choose another userName",
         user.name,
-        lost.join(", ")
+        conflicts.join(", ")
     );
     Some(Step::stall("UserExists", message))
 }
@@ -156,19 +154,19 @@ fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Chang
     }
 }
 
-/// What to report of a step that Kafka refused. A refusal that may be temporary is waited out.
+/// Maps a Kafka rejection to `Wait` if it may be transient, and otherwise to `Stall`.
 #[must_use]
-pub(super) fn refused(refusal: &Refusal) -> Step {
-    let passes = match refusal.code {
-        // Somebody else removed the credential first, or a controller is still to be restarted to
-        // control access: the next pass plans again.
+pub(super) fn refused(rejection: &Refusal) -> Step {
+    let is_transient = match rejection.code {
+        // The credential was already removed, or a controller has not restarted with an authorizer
+        // yet. The next reconciliation plans again.
         ErrorCode::RESOURCE_NOT_FOUND | ErrorCode::SECURITY_DISABLED => true,
         code => code.is_retriable(),
     };
-    if passes {
-        return Step::Wait { reason: TRYING_AGAIN, message: refusal.to_string() };
+    if is_transient {
+        return Step::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
     }
-    Step::stall("Refused", refusal.to_string())
+    Step::stall("Refused", rejection.to_string())
 }
 
 /// The changes of many users, gathered into one request of each kind.

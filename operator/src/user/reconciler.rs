@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use self::records::has_finalizer;
 use self::report::{Report, same};
 use super::ledger::Ledger;
-use super::ownership::{self, Rival, Thing};
+use super::ownership::{self, Claimant, Entity};
 use super::secrets::Secrets;
 use super::validate::{User, users};
 use super::{FINALIZER, status, tenancy};
@@ -39,10 +39,10 @@ pub(crate) struct UserReconciler {
     context: Arc<Context<KafkaUser>>,
     admin: Admin,
     secrets: Secrets,
-    /// Statuses as written last, by uid: the watch lags behind.
+    /// The last written statuses by UID, because the watch cache lags.
     written: BTreeMap<String, KafkaUserStatus>,
     ledger: Ledger,
-    /// Uids of the resources of this pass that exist only in the ledger.
+    /// UIDs of the resources in this reconciliation that exist only in the ledger.
     gone: BTreeSet<String>,
     /// When the API server last did not confirm the deletion of a resource, by uid.
     unconfirmed: BTreeMap<String, Instant>,
@@ -82,56 +82,61 @@ impl Reconciler for UserReconciler {
 }
 
 impl UserReconciler {
-    /// The users of resources, and of those that are gone. What another resource has is marked.
+    /// The users of live and deleted resources, marked if another resource owns them.
     fn users(
         &mut self,
-        taken: &[Arc<KafkaUser>],
-        gone: Vec<Rival>,
-        rulings: &Rulings,
+        batch: &[Arc<KafkaUser>],
+        gone: Vec<Claimant>,
+        admissions: &Rulings,
     ) -> Vec<User> {
-        let mut rivals: Vec<Rival> = taken.iter().map(|it| self.rival(it, rulings)).collect();
-        rivals.extend(gone);
-        let own = rivals.len();
-        let things: BTreeSet<&Thing> =
-            rivals.iter().flat_map(|own| &own.claims).map(|claim| &claim.thing).collect();
-        let uids: BTreeSet<Option<String>> = rivals.iter().map(|own| own.resource.uid()).collect();
+        let mut claimants: Vec<Claimant> =
+            batch.iter().map(|it| self.claimant(it, admissions)).collect();
+        claimants.extend(gone);
+        let own = claimants.len();
+        let entities: BTreeSet<&Entity> =
+            claimants.iter().flat_map(|own| &own.claims).map(|claim| &claim.entity).collect();
+        let uids: BTreeSet<Option<String>> =
+            claimants.iter().map(|own| own.resource.uid()).collect();
         let mut others = self.context.members_of(&self.key);
         others.retain(|resource| !uids.contains(&resource.uid()));
-        let others = others.iter().map(|it| self.rival(it, rulings));
-        let others: Vec<Rival> = others
-            .filter(|other| other.claims.iter().any(|claim| things.contains(&claim.thing)))
+        let others = others.iter().map(|it| self.claimant(it, admissions));
+        let others: Vec<Claimant> = others
+            .filter(|other| other.claims.iter().any(|claim| entities.contains(&claim.entity)))
             .collect();
-        rivals.extend(others);
-        let competing = || rivals.iter().filter(|rival| tenancy::competes(rival, rulings));
+        claimants.extend(others);
+        let competing =
+            || claimants.iter().filter(|claimant| tenancy::competes(claimant, admissions));
         let lost = ownership::lost(competing());
-        let heirs = ownership::heirs(competing(), &lost);
-        rivals.truncate(own);
-        for rival in &mut rivals {
-            if rival.resource.metadata.uid.as_ref().is_some_and(|uid| heirs.contains(uid)) {
-                self.record(&rival.resource);
-                *rival = self.rival(&rival.resource, rulings);
+        let successors = ownership::successors(competing(), &lost);
+        claimants.truncate(own);
+        for claimant in &mut claimants {
+            if claimant.resource.metadata.uid.as_ref().is_some_and(|uid| successors.contains(uid)) {
+                self.record(&claimant.resource);
+                *claimant = self.claimant(&claimant.resource, admissions);
             }
         }
-        rivals.iter().flat_map(|own| users(&own.resource, &own.claims, &lost)).collect()
+        claimants.iter().flat_map(|own| users(&own.resource, &own.claims, &lost)).collect()
     }
 
-    fn rival(&self, resource: &Arc<KafkaUser>, rulings: &Rulings) -> Rival {
-        let claims = ownership::claims(resource, self.said(resource), self.is_adopted(resource));
-        let claims = tenancy::admitted(resource, claims, rulings);
-        Rival { resource: Arc::clone(resource), claims, had_access: self.had_access(resource) }
+    fn claimant(&self, resource: &Arc<KafkaUser>, admissions: &Rulings) -> Claimant {
+        let claims =
+            ownership::claims(resource, self.last_status(resource), self.is_adopted(resource));
+        let claims = tenancy::admitted(resource, claims, admissions);
+        Claimant { resource: Arc::clone(resource), claims, had_access: self.had_access(resource) }
     }
 
-    /// What KafkaTenants say about the users of other namespaces.
-    async fn rulings(&self, taken: &[Arc<KafkaUser>]) -> Rulings {
-        let elsewhere = self.context.elsewhere(&self.key, taken.iter());
+    /// Checks cross-namespace users against their grants.
+    async fn admissions(&self, batch: &[Arc<KafkaUser>]) -> Rulings {
+        let elsewhere = self.context.elsewhere(&self.key, batch.iter());
         let grants = self.context.grants(&self.key, &elsewhere).await;
-        let state = |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.said(user));
+        let state =
+            |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
-        let mut rulings = rule(&elsewhere, grants, tenancy::ask, state, unclaimed);
-        self.context.tenants.note(&self.key, Kind::Users, std::mem::take(&mut rulings.used));
-        let (client, all) = (&self.context.client, (taken, elsewhere.as_slice()));
-        self.context.tenants.reserve_names(client, &self.key, all, &mut rulings).await;
-        rulings
+        let mut admissions = rule(&elsewhere, grants, tenancy::grant_request, state, unclaimed);
+        self.context.tenants.note(&self.key, Kind::Users, std::mem::take(&mut admissions.used));
+        let (client, all) = (&self.context.client, (batch, elsewhere.as_slice()));
+        self.context.tenants.reserve_names(client, &self.key, all, &mut admissions).await;
+        admissions
     }
 
     async fn reconcile_users(
@@ -149,8 +154,8 @@ impl UserReconciler {
         self.record_all(resources);
         // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
-        let rulings = self.rulings(resources).await;
-        let users = self.users(resources, gone, &rulings);
+        let admissions = self.admissions(resources).await;
+        let users = self.users(resources, gone, &admissions);
         let users = users.as_slice();
         if users.is_empty() {
             loaded?;
@@ -158,84 +163,95 @@ impl UserReconciler {
         }
         if !self.context.cluster_lives(&self.key) {
             loaded?;
-            return self.settle_without_cluster(users, &rulings).await;
+            return self.report_without_cluster(users, &admissions).await;
         }
         let now = Timestamp::now();
         if !self.context.cluster_serves(&self.key) {
             let waiting = self.waiting();
-            let report = |user: &User| Report::unasked(user, &rulings, &waiting, now);
-            return self.settle(users.iter().filter_map(report).collect()).await;
+            let report = |user: &User| Report::unasked(user, &admissions, &waiting, now);
+            return self.write_reports(users.iter().filter_map(report).collect()).await;
         }
-        let converged = Box::pin(self.converge(users, &rulings, loaded, full)).await;
+        let converged = Box::pin(self.converge(users, &admissions, loaded, full)).await;
         self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
         match converged {
             Ok(mut reports) => {
                 for report in &mut reports {
-                    status::add_warnings(&mut report.status, &report.user, &rulings, now);
+                    status::add_warnings(&mut report.status, &report.user, &admissions, now);
                     self.warn_if_unrecorded(report, now);
                 }
-                // A broker that is cut off from the controllers refuses for ever.
-                if full && reports.iter().any(Report::is_refused) {
+                // A broker partitioned from the controllers would reject requests indefinitely.
+                if full && reports.iter().any(Report::is_retrying) {
                     self.admin.ask_another().await;
                 }
-                self.settle(reports).await
+                self.write_reports(reports).await
             }
             Err(Failure::Kafka(error)) => {
-                // A broker that accepts connections and never answers would be asked for ever.
+                // Switch brokers, in case this one accepts connections but never responds.
                 self.admin.ask_another().await;
-                self.settle_unseen(users, &rulings).await?;
+                self.report_unreachable(users, &admissions).await?;
                 Err(error.into())
             }
             Err(error) => Err(error),
         }
     }
 
-    /// Whether a user was as its present spec says when it was seen last.
-    fn stood(&self, user: &User) -> bool {
+    /// Whether the user matched its current spec when last observed.
+    fn was_in_sync(&self, user: &User) -> bool {
         !user.is_leaving
-            && self.said(&user.resource).is_some_and(|said| {
-                said.observed_generation == user.resource.metadata.generation
-                    && said.conditions.iter().any(|c| c.type_ == READY && c.status != "False")
+            && self.last_status(&user.resource).is_some_and(|last_status| {
+                last_status.observed_generation == user.resource.metadata.generation
+                    && last_status
+                        .conditions
+                        .iter()
+                        .any(|c| c.type_ == READY && c.status != "False")
             })
     }
 
-    /// Says how users stand while the brokers do not answer the operator. Clients may still use
-    /// them: what was well stays so for a while.
-    async fn settle_unseen(&mut self, users: &[User], rulings: &Rulings) -> Result<(), Failure> {
+    /// Updates statuses while the brokers are unreachable. Clients may still reach them, so ready
+    /// users stay ready for a grace period.
+    async fn report_unreachable(
+        &mut self,
+        users: &[User],
+        admissions: &Rulings,
+    ) -> Result<(), Failure> {
         let (now, silence) = (Timestamp::now(), self.admin.silence());
         let waiting = self.waiting();
         let unseen = waiting.clone().unseen_for(silence);
-        let (stood, others): (Vec<&User>, Vec<&User>) =
-            users.iter().partition(|user| self.stood(user));
-        let report = |user: &User, health: &Health| Report::unasked(user, rulings, health, now);
+        let (was_in_sync, others): (Vec<&User>, Vec<&User>) =
+            users.iter().partition(|user| self.was_in_sync(user));
+        let report = |user: &User, health: &Health| Report::unasked(user, admissions, health, now);
         let mut reports: Vec<Report> =
             others.into_iter().filter_map(|user| report(user, &waiting)).collect();
         if silence >= UNSEEN_MAX {
-            // Thousands of users may be affected, and may all be well again soon: each pass reports
-            // only some.
-            let news = stood.into_iter().filter_map(|user| report(user, &unseen));
-            let news = news.filter(|report| self.says_something_new(report));
-            reports.extend(news.take(REPORTED_MAX));
+            // Limit writes per reconciliation: thousands of users may be affected and recover soon.
+            let changed = was_in_sync.into_iter().filter_map(|user| report(user, &unseen));
+            let changed = changed.filter(|report| self.needs_write(report));
+            reports.extend(changed.take(REPORTED_MAX));
         }
-        self.settle(reports).await
+        self.write_reports(reports).await
     }
 
-    /// Writes what changed: the end of a resource, or its status.
-    async fn settle(&mut self, reports: Vec<Report>) -> Result<(), Failure> {
+    /// Removes the finalizers of released resources and writes changed statuses.
+    async fn write_reports(&mut self, reports: Vec<Report>) -> Result<(), Failure> {
         let saved = self.ledger.save().await;
         let mut reports = Report::by_resource(reports);
         reports.retain(|it| it.user.resource.uid().is_none_or(|uid| !self.gone.contains(&uid)));
         for report in &mut reports {
             let resource = &report.user.resource;
-            ownership::carry(&mut report.status, resource, self.said(resource), &report.given_back);
+            ownership::carry(
+                &mut report.status,
+                resource,
+                self.last_status(resource),
+                &report.released,
+            );
         }
-        let changed = reports.into_iter().filter(|report| self.says_something_new(report));
+        let changed = reports.into_iter().filter(|report| self.needs_write(report));
         let writes = changed.map(|report| {
             let api = self.context.api_of(&report.user.resource);
             let events = &self.context.events;
-            let said = self.said(&report.user.resource);
-            let before = said.map(|said| said.conditions.clone());
-            let renewed = status::new_certificate(said, &report.status);
+            let last_status = self.last_status(&report.user.resource);
+            let before = last_status.map(|last_status| last_status.conditions.clone());
+            let renewed = status::new_certificate(last_status, &report.status);
             async move {
                 let resource = &*report.user.resource;
                 if report.release {
@@ -270,16 +286,16 @@ impl UserReconciler {
         failed.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    fn says_something_new(&self, report: &Report) -> bool {
+    fn needs_write(&self, report: &Report) -> bool {
         if report.release {
             return has_finalizer(&report.user.resource);
         }
-        let said = self.said(&report.user.resource);
-        said.is_none_or(|said| !same(said, &report.status))
+        let last_status = self.last_status(&report.user.resource);
+        last_status.is_none_or(|last_status| !same(last_status, &report.status))
     }
 
     /// The status that was written last.
-    fn said<'a>(&'a self, resource: &'a KafkaUser) -> Option<&'a KafkaUserStatus> {
+    fn last_status<'a>(&'a self, resource: &'a KafkaUser) -> Option<&'a KafkaUserStatus> {
         let written = resource.uid().and_then(|uid| self.written.get(&uid));
         written.or(resource.status.as_ref())
     }

@@ -35,9 +35,9 @@ pub(super) fn restriction(user: &User, observed: &Observed, valid: Option<&[i32]
             change.quotas.insert(name.clone(), Some(*wanted));
         }
     }
-    let mut given_back: Groups = user.groups.clone();
-    given_back.retain(|_, group| group.configs.is_none());
-    change.groups = groups::changes(&given_back, &observed.groups);
+    let mut released: Groups = user.groups.clone();
+    released.retain(|_, group| group.configs.is_none());
+    change.groups = groups::changes(&released, &observed.groups);
     change
 }
 
@@ -57,8 +57,8 @@ mod tests {
         validate(&resource(&json!({}), spec))
     }
 
-    /// Kafka with all that a user is to have, and a password for each mechanism.
-    fn reached(user: &User) -> Observed {
+    /// Kafka's state with the user's spec applied and a password for each mechanism.
+    fn converged(user: &User) -> Observed {
         let passwords = [(ScramMechanism::Sha512, 5000), (ScramMechanism::Sha256, 4500)];
         Observed {
             acls: Some(BTreeMap::from([(user.name.clone(), user.acls.clone())])),
@@ -81,8 +81,8 @@ mod tests {
             ],
             "quotas": {"producerByteRate": 1, "consumerByteRate": 99, "requestPercentage": 5},
         }));
-        assert_eq!(restriction(&before, &reached(&before), None), Change::default());
-        let change = restriction(&now, &reached(&before), None);
+        assert_eq!(restriction(&before, &converged(&before), None), Change::default());
+        let change = restriction(&now, &converged(&before), None);
         let names = |acls: &BTreeSet<AclEntry>| -> Vec<String> {
             acls.iter().map(|acl| acl.resource_name.clone()).collect()
         };
@@ -97,7 +97,7 @@ mod tests {
     fn a_password_stays_only_while_the_spec_and_the_secret_have_it() {
         let dropped = |type_: &str, valid: Option<Vec<i32>>| {
             let user = user(&json!({"authentication": {"type": type_}}));
-            restriction(&user, &reached(&user), valid.as_deref()).dropped
+            restriction(&user, &converged(&user), valid.as_deref()).dropped
         };
         assert!(dropped("scram-sha-512", None).is_empty());
         let last = BTreeSet::from([ScramMechanism::Sha256]);

@@ -1,7 +1,7 @@
-//! When a password is replaced, and how long the last one stays valid: pure.
+//! Password rotation schedule and overlap. No I/O.
 //!
-//! Kafka has one credential of a user for each mechanism of SCRAM. So each new password is for the
-//! other mechanism than the last one, and both are valid for a while.
+//! Kafka stores one credential per user and SCRAM mechanism. Successive passwords alternate between
+//! the two mechanisms, so that both are valid during the overlap.
 
 use barnabas_crds::user::Rotation;
 use barnabas_security::sasl::ScramMechanism;
@@ -14,52 +14,52 @@ use super::plan::other;
 use super::secret::text;
 use crate::pki::DAY;
 
-/// The key of a Secret with what is noted of its password.
+/// The Secret key of the rotation state.
 const KEY: &str = "rotation";
 const HOUR: i64 = 3600;
-/// How long the last password stays valid when the spec does not say.
+/// Default time for which the previous password stays valid.
 const OVERLAP_HOURS: i32 = 24;
 
-/// What is noted of a password.
+/// The rotation state of a password.
 ///
 /// Persisted as JSON: the serialized field names must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Turn {
-    /// When it was made, in seconds since 1970.
+pub(super) struct RotationState {
+    /// Creation time in Unix seconds.
     #[serde(rename = "madeAt")]
-    made_at: i64,
-    /// The `request` that the spec had then.
+    created_at: i64,
+    /// The spec's `request` at creation.
     #[serde(rename = "request", default)]
     request: Option<i64>,
-    /// Whether it is for the other mechanism than the spec names.
+    /// Whether the password uses the other SCRAM mechanism instead of the spec's.
     #[serde(rename = "isSwapped")]
     pub is_swapped: bool,
-    /// The iterations of the password before it, which show whether Kafka still has that.
+    /// The previous password's iteration count, which identifies it in Kafka.
     #[serde(rename = "last", default)]
     last: Option<i32>,
 }
 
-impl Turn {
+impl RotationState {
     fn first(rotation: Option<&Rotation>, now: i64) -> Self {
         let request = rotation.and_then(|rotation| rotation.request);
-        Self { made_at: now, request, is_swapped: false, last: None }
+        Self { created_at: now, request, is_swapped: false, last: None }
     }
 
-    /// What a Secret says of its password.
+    /// Reads the state from a Secret.
     #[must_use]
-    pub(super) fn noted(found: &Secret) -> Option<Self> {
+    pub(super) fn stored(found: &Secret) -> Option<Self> {
         serde_json::from_str(text(found, KEY)?).ok()
     }
 
-    /// The same of a Secret that was made before anybody asked for a rotation.
+    /// The state of a Secret that was created before rotation was configured.
     #[must_use]
-    pub(super) fn unnoted(found: &Secret, now: i64) -> Self {
+    pub(super) fn inferred(found: &Secret, now: i64) -> Self {
         let created = found.metadata.creation_timestamp.as_ref();
         Self::first(None, created.map_or(now, |created| created.0.as_second()))
     }
 
-    /// Writes it into a Secret.
-    pub(super) fn note(&self, secret: &mut Secret) {
+    /// Writes the state to a Secret.
+    pub(super) fn store(&self, secret: &mut Secret) {
         let text = serde_json::to_vec(self).unwrap_or_default();
         secret.data.get_or_insert_default().insert(KEY.to_owned(), ByteString(text));
     }
@@ -76,61 +76,60 @@ impl Turn {
         self.last.filter(|_| now < self.overlap_ends(rotation))
     }
 
-    /// When there will be something to do.
+    /// The next deadline: the end of the overlap or the next rotation.
     #[must_use]
     pub(super) fn next(&self, rotation: Option<&Rotation>, now: i64) -> Option<i64> {
         let overlap_ends = self.last(rotation, now).map(|_| self.overlap_ends(rotation));
-        overlap_ends.into_iter().chain(self.ends(rotation)).min()
+        overlap_ends.into_iter().chain(self.expires_at(rotation)).min()
     }
 
     fn overlap_ends(&self, rotation: Option<&Rotation>) -> i64 {
         let hours = rotation.and_then(|rotation| rotation.overlap_hours).unwrap_or(OVERLAP_HOURS);
-        self.made_at.saturating_add(i64::from(hours) * HOUR)
+        self.created_at.saturating_add(i64::from(hours) * HOUR)
     }
 
-    fn ends(&self, rotation: Option<&Rotation>) -> Option<i64> {
+    fn expires_at(&self, rotation: Option<&Rotation>) -> Option<i64> {
         let days = rotation?.every_days?;
-        Some(self.made_at.saturating_add(i64::from(days) * DAY))
+        Some(self.created_at.saturating_add(i64::from(days) * DAY))
     }
 
     fn is_over(&self, rotation: Option<&Rotation>, now: i64) -> bool {
         let request = rotation.and_then(|rotation| rotation.request);
-        self.ends(rotation).is_some_and(|end| end <= now)
+        self.expires_at(rotation).is_some_and(|end| end <= now)
             || (request.is_some() && request != self.request)
     }
 }
 
-/// The password that a user is to have: the one that its Secret has, or the `new` one when it is
-/// time. A password that the resource's owner chose is due as soon as it is another one, or
-/// none is chosen any more.
+/// Returns the `kept` password, or `new` if a rotation is due. A `passwordFrom` password is
+/// replaced as soon as it changes or `passwordFrom` is removed.
 #[must_use]
 pub(super) fn rotate(
     rotation: Option<&Rotation>,
-    kept: Option<(Password, Turn)>,
+    kept: Option<(Password, RotationState)>,
     new: Password,
     now: i64,
-) -> (Password, Turn) {
-    let Some((password, turn)) = kept else { return (new, Turn::first(rotation, now)) };
+) -> (Password, RotationState) {
+    let Some((password, state)) = kept else { return (new, RotationState::first(rotation, now)) };
     let is_due = if new.is_chosen {
         !new.text.is(password.text.reveal())
     } else {
-        password.is_chosen || turn.is_over(rotation, now)
+        password.is_chosen || state.is_over(rotation, now)
     };
     if !is_due {
-        return (password, turn);
+        return (password, state);
     }
     if rotation.is_none() {
-        // Nobody has asked for the old one to stay valid.
-        return (new, Turn::first(rotation, now));
+        // No overlap is configured.
+        return (new, RotationState::first(rotation, now));
     }
     // Kafka may still have the password before the last one for this mechanism.
-    let new = new.distinct_from(turn.last.as_slice());
-    let turn = Turn {
-        is_swapped: !turn.is_swapped,
+    let new = new.distinct_from(state.last.as_slice());
+    let state = RotationState {
+        is_swapped: !state.is_swapped,
         last: Some(password.expected().iterations),
-        ..Turn::first(rotation, now)
+        ..RotationState::first(rotation, now)
     };
-    (new, turn)
+    (new, state)
 }
 
 #[cfg(test)]
@@ -141,7 +140,7 @@ mod tests {
 
     const NOW: i64 = 1_800_000_000;
 
-    fn made(byte: u8) -> Password {
+    fn generated(byte: u8) -> Password {
         Password::new(None, &[[byte; 32], [byte + 1; 32]])
     }
 
@@ -153,72 +152,73 @@ mod tests {
     fn old_and_new_passwords_are_valid_together_for_a_while() {
         let rotation = monthly();
         let rotation = Some(&rotation);
-        let (first, turn) = rotate(rotation, None, made(7), NOW);
-        assert_eq!(turn.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
+        let (first, state) = rotate(rotation, None, generated(7), NOW);
+        assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
         assert_eq!(
-            (turn.last(rotation, NOW), turn.next(rotation, NOW)),
+            (state.last(rotation, NOW), state.next(rotation, NOW)),
             (None, Some(NOW + 30 * DAY))
         );
-        let kept = || Some((first.clone(), turn));
-        let (same, _) = rotate(rotation, kept(), made(1), NOW + 30 * DAY - 1);
+        let kept = || Some((first.clone(), state));
+        let (same, _) = rotate(rotation, kept(), generated(1), NOW + 30 * DAY - 1);
         assert!(same.text.is(first.text.reveal()));
 
         let due = NOW + 30 * DAY;
-        let (second, turn) = rotate(rotation, kept(), made(1), due);
+        let (second, state) = rotate(rotation, kept(), generated(1), due);
         assert!(!second.text.is(first.text.reveal()));
-        assert_eq!(turn.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
-        assert_eq!(turn.last(rotation, due), Some(first.expected().iterations));
-        assert_eq!(turn.next(rotation, due), Some(due + 2 * HOUR));
-        assert_eq!(turn.last(rotation, due + 2 * HOUR), None);
-        let (_, third) = rotate(rotation, Some((second, turn)), made(7), due + 30 * DAY);
+        assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
+        assert_eq!(state.last(rotation, due), Some(first.expected().iterations));
+        assert_eq!(state.next(rotation, due), Some(due + 2 * HOUR));
+        assert_eq!(state.last(rotation, due + 2 * HOUR), None);
+        let (_, third) = rotate(rotation, Some((second, state)), generated(7), due + 30 * DAY);
         assert_eq!(third.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
     }
 
     #[test]
-    fn another_chosen_password_leaves_the_old_one_valid_if_that_is_asked_for() {
+    fn changed_password_from_overlaps_if_configured() {
         let chosen = |text: &str, byte: u8| {
             Password::new(Some(sasl::Secret::new(text)), &[[byte; 32], [byte + 1; 32]])
         };
         let rotation = Rotation { overlap_hours: Some(2), ..Rotation::default() };
         let rotation = Some(&rotation);
-        let (first, turn) = rotate(rotation, None, chosen("first", 7), NOW);
-        let kept = || Some((first.clone(), turn));
+        let (first, state) = rotate(rotation, None, chosen("first", 7), NOW);
+        let kept = || Some((first.clone(), state));
         let later = NOW + 1000 * DAY;
-        let (same, turn) = rotate(rotation, kept(), chosen("first", 1), later);
+        let (same, state) = rotate(rotation, kept(), chosen("first", 1), later);
         assert_eq!(same.iterations(), first.iterations());
-        assert_eq!(turn.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
+        assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
 
-        let (second, turn) = rotate(rotation, kept(), chosen("second", 1), later);
+        let (second, state) = rotate(rotation, kept(), chosen("second", 1), later);
         assert!(second.text.is("second"));
-        assert_eq!(turn.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
-        assert_eq!(turn.last(rotation, later), Some(first.expected().iterations));
-        assert_eq!(turn.next(rotation, later), Some(later + 2 * HOUR));
+        assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
+        assert_eq!(state.last(rotation, later), Some(first.expected().iterations));
+        assert_eq!(state.next(rotation, later), Some(later + 2 * HOUR));
 
-        let (third, turn) = rotate(None, Some((second, turn)), chosen("third", 7), later);
+        let (third, state) = rotate(None, Some((second, state)), chosen("third", 7), later);
         assert!(third.text.is("third"));
-        assert_eq!(turn.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
-        assert_eq!(turn.last(None, later), None, "the old one is refused at once");
+        assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
+        assert_eq!(state.last(None, later), None, "the old password is revoked immediately");
     }
 
     #[test]
     fn a_request_counts_once() {
-        let asked = |request: i64| Rotation { request: Some(request), ..Rotation::default() };
-        let (password, turn) = rotate(None, None, made(7), NOW);
-        let kept = Some((password.clone(), turn));
-        let (new, turn) = rotate(Some(&asked(1)), kept, made(1), NOW + 5);
+        let requested = |request: i64| Rotation { request: Some(request), ..Rotation::default() };
+        let (password, state) = rotate(None, None, generated(7), NOW);
+        let kept = Some((password.clone(), state));
+        let (new, state) = rotate(Some(&requested(1)), kept, generated(1), NOW + 5);
         assert!(!new.text.is(password.text.reveal()));
-        let (same, turn) = rotate(Some(&asked(1)), Some((new.clone(), turn)), made(7), NOW + 10);
+        let (same, state) =
+            rotate(Some(&requested(1)), Some((new.clone(), state)), generated(7), NOW + 10);
         assert!(same.text.is(new.text.reveal()));
-        let (next, _) = rotate(Some(&asked(2)), Some((same, turn)), made(7), NOW + 15);
+        let (next, _) = rotate(Some(&requested(2)), Some((same, state)), generated(7), NOW + 15);
         assert!(!next.text.is(new.text.reveal()));
     }
 
     #[test]
-    fn a_secret_remembers_its_turn() {
-        let (_, turn) = rotate(Some(&monthly()), None, made(7), NOW);
+    fn rotation_state_round_trips_through_secret() {
+        let (_, state) = rotate(Some(&monthly()), None, generated(7), NOW);
         let mut secret = Secret::default();
-        assert_eq!(Turn::noted(&secret), None);
-        turn.note(&mut secret);
-        assert_eq!(Turn::noted(&secret), Some(turn));
+        assert_eq!(RotationState::stored(&secret), None);
+        state.store(&mut secret);
+        assert_eq!(RotationState::stored(&secret), Some(state));
     }
 }

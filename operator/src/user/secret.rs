@@ -1,4 +1,4 @@
-//! The Secret of a user: what its clients need, in the forms that they take. Pure.
+//! Builds a user's Secret with credentials and client configs. No I/O.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -15,56 +15,56 @@ use super::password::{self, Password};
 use super::step::{Step, TRYING_AGAIN};
 use crate::pki::Identity;
 
-/// Label of everything that the operator makes.
+/// Label on every object that the operator creates.
 const MANAGED_BY: (&str, &str) = ("app.kubernetes.io/managed-by", "barnabas-operator");
 /// Label with the name of the KafkaCluster.
 const CLUSTER: &str = "kafka.barnabas.dev/cluster";
-/// Annotation that says whether the password came from `passwordFrom`. Always written, since an
-/// apply cannot remove what a restore from a backup has set.
+/// Annotation that records whether the password came from `passwordFrom`. Always written, since an
+/// apply cannot remove a value set by a restore from backup.
 const CHOSEN: &str = "kafka.barnabas.dev/password-from";
 const PROTOCOL: &str = "security.protocol";
 const PASSWORD: &str = "password";
 /// The mechanism of the password.
 const MECHANISMS: &str = "sasl.mechanisms";
-/// Where Java clients look for the token of their ServiceAccount.
+/// Path of the ServiceAccount token for Java clients.
 const TOKEN_FILE: &str = "/var/run/secrets/kafka/token";
-/// Apache Kafka's package with what shows tokens.
+/// Apache Kafka's OAUTHBEARER package.
 const BEARER: &str = "org.apache.kafka.common.security.oauthbearer";
-/// The text that marks the password's iterations.
+/// The nonce from which the password's iteration count is derived.
 const NONCE: &str = "nonce";
-/// The authorities that vouch for the brokers.
-pub(super) const AUTHORITIES: &str = "ca.crt";
+/// The CA bundle for verifying brokers.
+pub(super) const CA_BUNDLE: &str = "ca.crt";
 /// The certificate of a user that has one.
 pub(super) const CERTIFICATE: &str = "user.crt";
 pub(super) const KEY: &str = "user.key";
 
-/// What a user shows to say who it is.
+/// The credential with which a user authenticates.
 #[derive(Clone, Debug)]
-pub(super) enum Proof {
+pub(super) enum Credential {
     Password(ScramMechanism, Password),
-    /// A certificate that the operator made.
+    /// A certificate issued by the operator.
     Certificate(Identity),
     /// A token that Kubernetes puts into the pods of a ServiceAccount.
     Token,
-    /// Something that the operator does not know.
+    /// A credential managed outside the operator.
     Unknown,
 }
 
 type Entries = BTreeMap<&'static str, String>;
 
-/// The Secret of a user. Files for all, a file of properties for Java, and keys with the names that
-/// librdkafka has for them.
+/// Builds the Secret: generic files, a Java properties file, and keys named after librdkafka
+/// configs.
 #[must_use]
-pub(super) fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret {
+pub(super) fn secret(user: &KafkaUser, access: &Access, credential: &Credential) -> Secret {
     let labels = [MANAGED_BY, (CLUSTER, user.spec.cluster_ref.name.as_str())];
     let labels = labels.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let data = entries(&user.user_name(), access, proof).into_iter();
+    let data = entries(&user.user_name(), access, credential).into_iter();
     let data = data.map(|(name, text)| (name.to_owned(), ByteString(text.into_bytes())));
-    let annotations = match proof {
-        Proof::Password(_, password) => {
+    let annotations = match credential {
+        Credential::Password(_, password) => {
             Some(BTreeMap::from([(CHOSEN.to_owned(), password.is_chosen.to_string())]))
         }
-        Proof::Certificate(_) | Proof::Token | Proof::Unknown => None,
+        Credential::Certificate(_) | Credential::Token | Credential::Unknown => None,
     };
     Secret {
         metadata: ObjectMeta {
@@ -80,25 +80,25 @@ pub(super) fn secret(user: &KafkaUser, access: &Access, proof: &Proof) -> Secret
     }
 }
 
-fn entries(user: &str, access: &Access, proof: &Proof) -> Entries {
-    let Access { bootstrap, authorities, is_public } = access;
-    let protocol = match proof {
-        Proof::Password(..) | Proof::Token => "SASL_SSL",
-        Proof::Certificate(_) | Proof::Unknown => "SSL",
+fn entries(user: &str, access: &Access, credential: &Credential) -> Entries {
+    let Access { bootstrap, ca_bundle, is_public } = access;
+    let protocol = match credential {
+        Credential::Password(..) | Credential::Token => "SASL_SSL",
+        Credential::Certificate(_) | Credential::Unknown => "SSL",
     };
     let shared = [("bootstrap.servers", bootstrap.clone()), (PROTOCOL, protocol.to_owned())];
     let mut entries = Entries::from(shared.clone());
     let mut java = Entries::from(shared);
-    if !authorities.is_empty() {
-        entries.insert(AUTHORITIES, authorities.clone());
+    if !ca_bundle.is_empty() {
+        entries.insert(CA_BUNDLE, ca_bundle.clone());
     }
     if !is_public {
-        entries.insert("ssl.ca.pem", authorities.clone());
+        entries.insert("ssl.ca.pem", ca_bundle.clone());
         java.insert("ssl.truststore.type", "PEM".to_owned());
-        java.insert("ssl.truststore.certificates", authorities.clone());
+        java.insert("ssl.truststore.certificates", ca_bundle.clone());
     }
-    match proof {
-        Proof::Password(mechanism, password) => {
+    match credential {
+        Credential::Password(mechanism, password) => {
             let (text, mechanism) =
                 (password.text.reveal().to_owned(), mechanism.name().to_owned());
             let jaas = jaas(user, &text);
@@ -114,7 +114,7 @@ fn entries(user: &str, access: &Access, proof: &Proof) -> Entries {
                 ("sasl.password", text),
             ]);
         }
-        Proof::Certificate(Identity { certificate, key }) => {
+        Credential::Certificate(Identity { certificate, key }) => {
             let key = key.reveal().to_owned();
             java.insert("ssl.keystore.type", "PEM".to_owned());
             java.insert("ssl.keystore.certificate.chain", certificate.clone());
@@ -126,7 +126,7 @@ fn entries(user: &str, access: &Access, proof: &Proof) -> Entries {
                 ("ssl.key.pem", key),
             ]);
         }
-        Proof::Token => {
+        Credential::Token => {
             let mechanism = "OAUTHBEARER".to_owned();
             java.extend([
                 ("sasl.mechanism", mechanism.clone()),
@@ -139,13 +139,13 @@ fn entries(user: &str, access: &Access, proof: &Proof) -> Entries {
             ]);
             entries.insert(MECHANISMS, mechanism);
         }
-        Proof::Unknown => {}
+        Credential::Unknown => {}
     }
     entries.insert("client.properties", properties(&java));
     entries
 }
 
-/// A file that Java reads as these properties.
+/// Formats a Java properties file.
 fn properties(entries: &Entries) -> String {
     let mut text = String::new();
     for (name, value) in entries {
@@ -155,7 +155,7 @@ fn properties(entries: &Entries) -> String {
     text
 }
 
-/// What Java clients log in with (`sasl.jaas.config`).
+/// The `sasl.jaas.config` value for Java clients.
 fn jaas(user: &str, password: &str) -> String {
     let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
     format!(
@@ -166,8 +166,7 @@ fn jaas(user: &str, password: &str) -> String {
     )
 }
 
-/// Password and nonce that a Secret has, unless somebody has written a password that clients cannot
-/// use.
+/// The Secret's password and nonce, unless the password is invalid.
 #[must_use]
 pub(super) fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secret)> {
     let password = password::chosen(text(found, PASSWORD)?.as_bytes()).ok()?;
@@ -180,7 +179,7 @@ pub(super) fn is_chosen(found: &Secret) -> bool {
     kept_password(found).is_some() && found.annotations().get(CHOSEN).is_some_and(|it| it == "true")
 }
 
-/// Whether the clients of a Secret log in by this mechanism.
+/// Whether the Secret specifies this SCRAM mechanism.
 #[must_use]
 pub(super) fn is_for(found: &Secret, mechanism: ScramMechanism) -> bool {
     text(found, MECHANISMS) == Some(mechanism.name())
@@ -193,15 +192,15 @@ pub(super) fn kept_certificate(found: &Secret) -> Option<Identity> {
     Some(Identity { certificate, key: sasl::Secret::new(text(found, KEY)?) })
 }
 
-/// A text that a Secret has, and that is not empty.
+/// The value of `key`, if it is non-empty UTF-8.
 pub(super) fn text<'a>(found: &'a Secret, key: &str) -> Option<&'a str> {
     let bytes = &found.data.as_ref()?.get(key)?.0;
     std::str::from_utf8(bytes).ok().filter(|text| !text.is_empty())
 }
 
-/// Whether a Secret has all that it is to have, and nothing else.
+/// Whether the Secret is up to date.
 #[must_use]
-pub(super) fn holds(found: &Secret, wanted: &Secret) -> bool {
+pub(super) fn is_up_to_date(found: &Secret, wanted: &Secret) -> bool {
     let owners = |secret: &Secret| {
         let owners = secret.metadata.owner_references.iter().flatten();
         owners.map(|owner| owner.uid.clone()).collect::<Vec<_>>()
@@ -211,13 +210,13 @@ pub(super) fn holds(found: &Secret, wanted: &Secret) -> bool {
         && is_chosen(found) == is_chosen(wanted)
 }
 
-/// Whether the operator made a Secret for a user, and not for a cluster.
+/// Whether the operator created the Secret for a user rather than a cluster.
 fn is_of_a_user(found: &Secret) -> bool {
     let is_ours = found.labels().get(MANAGED_BY.0).is_some_and(|by| by == MANAGED_BY.1);
     is_ours && text(found, PROTOCOL).is_some()
 }
 
-/// What is in the way of a user whose Secret would have the name of somebody else's.
+/// Waits or stalls if an existing Secret with the user's name has another owner.
 #[must_use]
 pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
     let owners = found.metadata.owner_references.as_deref().unwrap_or_default();
@@ -230,7 +229,7 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
             let message = format!("Secret {name} of an earlier KafkaUser is being deleted");
             Some(Step::Wait { reason: TRYING_AGAIN, message })
         }
-        // It came back from a backup, without its owner.
+        // Restored from a backup without its owner reference.
         None if is_of_a_user(found) => None,
         _ => {
             let message = format!(
@@ -243,7 +242,7 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
     }
 }
 
-/// Who owns a Secret, as the predicate of a sentence.
+/// Describes a Secret's owner, as the predicate of a sentence.
 fn ownership(found: &Secret) -> String {
     let owners = found.owner_references();
     let owner = owners.iter().find(|owner| owner.controller == Some(true)).or(owners.first());
@@ -265,20 +264,20 @@ mod tests {
         text(secret, key).unwrap_or_default().to_owned()
     }
 
-    fn wanted(proof: &Proof) -> Secret {
+    fn wanted(credential: &Credential) -> Secret {
         let user = resource(&json!({}), &json!({}));
         let bootstrap = "events-bootstrap.kafka.svc:9093".to_owned();
-        let authorities = "BEGIN\nabc\nEND\n".to_owned();
-        secret(&user, &Access { bootstrap, authorities, is_public: false }, proof)
+        let ca_bundle = "BEGIN\nabc\nEND\n".to_owned();
+        secret(&user, &Access { bootstrap, ca_bundle, is_public: false }, credential)
     }
 
-    fn password(text: &str) -> Proof {
+    fn password(text: &str) -> Credential {
         let (text, nonce) = (sasl::Secret::new(text), sasl::Secret::new("n"));
-        Proof::Password(ScramMechanism::Sha512, Password { text, nonce, is_chosen: false })
+        Credential::Password(ScramMechanism::Sha512, Password { text, nonce, is_chosen: false })
     }
 
     #[test]
-    fn clients_find_what_they_need_and_quotes_do_not_end_the_password() {
+    fn contains_client_configs_with_escaped_password() {
         let secret = wanted(&password(r#"a"b\c"#));
         for (key, expected) in [
             ("username", "app"),
@@ -297,30 +296,32 @@ mod tests {
         assert!(java.contains(r#"password="a\\"b\\\\c";"#), "{java}");
         let (text, nonce) = kept_password(&secret).unwrap();
         assert!(text.is(r#"a"b\c"#) && nonce.is("n"));
-        assert!(holds(&secret, &secret) && !holds(&secret, &wanted(&password("other"))));
+        assert!(
+            is_up_to_date(&secret, &secret) && !is_up_to_date(&secret, &wanted(&password("other")))
+        );
         assert!(kept_password(&wanted(&password("with a line break\n"))).is_none());
     }
 
     #[test]
     fn clients_of_a_publicly_trusted_listener_keep_their_own_trust_store() {
-        let public = |authorities: &str| {
-            let (bootstrap, authorities) = ("b:9093".to_owned(), authorities.to_owned());
-            let access = Access { bootstrap, authorities, is_public: true };
+        let public = |ca_bundle: &str| {
+            let (bootstrap, ca_bundle) = ("b:9093".to_owned(), ca_bundle.to_owned());
+            let access = Access { bootstrap, ca_bundle, is_public: true };
             secret(&resource(&json!({}), &json!({})), &access, &password("p"))
         };
-        for authorities in ["", "of another listener\n"] {
-            let secret = public(authorities);
+        for ca_bundle in ["", "of another listener\n"] {
+            let secret = public(ca_bundle);
             let keys = secret.data.as_ref().unwrap();
             assert!(!keys.contains_key("ssl.ca.pem"));
             assert!(!data(&secret, "client.properties").contains("truststore"));
-            assert_eq!(keys.contains_key("ca.crt"), !authorities.is_empty());
+            assert_eq!(keys.contains_key("ca.crt"), !ca_bundle.is_empty());
         }
     }
 
     #[test]
     fn a_certificate_comes_with_its_key() {
         let identity = Identity { certificate: "C\n".to_owned(), key: sasl::Secret::new("K\n") };
-        let secret = wanted(&Proof::Certificate(identity));
+        let secret = wanted(&Credential::Certificate(identity));
         assert_eq!([data(&secret, "user.crt"), data(&secret, "ssl.key.pem")], ["C\n", "K\n"]);
         assert!(data(&secret, "client.properties").contains("ssl.keystore.key=K\n"));
         assert_eq!(kept_certificate(&secret).unwrap().certificate, "C\n");
@@ -329,7 +330,7 @@ mod tests {
 
     #[test]
     fn a_service_account_gets_nothing_that_is_secret() {
-        let secret = wanted(&Proof::Token);
+        let secret = wanted(&Credential::Token);
         let java = data(&secret, "client.properties");
         for line in [
             "security.protocol=SASL_SSL",
@@ -366,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_of_others_are_left_alone() {
+    fn does_not_adopt_foreign_secrets() {
         let user = resource(&json!({}), &json!({}));
         let found = |metadata: &Value| -> Secret {
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
@@ -386,8 +387,8 @@ mod tests {
         assert_eq!(reason(&owner("KafkaUser", "2")), TRYING_AGAIN);
         assert_eq!(reason(&owner("KafkaUser", "1")), "");
         let restored = json!({"labels": {MANAGED_BY.0: MANAGED_BY.1}});
-        assert_eq!(reason(&restored), "SecretTaken", "it has the authorities of a cluster");
-        let restored = Secret { data: wanted(&Proof::Unknown).data, ..found(&restored) };
+        assert_eq!(reason(&restored), "SecretTaken", "it may hold a cluster's CAs");
+        let restored = Secret { data: wanted(&Credential::Unknown).data, ..found(&restored) };
         assert_eq!(taken(&user, &restored), None);
     }
 }

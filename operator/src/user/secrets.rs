@@ -1,5 +1,5 @@
-//! Reads and writes the Secrets of users. Each is asked for by its name: the operator has no right
-//! to list or watch Secrets, which would show it those of everybody.
+//! Reads and writes user Secrets by name. The operator has no RBAC permission to list or watch
+//! Secrets, which would expose all of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -16,12 +16,12 @@ use kube::{Client, Error, ResourceExt};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::client_config::{NO_LISTENER, access, marks};
+use super::client_config::{NO_LISTENER, access, config_hashes};
 use super::keystores;
 use super::password::{self, Password};
 use super::plan::{self, Expected, Observed};
-use super::rotation::{Turn, rotate};
-use super::secret::{self, Proof, secret};
+use super::rotation::{RotationState, rotate};
+use super::secret::{self, Credential, secret};
 use super::step::{Step, TRYING_AGAIN};
 use super::validate::User;
 use crate::MANAGER;
@@ -29,144 +29,141 @@ use crate::connections::Trust;
 use crate::k8s::patch;
 use crate::pki::Identity;
 
-/// Secrets that are read or written at the same time.
+/// Maximum number of concurrent Secret requests.
 const REQUESTS: usize = 16;
-/// How often a password that the resource's owner chose is read again, and at most a Secret without
-/// a password.
-const CHOSEN_EVERY: Duration = Duration::from_secs(60);
-/// How many other Secrets a pass over everything reads again, those first that were read longest
-/// ago. This bounds how soon the password of a deleted Secret is replaced.
+/// Refresh interval for `passwordFrom` passwords, and the minimum for Secrets without a password.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
+/// The number of other Secrets that a full resync rereads, least recently read first. This bounds
+/// how soon the password of a deleted Secret is replaced.
 pub(super) const CHECKED: usize = 32;
-/// The answer to a write of a Secret that somebody else has made meanwhile.
+/// HTTP status when the Secret was created concurrently.
 const CONFLICT: u16 = 409;
 
-/// What is remembered of Secrets, by the uid of the resource.
+/// Cached Secret metadata by resource UID.
 #[derive(Debug, Default)]
 pub(super) struct Secrets {
     known: BTreeMap<String, Known>,
 }
 
-/// What is remembered of a Secret that is as it is to be: never the password itself.
+/// Metadata of an up-to-date Secret. Never contains the password.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Known {
-    /// None of a user without a password.
+    /// `None` for a user without a password.
     expected: Option<Expected>,
-    /// When the certificate ends, if there is one.
+    /// The certificate's expiry, if there is one.
     expires: Option<Timestamp>,
-    /// As [`marks`] said it.
-    mark: u64,
+    /// See [`config_hashes`].
+    config_hash: u64,
     read_at: Instant,
-    /// When the password is replaced, or the last one ends, if ever.
-    turns_at: Option<Instant>,
+    /// The next rotation or end of an overlap, if any.
+    rotates_at: Option<Instant>,
 }
 
 impl Known {
-    /// Whether nothing says that the Secret has to be read again: neither the iterations that Kafka
-    /// has, nor the cluster.
-    fn still_holds(&self, iterations: Option<i32>, mark: u64) -> bool {
+    /// Whether the entry is fresh and matches Kafka's credential and the cluster's config.
+    fn is_valid(&self, iterations: Option<i32>, config_hash: u64) -> bool {
         let is_chosen = self.expected.is_some_and(|expected| expected.is_chosen);
         iterations == self.expected.map(|expected| expected.iterations)
-            && mark == self.mark
-            && self.turns_at.is_none_or(|turns_at| Instant::now() < turns_at)
-            && !(is_chosen && self.read_at.elapsed() >= CHOSEN_EVERY)
+            && config_hash == self.config_hash
+            && self.rotates_at.is_none_or(|rotates_at| Instant::now() < rotates_at)
+            && !(is_chosen && self.read_at.elapsed() >= REFRESH_INTERVAL)
     }
 }
 
-/// What a cluster has to do with the Secrets of its users.
+/// The cluster state that user Secrets depend on.
 #[derive(Clone, Copy)]
 pub(super) struct Site<'a> {
     pub cluster: &'a KafkaCluster,
-    /// Whom it trusts.
     pub trust: &'a Trust,
 }
 
-/// The Secret that a user is to have.
+/// The desired Secret of a user.
 pub(super) struct Prepared {
-    /// What the user shows.
-    pub proof: Proof,
+    pub credential: Credential,
     wanted: Secret,
-    /// As [`marks`] says it.
-    mark: u64,
-    /// Whether there is none of this name.
+    /// See [`config_hashes`].
+    config_hash: u64,
+    /// Whether the Secret does not exist yet.
     is_new: bool,
-    /// Whether the one that there is has all of it.
+    /// Whether the existing Secret is up to date.
     is_written: bool,
-    /// Whether Kafka can have the password beside that of the present Secret.
+    /// Whether the password can coexist in Kafka with that of the current Secret.
     is_added: bool,
-    /// Of a password that is replaced now and then.
-    turn: Option<PasswordTurn>,
+    /// Set if the password is rotated.
+    rotation_state: Option<RotationSchedule>,
 }
 
-/// How a password stands that is replaced now and then.
+/// The current rotation state and its next deadline.
 #[derive(Clone, Copy)]
-struct PasswordTurn {
+struct RotationSchedule {
     is_swapped: bool,
     last: Option<i32>,
     changes_at: Option<Instant>,
 }
 
-impl PasswordTurn {
-    fn new(turn: Turn, rotation: Option<&Rotation>, now: i64) -> Self {
+impl RotationSchedule {
+    fn new(rotation_state: RotationState, rotation: Option<&Rotation>, now: i64) -> Self {
         let pause = |at: i64| Duration::from_secs(u64::try_from(at - now).unwrap_or_default());
         Self {
-            is_swapped: turn.is_swapped,
-            last: turn.last(rotation, now),
-            changes_at: turn.next(rotation, now).map(|at| Instant::now() + pause(at)),
+            is_swapped: rotation_state.is_swapped,
+            last: rotation_state.last(rotation, now),
+            changes_at: rotation_state.next(rotation, now).map(|at| Instant::now() + pause(at)),
         }
     }
 }
 
-/// By name in Kafka: what was prepared, or what is in the way of it.
+/// The prepared Secret or the blocking step, by Kafka user name.
 pub(super) type AllPrepared = BTreeMap<String, Result<Prepared, Step>>;
 
 impl Prepared {
-    /// What the plan has to know of the user's password.
+    /// The password properties that planning needs.
     #[must_use]
     pub(super) fn expected(&self) -> Option<Expected> {
-        match &self.proof {
-            Proof::Password(_, password) => Some(Expected {
-                is_swapped: self.turn.is_some_and(|turn| turn.is_swapped),
-                last: self.turn.and_then(|turn| turn.last),
+        match &self.credential {
+            Credential::Password(_, password) => Some(Expected {
+                is_swapped: self
+                    .rotation_state
+                    .is_some_and(|rotation_state| rotation_state.is_swapped),
+                last: self.rotation_state.and_then(|rotation_state| rotation_state.last),
                 ..password.expected()
             }),
-            Proof::Certificate(_) | Proof::Token | Proof::Unknown => None,
+            Credential::Certificate(_) | Credential::Token | Credential::Unknown => None,
         }
     }
 
-    /// The password, if Kafka can have it beside the one that clients use until they take this
-    /// Secret.
+    /// The password, if it can coexist in Kafka with the one that clients currently use.
     #[must_use]
     pub(super) fn added(&self) -> Option<&Password> {
-        match &self.proof {
-            Proof::Password(_, password) if self.is_added => Some(password),
+        match &self.credential {
+            Credential::Password(_, password) if self.is_added => Some(password),
             _ => None,
         }
     }
 
-    /// What to remember of it once it is written.
+    /// The cache entry to store once the Secret is written.
     #[must_use]
     pub(super) fn known(&self) -> Known {
-        let expires = match &self.proof {
-            Proof::Certificate(own) => own.expires(),
-            Proof::Password(..) | Proof::Token | Proof::Unknown => None,
+        let expires = match &self.credential {
+            Credential::Certificate(own) => own.expires(),
+            Credential::Password(..) | Credential::Token | Credential::Unknown => None,
         };
         Known {
             expected: self.expected(),
             expires,
-            mark: self.mark,
+            config_hash: self.config_hash,
             read_at: Instant::now(),
-            turns_at: self.turn.and_then(|turn| turn.changes_at),
+            rotates_at: self.rotation_state.and_then(|rotation_state| rotation_state.changes_at),
         }
     }
 }
 
 impl Secrets {
-    /// Prepares the Secrets of users who have changed, whose password Kafka does not have, or whose
-    /// clients have to connect in another way than before. In a pass over everything, `full`, it
-    /// looks at some others, too.
+    /// Prepares the Secrets of users whose spec, Kafka credential or connection settings changed. A
+    /// `full` resync also rechecks some others.
     ///
     /// # Errors
-    /// The API server did not answer.
+    ///
+    /// Fails if the API server is unavailable.
     pub(super) async fn prepare(
         &self,
         (client, site): (&Client, Site<'_>),
@@ -174,15 +171,15 @@ impl Secrets {
         observed: &Observed,
         full: bool,
     ) -> kube::Result<AllPrepared> {
-        let marks = marks(site.cluster, site.trust);
-        let mark = |user: &User| marks(user.resource.spec.authentication.type_);
+        let config_hashes = config_hashes(site.cluster, site.trust);
+        let config_hash = |user: &User| config_hashes(user.resource.spec.authentication.type_);
         let held = |user: &User| -> Vec<i32> {
             let all = observed.credentials.get(&user.name).into_iter().flatten();
             all.map(|(_, iterations)| *iterations).collect()
         };
-        let reads = self.due(users, observed, full, mark).into_iter().map(|user| {
-            let marked = (user, mark(user), held(user));
-            async move { Ok::<_, Error>((user, prepare(client, site, marked).await?)) }
+        let reads = self.due(users, observed, full, config_hash).into_iter().map(|user| {
+            let input = (user, config_hash(user), held(user));
+            async move { Ok::<_, Error>((user, prepare(client, site, input).await?)) }
         });
         let read: Vec<_> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
@@ -191,12 +188,12 @@ impl Secrets {
         Ok(read.into_iter().map(|(user, prepared)| (user.name.clone(), prepared)).collect())
     }
 
-    /// Remembers the Secret of a user: it is written, and Kafka has its password.
+    /// Caches a Secret once it is written and Kafka has its password.
     pub(super) fn remember(&mut self, user: &User, known: Known) {
         self.known.insert(user.resource.uid().unwrap_or_default(), known);
     }
 
-    /// Has the Secret of a resource read in the next pass.
+    /// Forces the next reconciliation to read the resource's Secret.
     pub(super) fn forget(&mut self, uid: &str) {
         self.known.remove(uid);
     }
@@ -207,7 +204,7 @@ impl Secrets {
         users: &[&'a User],
         observed: &Observed,
         full: bool,
-        mark: impl Fn(&User) -> u64,
+        config_hash: impl Fn(&User) -> u64,
     ) -> Vec<&'a User> {
         let (mut due, mut others) = (Vec::new(), Vec::new());
         for user in users.iter().filter(|user| !user.is_leaving) {
@@ -215,9 +212,9 @@ impl Secrets {
             let found = observed.credentials.get(&user.name);
             let own = plan::mechanism(user, known.and_then(|known| known.expected));
             let found = found.zip(own).and_then(|(all, own)| all.get(&own)).copied();
-            match known.filter(|known| full && known.still_holds(found, mark(user))) {
+            match known.filter(|known| full && known.is_valid(found, config_hash(user))) {
                 Some(known)
-                    if known.expected.is_none() && known.read_at.elapsed() < CHOSEN_EVERY => {}
+                    if known.expected.is_none() && known.read_at.elapsed() < REFRESH_INTERVAL => {}
                 Some(known) => others.push((known.read_at, *user)),
                 None => due.push(*user),
             }
@@ -227,19 +224,19 @@ impl Secrets {
         due
     }
 
-    /// What is remembered of a user's password.
+    /// The cached properties of a user's password.
     #[must_use]
     pub(super) fn expected(&self, user: &User) -> Option<Expected> {
         self.known.get(&user.resource.uid()?)?.expected
     }
 
-    /// When the certificate of a user ends, if it has one.
+    /// The expiry of a user's certificate, if any.
     #[must_use]
     pub(super) fn expires(&self, user: &User) -> Option<Timestamp> {
         self.known.get(&user.resource.uid()?)?.expires
     }
 
-    /// Forgets all but the resources of these uids.
+    /// Evicts all entries except those of `uids`.
     pub(super) fn retain(&mut self, uids: &BTreeSet<String>) {
         self.known.retain(|uid, _| uids.contains(uid));
     }
@@ -258,15 +255,16 @@ pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<
     let current = secret::kept_password(&found)
         .map(|(text, nonce)| Password { text, nonce, is_chosen: false }.expected().iterations);
     let (rotation, now) = (resource.spec.authentication.rotation.as_ref(), Timestamp::now());
-    let last = Turn::noted(&found).and_then(|turn| turn.last(rotation, now.as_second()));
+    let last = RotationState::stored(&found)
+        .and_then(|rotation_state| rotation_state.last(rotation, now.as_second()));
     Some(current.into_iter().chain(last).collect())
 }
 
-/// The Secret of a user. Of the passwords that Kafka has of it, `held` has the iterations.
+/// Prepares a user's Secret. `held` lists the iteration counts of its credentials in Kafka.
 async fn prepare(
     client: &Client,
     site: Site<'_>,
-    (user, mark, held): (&User, u64, Vec<i32>),
+    (user, config_hash, held): (&User, u64, Vec<i32>),
 ) -> kube::Result<Result<Prepared, Step>> {
     let resource = &*user.resource;
     let access = match access(site.cluster, site.trust, resource.spec.authentication.type_) {
@@ -277,38 +275,47 @@ async fn prepare(
     let api: Api<Secret> =
         Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
     let found = match api.get_opt(&name).await {
-        Err(error) => return refused(&name, error).map(Err),
+        Err(error) => return rejected(&name, error).map(Err),
         Ok(found) => found,
     };
     if let Some(step) = found.as_ref().and_then(|found| secret::taken(resource, found)) {
         return Ok(Err(step));
     }
     let now = Timestamp::now().as_second();
-    let (proof, turn) = match prove(&api, site.trust, (user, now), found.as_ref()).await? {
-        Ok(proved) => proved,
-        Err(step) => return Ok(Err(step)),
-    };
-    let proof = make_distinct(proof, found.as_ref(), &held);
-    let mut wanted = secret(resource, &access, &proof);
-    let turn = turn.map(|turn| {
-        turn.note(&mut wanted);
-        PasswordTurn::new(turn, resource.spec.authentication.rotation.as_ref(), now)
+    let (credential, rotation_state) =
+        match resolve_credential(&api, site.trust, (user, now), found.as_ref()).await? {
+            Ok(resolved) => resolved,
+            Err(step) => return Ok(Err(step)),
+        };
+    let credential = make_distinct(credential, found.as_ref(), &held);
+    let mut wanted = secret(resource, &access, &credential);
+    let rotation_state = rotation_state.map(|rotation_state| {
+        rotation_state.store(&mut wanted);
+        RotationSchedule::new(rotation_state, resource.spec.authentication.rotation.as_ref(), now)
     });
     if let Err(error) = keystores::add(&mut wanted, found.as_ref(), rand::random) {
-        return Ok(Err(unmade(&error)));
+        return Ok(Err(certificate_failed(&error)));
     }
-    let is_written = found.as_ref().is_some_and(|found| secret::holds(found, &wanted));
-    let (is_new, is_added) = (found.is_none(), is_added(&proof, found.as_ref()));
-    Ok(Ok(Prepared { proof, wanted, mark, is_new, is_written, is_added, turn }))
+    let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &wanted));
+    let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
+    Ok(Ok(Prepared {
+        credential,
+        wanted,
+        config_hash,
+        is_new,
+        is_written,
+        is_added,
+        rotation_state,
+    }))
 }
 
-/// What a user is to show: what its Secret has, if that is still good, or something new.
-async fn prove(
+/// Reuses the credential in the Secret if it is still valid, or creates a new one.
+async fn resolve_credential(
     api: &Api<Secret>,
     trust: &Trust,
     (user, now): (&User, i64),
     found: Option<&Secret>,
-) -> kube::Result<Result<(Proof, Option<Turn>), Step>> {
+) -> kube::Result<Result<(Credential, Option<RotationState>), Step>> {
     let authentication = &user.resource.spec.authentication;
     if let Some(mechanism) = user.mechanism {
         let chosen = match &authentication.password_from {
@@ -324,23 +331,23 @@ async fn prove(
     }
     match authentication.type_ {
         AuthenticationType::Tls => {}
-        AuthenticationType::ServiceAccount => return Ok(Ok((Proof::Token, None))),
-        _ => return Ok(Ok((Proof::Unknown, None))),
+        AuthenticationType::ServiceAccount => return Ok(Ok((Credential::Token, None))),
+        _ => return Ok(Ok((Credential::Unknown, None))),
     }
     let is_good = |kept: &Identity| trust.clients.vouch_for(kept, &user.name, &[], now);
     let kept = found.and_then(secret::kept_certificate).filter(is_good);
     if kept.is_none() && !trust.clients.is_known(now) {
-        let message = "the brokers learn to trust a new authority first: this takes two minutes";
+        let message = "waiting two minutes for the brokers to trust the new CA";
         return Ok(Err(Step::Wait { reason: "WaitingForCluster", message: message.to_owned() }));
     }
     let identity = kept.map_or_else(|| trust.clients.issue(&user.name, &[], now), Ok);
-    let identity = identity.map_err(|error| unmade(&error));
-    let complete = |identity| Proof::Certificate(trust.clients.complete(identity));
+    let identity = identity.map_err(|error| certificate_failed(&error));
+    let complete = |identity| Credential::Certificate(trust.clients.complete(identity));
     Ok(identity.map(|identity| (complete(identity), None)))
 }
 
-/// Has Kafka learn a password that the Secret did not have, whatever Kafka has.
-fn make_distinct(proof: Proof, found: Option<&Secret>, held: &[i32]) -> Proof {
+/// Gives a new password an iteration count that is not in `held`, so that it gets set in Kafka.
+fn make_distinct(credential: Credential, found: Option<&Secret>, held: &[i32]) -> Credential {
     let kept = found.and_then(secret::kept_password);
     let is_kept = |it: &Password| {
         let is_same = |(text, nonce): &(sasl::Secret, sasl::Secret)| {
@@ -348,53 +355,54 @@ fn make_distinct(proof: Proof, found: Option<&Secret>, held: &[i32]) -> Proof {
         };
         kept.as_ref().is_some_and(is_same)
     };
-    match proof {
-        Proof::Password(mechanism, password) if !is_kept(&password) => {
-            Proof::Password(mechanism, password.distinct_from(held))
+    match credential {
+        Credential::Password(mechanism, password) if !is_kept(&password) => {
+            Credential::Password(mechanism, password.distinct_from(held))
         }
-        proof => proof,
+        credential => credential,
     }
 }
 
-/// Whether a password is for the other mechanism than that of the Secret: Kafka can have both.
-fn is_added(proof: &Proof, found: Option<&Secret>) -> bool {
-    let Proof::Password(mechanism, _) = proof else { return false };
+/// Whether the password uses a different mechanism than the Secret, so that Kafka can hold both.
+fn is_added(credential: &Credential, found: Option<&Secret>) -> bool {
+    let Credential::Password(mechanism, _) = credential else { return false };
     found.is_some_and(|found| secret::is_for(found, plan::other(*mechanism)))
 }
 
-/// The password that the Secret has, or the `new` one when it is time.
+/// The Secret's password, or `new` if a rotation is due.
 fn kept_or_new(
     rotation: Option<&Rotation>,
     mechanism: ScramMechanism,
     (found, new): (Option<&Secret>, Password),
     now: i64,
-) -> (Proof, Option<Turn>) {
-    let noted = found.and_then(Turn::noted);
+) -> (Credential, Option<RotationState>) {
+    let stored = found.and_then(RotationState::stored);
     let kept = found.and_then(|found| {
         let (text, nonce) = secret::kept_password(found)?;
         let is_chosen = new.is_chosen || secret::is_chosen(found);
         let password = Password { text, nonce, is_chosen };
-        Some((password, noted.unwrap_or_else(|| Turn::unnoted(found, now))))
+        Some((password, stored.unwrap_or_else(|| RotationState::inferred(found, now))))
     });
-    let (password, turn) = rotate(rotation, kept, new, now);
-    // The Secrets of all others stay as they are.
-    let turn = (rotation.is_some() || noted.is_some()).then_some(turn);
-    let mechanism = turn.map_or(mechanism, |turn| turn.mechanism(mechanism));
-    (Proof::Password(mechanism, password), turn)
+    let (password, rotation_state) = rotate(rotation, kept, new, now);
+    // Secrets of users that never had rotation stay unchanged.
+    let rotation_state = (rotation.is_some() || stored.is_some()).then_some(rotation_state);
+    let mechanism =
+        rotation_state.map_or(mechanism, |rotation_state| rotation_state.mechanism(mechanism));
+    (Credential::Password(mechanism, password), rotation_state)
 }
 
-fn unmade(error: &impl Display) -> Step {
-    Step::stall("CertificateFailed", format!("cannot make a certificate: {error}"))
+fn certificate_failed(error: &impl Display) -> Step {
+    Step::stall("CertificateFailed", format!("failed to issue a certificate: {error}"))
 }
 
-/// The password that the resource's owner chose.
+/// Reads the `passwordFrom` password.
 async fn chosen(
     api: &Api<Secret>,
     source: &PasswordSource,
 ) -> kube::Result<Result<sasl::Secret, Step>> {
     let PasswordSource { name, key } = source;
     let found = match api.get_opt(name).await {
-        Err(error) => return refused(name, error).map(Err),
+        Err(error) => return rejected(name, error).map(Err),
         Ok(found) => found,
     };
     let Some(found) = found else {
@@ -408,14 +416,16 @@ async fn chosen(
     }))
 }
 
-/// Writes a Secret, unless it is as it is to be, or only tries to. Answers with what is in the way.
+/// Writes a Secret if it changed, optionally as a dry run. Returns a blocking step if the write is
+/// rejected.
 ///
 /// # Errors
-/// The API server did not answer.
+///
+/// Fails if the API server is unavailable.
 pub(super) async fn store(
     client: &Client,
     prepared: &Prepared,
-    is_trial: bool,
+    dry_run: bool,
 ) -> kube::Result<Option<Step>> {
     if prepared.is_written {
         return Ok(None);
@@ -425,25 +435,27 @@ pub(super) async fn store(
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespace);
     let mut secret = serde_json::to_value(&prepared.wanted).map_err(Error::SerdeError)?;
     if prepared.is_new {
-        // No object has this version: what somebody else has made meanwhile is not replaced.
+        // No object has this version, so a concurrently created Secret is not overwritten.
         secret["metadata"]["resourceVersion"] = Value::from("1");
     }
-    let manager = PatchParams { dry_run: is_trial, ..PatchParams::apply(MANAGER).force() };
+    let manager = PatchParams { dry_run, ..PatchParams::apply(MANAGER).force() };
     match api.patch(&name, &manager, &Patch::Apply(&secret)).await {
-        Err(error) => refused(&name, error).map(Some),
+        Err(error) => rejected(&name, error).map(Some),
         Ok(_) => Ok(None),
     }
 }
 
-/// What to report of a Secret that Kubernetes does not let the operator read or write.
-fn refused(name: &str, error: Error) -> kube::Result<Step> {
-    // Whoever makes Secrets in time must not hold up the users of other namespaces.
+/// Maps a rejected Secret request to a step.
+fn rejected(name: &str, error: Error) -> kube::Result<Step> {
+    // A tenant that provokes conflicts must not block users in other namespaces.
     if matches!(&error, Error::Api(status) if status.code == CONFLICT) {
-        let message = format!("somebody else has just made Secret {name}");
+        let message = format!("Secret {name} was created concurrently by another client");
         return Ok(Step::Wait { reason: TRYING_AGAIN, message });
     }
-    let words = patch::lasting(error)?;
-    let message = format!("Kubernetes refuses the operator Secret {name}: {words}. Allow it");
+    let cause = patch::lasting(error)?;
+    let message = format!(
+        "the API server denied the operator access to Secret {name}: {cause}. Allow the access"
+    );
     Ok(Step::stall("SecretRefused", message))
 }
 
@@ -460,83 +472,87 @@ mod tests {
     use crate::user::client_config::Access;
 
     #[test]
-    fn a_secret_that_somebody_makes_meanwhile_holds_up_one_user_only() {
-        let refusal = |code: u16| {
+    fn secret_conflict_blocks_only_one_user() {
+        let rejection = |code: u16| {
             let status = json!({"status": "Failure", "code": code, "message": "no"});
-            refused("app", Error::Api(serde_json::from_value(status).unwrap()))
+            rejected("app", Error::Api(serde_json::from_value(status).unwrap()))
         };
-        assert!(matches!(refusal(409), Ok(Step::Wait { reason: TRYING_AGAIN, .. })));
-        assert!(matches!(refusal(403), Ok(Step::Stall { .. })));
-        assert!(refusal(500).is_err(), "this is not about the Secret");
+        assert!(matches!(rejection(409), Ok(Step::Wait { reason: TRYING_AGAIN, .. })));
+        assert!(matches!(rejection(403), Ok(Step::Stall { .. })));
+        assert!(rejection(500).is_err(), "this is not about the Secret");
     }
 
     #[test]
-    fn kafka_learns_the_password_of_a_secret_that_was_deleted() {
-        let proof = || {
+    fn recreated_secret_gets_distinct_iterations() {
+        let credential = || {
             let password = Password::new(None, &[[7; 32], [8; 32]]);
-            Proof::Password(ScramMechanism::Sha512, password)
+            Credential::Password(ScramMechanism::Sha512, password)
         };
-        let password = |proof: Proof| match proof {
-            Proof::Password(_, password) => password,
+        let password = |credential: Credential| match credential {
+            Credential::Password(_, password) => password,
             other => panic!("{other:?}"),
         };
         // One of a thousand new passwords has the iterations of the old one.
-        let Password { text, nonce, .. } = password(proof());
-        let held = password(proof()).expected().iterations;
-        let new = password(make_distinct(proof(), None, &[held]));
+        let Password { text, nonce, .. } = password(credential());
+        let held = password(credential()).expected().iterations;
+        let new = password(make_distinct(credential(), None, &[held]));
         assert_ne!(new.expected().iterations, held);
         let texts = [("password", text), ("nonce", nonce)];
         let data = texts.map(|(key, text)| (key.to_owned(), ByteString(text.reveal().into())));
         let found = Secret { data: Some(data.into()), ..Secret::default() };
-        let kept = password(make_distinct(proof(), Some(&found), &[held]));
+        let kept = password(make_distinct(credential(), Some(&found), &[held]));
         assert_eq!(kept.expected().iterations, held, "Kafka has it");
     }
 
     #[test]
     fn removing_password_from_replaces_the_chosen_password_once() {
         let user = resource(&json!({}), &json!({}));
-        let (bootstrap, authorities) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = Access { bootstrap, authorities, is_public: false };
+        let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
+        let access = Access { bootstrap, ca_bundle, is_public: false };
         let next = |found: Option<&Secret>, chosen: Option<&str>| {
             let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
-            let (proof, _) = kept_or_new(None, ScramMechanism::Sha512, (found, new), 0);
-            secret(&user, &access, &proof)
+            let (credential, _) = kept_or_new(None, ScramMechanism::Sha512, (found, new), 0);
+            secret(&user, &access, &credential)
         };
         let chosen = next(None, Some("mine"));
         // Earlier releases wrote no annotation.
         let mut older = chosen.clone();
         older.metadata.annotations = None;
         let upgraded = next(Some(&older), Some("mine"));
-        assert!(upgraded == chosen && !secret::holds(&older, &upgraded));
+        assert!(upgraded == chosen && !secret::is_up_to_date(&older, &upgraded));
         let generated = next(Some(&chosen), None);
         assert_ne!(secret::text(&generated, "password"), Some("mine"));
-        assert!(secret::holds(&generated, &next(Some(&generated), None)));
+        assert!(secret::is_up_to_date(&generated, &next(Some(&generated), None)));
     }
 
     #[test]
-    fn a_rotation_that_was_cut_off_goes_on_with_another_new_password() {
+    fn interrupted_rotation_resumes_with_new_password() {
         const NOW: i64 = 1_800_000_000;
         let spec = json!({"authentication": {"rotation": {"request": 1}}});
         let user = validate(&resource(&json!({"finalizers": [FINALIZER]}), &spec));
         let rotation = user.resource.spec.authentication.rotation.as_ref();
         let old = Password::new(None, &[[7; 32], [8; 32]]);
-        let (bootstrap, authorities) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = Access { bootstrap, authorities, is_public: false };
+        let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
+        let access = Access { bootstrap, ca_bundle, is_public: false };
         let last = old.expected().iterations;
-        let found = secret(&user.resource, &access, &Proof::Password(ScramMechanism::Sha512, old));
+        let found =
+            secret(&user.resource, &access, &Credential::Password(ScramMechanism::Sha512, old));
         let mut held = BTreeMap::from([(ScramMechanism::Sha512, last)]);
-        // The Secret stays as it is: the operator dies each time when Kafka has the new password.
+        // Each time, the operator crashes after updating Kafka and before writing the Secret.
         for _ in 0..3 {
             let new = (Some(&found), Password::new(None, &rand::random()));
-            let (proof, turn) = kept_or_new(rotation, ScramMechanism::Sha512, new, NOW);
+            let (credential, rotation_state) =
+                kept_or_new(rotation, ScramMechanism::Sha512, new, NOW);
             let iterations: Vec<i32> = held.values().copied().collect();
-            let proof = make_distinct(proof, Some(&found), &iterations);
-            assert!(is_added(&proof, Some(&found)), "Kafka may learn it first");
-            let Proof::Password(mechanism, password) = proof else { panic!("no password") };
-            let turn = turn.unwrap();
+            let credential = make_distinct(credential, Some(&found), &iterations);
+            assert!(is_added(&credential, Some(&found)), "can be set in Kafka first");
+            let Credential::Password(mechanism, password) = credential else {
+                panic!("no password")
+            };
+            let rotation_state = rotation_state.unwrap();
             let expected = Expected {
-                is_swapped: turn.is_swapped,
-                last: turn.last(rotation, NOW),
+                is_swapped: rotation_state.is_swapped,
+                last: rotation_state.last(rotation, NOW),
                 ..password.expected()
             };
             let credentials = BTreeMap::from([(user.name.clone(), held.clone())]);
@@ -564,17 +580,18 @@ mod tests {
         let credentials = users.iter().map(|user| (user.name.clone(), credential.clone()));
         let mut observed = Observed { credentials: credentials.collect(), ..Observed::default() };
         let mut secrets = Secrets::default();
-        let due = |secrets: &Secrets, observed: &Observed, mark: u64| {
-            secrets.due(&users, observed, true, |_| mark).len()
+        let due = |secrets: &Secrets, observed: &Observed, config_hash: u64| {
+            secrets.due(&users, observed, true, |_| config_hash).len()
         };
         assert_eq!(due(&secrets, &observed, 7), 50);
         for user in &users {
             let (expected, read_at) = (Some(expected), Instant::now());
-            let known = Known { expected, expires: None, mark: 7, read_at, turns_at: None };
+            let known =
+                Known { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
             secrets.remember(user, known);
         }
         assert_eq!(due(&secrets, &observed, 7), CHECKED, "one may have been deleted");
-        assert_eq!(due(&secrets, &observed, 8), 50, "their listener or its authority is another");
+        assert_eq!(due(&secrets, &observed, 8), 50, "the listener or its CA changed");
         assert_eq!(
             secrets.due(&users[..2], &observed, false, |_| 7).len(),
             2,
@@ -585,12 +602,13 @@ mod tests {
         assert_eq!(due(&secrets, &observed, 7), 1 + CHECKED);
         for user in &users {
             let read_at = Instant::now();
-            let known = Known { expected: None, expires: None, mark: 7, read_at, turns_at: None };
+            let known =
+                Known { expected: None, expires: None, config_hash: 7, read_at, rotates_at: None };
             secrets.remember(user, known);
         }
         observed.credentials.clear();
         assert_eq!(due(&secrets, &observed, 7), 0, "these have no password to revoke");
-        tokio::time::advance(CHOSEN_EVERY).await;
+        tokio::time::advance(REFRESH_INTERVAL).await;
         assert_eq!(due(&secrets, &observed, 7), CHECKED);
     }
 }

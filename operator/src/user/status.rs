@@ -1,4 +1,4 @@
-//! How a user stands after a pass: pure.
+//! Computes a KafkaUser's status. No I/O.
 
 use barnabas_crds::KafkaUserStatus;
 use jiff::Timestamp;
@@ -9,8 +9,8 @@ use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
 use crate::tenant::{Rulings, Warning, warn};
 
-/// How a user stands. `step` is what it still needs after the pass, `open` a listener of the
-/// cluster where nobody is asked who they are, and `expires` the end of the user's certificate.
+/// The status of a user. `step` is the remaining work, `open` a listener without authentication,
+/// and `expires` the expiry of the user's certificate.
 #[must_use]
 pub(super) fn status(
     user: &User,
@@ -20,11 +20,11 @@ pub(super) fn status(
 ) -> KafkaUserStatus {
     let health = match step {
         Step::Nothing => match open.filter(|_| !user.acls.is_empty()) {
-            None => Health::ready("InSync", "the user is as the spec says"),
+            None => Health::ready("InSync", "the user matches the spec"),
             Some(listener) => {
                 let message = format!(
-                    "the user is as the spec says, but ACLs protect nothing as long as listener \
-                     {listener} is open to everybody"
+                    "the user matches the spec, but ACLs can be bypassed while listener \
+                     {listener} has no authentication"
                 );
                 Health::ready("OpenListener", message)
             }
@@ -42,7 +42,7 @@ pub(super) fn status(
     status
 }
 
-/// The same with a health that does not follow from a step.
+/// The status of a user with the given health.
 #[must_use]
 pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> KafkaUserStatus {
     let resource = &user.resource;
@@ -64,24 +64,24 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
 pub(super) fn add_warnings(
     status: &mut KafkaUserStatus,
     user: &User,
-    rulings: &Rulings,
+    admissions: &Rulings,
     now: Timestamp,
 ) {
     let resource = &user.resource;
-    let reserved = resource.uid().and_then(|uid| rulings.warnings.get(&uid).cloned());
+    let reserved = resource.uid().and_then(|uid| admissions.warnings.get(&uid).cloned());
     let warnings: Vec<Warning> = reserved.into_iter().chain(ineffective_deny(resource)).collect();
     let before = resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
     warn(&mut status.conditions, &warnings, before, now);
 }
 
-/// What to report of the user's certificate if it is another one than `before`.
+/// The Event note if the certificate was replaced since `before`.
 #[must_use]
 pub(super) fn new_certificate(
     before: Option<&KafkaUserStatus>,
     now: &KafkaUserStatus,
 ) -> Option<String> {
     let (old, new) = (before?.certificate_expires.as_ref()?, now.certificate_expires.as_ref()?);
-    let note = || format!("the Secret has a new certificate, which lasts until {new}");
+    let note = || format!("the Secret has a new certificate, valid until {new}");
     (old != new).then(note)
 }
 
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_protection_is_promised_where_an_open_listener_passes_it_by() {
+    fn reports_listener_that_bypasses_acls() {
         let reported = |acls: &[&str], open: Option<&str>| {
             let acls: Vec<_> = acls
                 .iter()
@@ -109,14 +109,14 @@ mod tests {
         };
         let (reason, warned) = reported(&["orders"], Some("clients"));
         assert_eq!(reason, "OpenListener");
-        assert!(warned.ends_with("as long as listener clients is open to everybody"), "{warned}");
-        let safe = ("InSync".to_owned(), "the user is as the spec says".to_owned());
+        assert!(warned.ends_with("while listener clients has no authentication"), "{warned}");
+        let safe = ("InSync".to_owned(), "the user matches the spec".to_owned());
         assert_eq!(reported(&["orders"], None), safe);
         assert_eq!(reported(&[], Some("clients")), safe);
     }
 
     #[test]
-    fn a_certificate_is_new_when_there_was_another_one() {
+    fn reports_only_replaced_certificates() {
         let until = |day: Option<&str>| KafkaUserStatus {
             certificate_expires: day.map(str::to_owned),
             ..KafkaUserStatus::default()

@@ -1,4 +1,4 @@
-//! What one user needs.
+//! The result of planning a user.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,52 +6,52 @@ use barnabas_security::sasl::ScramMechanism;
 
 use crate::kafka::{AclEntry, ConfigChange, QuotaChange};
 
-/// The reason of a step that Kafka refused and may take later.
+/// Condition reason for a transient error.
 pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
-/// What one user needs.
+/// The next action for a user.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Step {
-    /// It is as its spec says.
+    /// The user matches its spec.
     Nothing,
-    /// It differs from its spec.
+    /// Update the user to match its spec.
     Change(Change),
-    /// Something has to come first that will come by itself.
+    /// Wait for a transient state to clear.
     Wait {
-        /// What, for programs.
+        /// The condition reason.
         reason: &'static str,
-        /// What, for people.
+        /// The condition message.
         message: String,
     },
-    /// Its resource goes: nothing is left to take back.
+    /// The user is being removed and nothing is left to revoke.
     Release,
-    /// Somebody has to change something.
+    /// Manual action is required.
     Stall {
-        /// Why, for programs.
+        /// The condition reason.
         reason: String,
-        /// Why and what to do, for people.
+        /// The cause and the next step.
         message: String,
     },
 }
 
-/// What turns a user into what it is to be.
+/// The difference between a user's observed and desired state.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Change {
-    /// ACLs that it lacks.
+    /// ACLs to create.
     pub given: BTreeSet<AclEntry>,
-    /// ACLs that it is not to have.
+    /// ACLs to delete.
     pub taken: BTreeSet<AclEntry>,
     /// The mechanism for which its password has to be set in Kafka.
     pub password: Option<ScramMechanism>,
-    /// Mechanisms for which it is to have no password.
+    /// Mechanisms whose credentials must be deleted.
     pub dropped: BTreeSet<ScramMechanism>,
-    /// Quotas.
+    /// Quotas to set or remove.
     pub quotas: QuotaChange,
     /// Configs of its groups, by their ids.
     pub groups: BTreeMap<String, ConfigChange>,
 }
 
-/// What turns the values that are `found` into those that are `wanted`, by name.
+/// The entries to set (`Some`) or remove (`None`) to turn `found` into `wanted`.
 #[must_use]
 pub(super) fn difference<V: Clone + PartialEq>(
     wanted: &BTreeMap<String, V>,
@@ -64,13 +64,12 @@ pub(super) fn difference<V: Clone + PartialEq>(
 }
 
 impl Step {
-    /// Somebody has to change something.
     pub(super) fn stall(reason: &str, message: impl Into<String>) -> Self {
         Self::Stall { reason: reason.to_owned(), message: message.into() }
     }
 
-    /// Notes that Kafka has learnt the password.
-    pub(super) fn note_password(&mut self) {
+    /// Records that the password was set in Kafka.
+    pub(super) fn mark_password_set(&mut self) {
         if let Self::Change(change) = self {
             change.password = None;
             if *change == Change::default() {
@@ -80,7 +79,7 @@ impl Step {
     }
 }
 
-/// Whether a user gets, or has, what its spec says.
+/// Whether the user's spec is applied or about to be.
 #[must_use]
 pub(super) fn gives(step: Option<&Step>) -> bool {
     matches!(step, Some(Step::Nothing | Step::Change(_)))

@@ -1,4 +1,4 @@
-//! What a KafkaTenant says about the KafkaUsers of a namespace: pure.
+//! Tenant rules for KafkaUsers. No I/O.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use barnabas_crds::user::AuthenticationType;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use super::ownership::{Claim, Rival, Thing};
+use super::ownership::{Claim, Claimant, Entity};
 use super::password::is_marked;
 use super::plan::Observed;
 use super::restriction::DENY;
@@ -15,22 +15,21 @@ use super::validate::{User, entries};
 use crate::condition::Health;
 use crate::kafka::AclEntry;
 use crate::managed::Member;
-use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings, never_gets_its_name};
+use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings, is_name_rejected};
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
-/// All, Create, Alter and AlterConfigs: with them clients make and change topics as they like,
-/// whatever a KafkaTenant says about KafkaTopics.
-const MAKES_TOPICS: [i8; 4] = [2, 5, 7, 11];
-/// Longest name that a certificate has room for (`ub-common-name` of RFC 5280).
+/// All, Create, Alter and AlterConfigs, which let clients bypass a tenant's rules for KafkaTopics.
+const TOPIC_ADMIN_OPERATIONS: [i8; 4] = [2, 5, 7, 11];
+/// Maximum length of a certificate's common name (`ub-common-name` in RFC 5280).
 const COMMON_NAME_MAX: usize = 64;
 
-/// What a user asks for. Its name is always its own. Each of several ServiceAccounts has the quotas
-/// for itself.
+/// The user's request against its grant. Its name is never foreign. Quotas are charged once per
+/// ServiceAccount.
 #[must_use]
-pub(super) fn ask(user: &KafkaUser, grant: &Grant) -> Asked {
+pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> Asked {
     let quotas = user.spec.quotas.clone().unwrap_or_default();
     let users = i64::try_from(user.user_names().len()).unwrap_or(i64::MAX);
     let request_percentage = quotas.request_percentage.map(i64::from);
@@ -49,7 +48,7 @@ pub(super) fn ask(user: &KafkaUser, grant: &Grant) -> Asked {
     ];
     let lacking = limited.iter().find(|(_, limit, quota)| limit.is_some() && quota.is_none());
     let lacking = lacking.map(|(quota, ..)| {
-        let message = format!("this namespace has a limit of {quota}: set quotas.{quota}");
+        let message = format!("this namespace has a {quota} limit: set quotas.{quota}");
         Broken { rule: "QuotaRequired", message }
     });
     let of_acl = user.spec.acls.iter().flat_map(entries).find_map(|acl| beyond(grant, &acl));
@@ -57,33 +56,33 @@ pub(super) fn ask(user: &KafkaUser, grant: &Grant) -> Asked {
     Asked::Own(amounts, too_long(user).or(of_acl).or_else(of_group).or(lacking))
 }
 
-/// The rule that a name breaks which is too long with the namespace before it. The definition of
-/// KafkaUser cannot say this, as its rules do not see the namespace.
+/// Checks the length of the namespace-prefixed name. CRD validation rules cannot, because they have
+/// no access to the namespace.
 fn too_long(user: &KafkaUser) -> Option<Broken> {
     let name = user.user_name();
-    let has_room = name.len() <= COMMON_NAME_MAX;
-    if has_room || user.spec.authentication.type_ != AuthenticationType::Tls {
+    let fits = name.len() <= COMMON_NAME_MAX;
+    if fits || user.spec.authentication.type_ != AuthenticationType::Tls {
         return None;
     }
     let message = format!(
-        "a certificate has no room for {name}, which has more than {COMMON_NAME_MAX} characters: \
+        "{name} exceeds the {COMMON_NAME_MAX}-character limit of a certificate's common name: \
          create a KafkaUser with a shorter userName"
     );
     Some(Broken { rule: "NameTooLong", message })
 }
 
-/// The rule that configs of a group break that belongs to others.
+/// Checks that all groups in `groupConfigs` are within the grant.
 fn foreign_group(user: &KafkaUser, grant: &Grant) -> Option<Broken> {
     let id = user.spec.group_configs.keys().find(|id| !grant.has_groups(id))?;
     let message = format!(
-        "users of this namespace may have configs of groups that begin with {}: correct {id} in \
-         groupConfigs, or remove it",
+        "users in this namespace may only configure groups that start with {}: correct or remove \
+         {id} in groupConfigs",
         grant.group_prefixes()
     );
     Some(Broken { rule: "GroupPrefix", message })
 }
 
-/// The rule that an ACL breaks, if a namespace may not give it to its users.
+/// Checks that an ACL is within the grant.
 fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
     let name = &acl.resource_name;
     let is_own = match acl.resource_type {
@@ -94,43 +93,48 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
     };
     if !is_own {
         let message = format!(
-            "users of this namespace may have ACLs for topics that begin with {}, and for groups \
-             and transactional ids that begin with {}: correct or remove the one for {name}",
+            "users in this namespace may only have ACLs for topics that start with {}, and for \
+             groups and transactional IDs that start with {}: correct or remove the ACL for \
+             {name}",
             grant.topic_prefixes(),
             grant.group_prefixes()
         );
         return Some(Broken { rule: "AclPrefix", message });
     }
-    let makes_topics = acl.resource_type == TOPIC
+    let is_topic_admin = acl.resource_type == TOPIC
         && acl.permission_type == ALLOW
-        && MAKES_TOPICS.contains(&acl.operation);
-    (makes_topics && grant.has_rules_for_topics()).then(|| {
+        && TOPIC_ADMIN_OPERATIONS.contains(&acl.operation);
+    (is_topic_admin && grant.has_rules_for_topics()).then(|| {
         let message = format!(
-            "this namespace has rules for KafkaTopics, which clients could pass by: remove the \
-             operations All, Create, Alter and AlterConfigs from the ACL for {name}, and name \
-             those that the clients need"
+            "clients could bypass this namespace's rules for KafkaTopics: remove the operations \
+             All, Create, Alter and AlterConfigs from the ACL for {name}, and list only those \
+             that the clients need"
         );
         Broken { rule: "AclOperation", message }
     })
 }
 
-/// What a user has, as its status says. A finalizer does not count, since a tenant can write it.
+/// Derives the claim state from the status. The finalizer is ignored, since a tenant can write it.
 #[must_use]
 pub(super) fn state(
     user: &KafkaUser,
     had_access: bool,
-    said: Option<&KafkaUserStatus>,
+    last_status: Option<&KafkaUserStatus>,
 ) -> ClaimState {
-    let Some(said) = said else { return ClaimState::new(had_access, false, &[]) };
-    let is_current = said.observed_generation == user.metadata.generation;
-    ClaimState::new(had_access, is_current, &said.conditions)
+    let Some(last_status) = last_status else { return ClaimState::new(had_access, false, &[]) };
+    let is_current = last_status.observed_generation == user.metadata.generation;
+    ClaimState::new(had_access, is_current, &last_status.conditions)
 }
 
-/// How a user stands that never was one, since its namespace had no KafkaTenant. Nothing is ever
-/// done for it.
+/// The health of a user that never had access and whose namespace has no grant. Such a user never
+/// affects Kafka.
 #[must_use]
-pub(super) fn stranger(user: &User, had_access: bool, rulings: &Rulings) -> Option<Health> {
-    rulings.foreign(&user.resource.uid()?).filter(|_| !had_access)
+pub(super) fn never_admitted(
+    user: &User,
+    had_access: bool,
+    admissions: &Rulings,
+) -> Option<Health> {
+    admissions.foreign(&user.resource.uid()?).filter(|_| !had_access)
 }
 
 /// Protects an existing user from a resource that never `had_access`, whatever its finalizers are.
@@ -140,11 +144,11 @@ pub(super) fn stranger(user: &User, had_access: bool, rulings: &Rulings) -> Opti
 /// knows the current password. A resource in the cluster's namespace may adopt a user with such a
 /// credential, but does not delete it before that.
 #[must_use]
-pub(super) fn usurped(
+pub(super) fn prevent_takeover(
     user: &User,
     had_access: bool,
     observed: &Observed,
-    rulings: &Rulings,
+    admissions: &Rulings,
 ) -> Option<Step> {
     if had_access {
         return None;
@@ -167,27 +171,27 @@ pub(super) fn usurped(
         return Some(Step::stall("UserExists", message));
     }
     if user.is_adopted && observed.acls.is_none() {
-        let message = "the cluster does not show ACLs until it controls access".to_owned();
+        let message = "ACLs cannot be read until the cluster has authorization enabled".to_owned();
         return Some(Step::Wait { reason: "WaitingForCluster", message });
     }
-    if not_granted(user, observed, rulings).is_empty() {
+    if not_granted(user, observed, admissions).is_empty() {
         return None;
     }
     let message = format!(
-        "user {} exists in Kafka and has ACLs that this namespace cannot give: choose another \
+        "user {} exists in Kafka and has ACLs outside this namespace's grant: choose another \
          userName, or ask the owner of the KafkaCluster to delete them",
         user.name
     );
     Some(Step::stall("UserExists", message))
 }
 
-fn grant_of<'a>(user: &User, rulings: &'a Rulings) -> Option<&'a Grant> {
-    rulings.grants.get(&user.resource.namespace().unwrap_or_default())?.as_ref()
+fn grant_of<'a>(user: &User, admissions: &'a Rulings) -> Option<&'a Grant> {
+    admissions.grants.get(&user.resource.namespace().unwrap_or_default())?.as_ref()
 }
 
-/// What a user may do beyond what its namespace is granted.
-fn not_granted(user: &User, observed: &Observed, rulings: &Rulings) -> BTreeSet<AclEntry> {
-    let grant = grant_of(user, rulings);
+/// The user's ACLs in Kafka that exceed its namespace's grant.
+fn not_granted(user: &User, observed: &Observed, admissions: &Rulings) -> BTreeSet<AclEntry> {
+    let grant = grant_of(user, admissions);
     let found = observed.acls.as_ref().and_then(|acls| acls.get(&user.name));
     let is_granted = |acl: &AclEntry| grant.is_some_and(|grant| beyond(grant, acl).is_none());
     found.into_iter().flatten().filter(|acl| !is_granted(acl)).cloned().collect()
@@ -195,9 +199,9 @@ fn not_granted(user: &User, observed: &Observed, rulings: &Rulings) -> BTreeSet<
 
 /// Stalls a user that breaks a rule. A user that is leaving is not stalled.
 #[must_use]
-pub(super) fn refusal(user: &User, rulings: &Rulings) -> Option<Step> {
-    let broken = rulings.refused.get(&user.resource.uid()?)?;
-    (!user.is_leaving).then(|| Step::stall(broken.rule, broken.message.clone()))
+pub(super) fn rejection(user: &User, admissions: &Rulings) -> Option<Step> {
+    let violation = admissions.refused.get(&user.resource.uid()?)?;
+    (!user.is_leaving).then(|| Step::stall(violation.rule, violation.message.clone()))
 }
 
 /// Narrows the `restriction` of a user to what its namespace is granted now. Deny ACLs stay beyond
@@ -208,14 +212,14 @@ pub(super) fn confine(
     mut restriction: Change,
     user: &User,
     observed: &Observed,
-    rulings: &Rulings,
+    admissions: &Rulings,
 ) -> Change {
-    let is_refused = user.resource.uid().is_some_and(|uid| rulings.refused.contains_key(&uid));
-    if !is_refused && grant_of(user, rulings).is_none() {
+    let is_rejected = user.resource.uid().is_some_and(|uid| admissions.refused.contains_key(&uid));
+    if !is_rejected && grant_of(user, admissions).is_none() {
         return restriction;
     }
-    let mut beyond = not_granted(user, observed, rulings);
-    if grant_of(user, rulings).is_some() {
+    let mut beyond = not_granted(user, observed, admissions);
+    if grant_of(user, admissions).is_some() {
         beyond.retain(|acl| acl.permission_type != DENY);
     } else {
         restriction.given.clear();
@@ -224,21 +228,21 @@ pub(super) fn confine(
     restriction
 }
 
-/// The claims of a resource that count. One that is not admitted claims no new groups, or it could
-/// block those of other namespaces, and it gives back the groups that are no longer granted.
+/// Filters a resource's claims. A resource that is not admitted claims no new groups, or it could
+/// block other namespaces. Groups that are no longer granted are released.
 #[must_use]
 pub(super) fn admitted(
     resource: &KafkaUser,
     mut claims: Vec<Claim>,
-    rulings: &Rulings,
+    admissions: &Rulings,
 ) -> Vec<Claim> {
     claims.retain_mut(|claim| {
-        let Thing::Group(id) = &claim.thing else { return true };
-        let grant = rulings.grants.get(&resource.namespace().unwrap_or_default());
+        let Entity::Group(id) = &claim.entity else { return true };
+        let grant = admissions.grants.get(&resource.namespace().unwrap_or_default());
         if grant.is_some_and(|grant| grant.as_ref().is_none_or(|it| !it.has_groups(id))) {
             claim.is_wanted = false;
         }
-        claim.is_held || (claim.is_wanted && is_admitted(resource, rulings))
+        claim.is_held || (claim.is_wanted && is_admitted(resource, admissions))
     });
     claims
 }
@@ -246,17 +250,17 @@ pub(super) fn admitted(
 /// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant
 /// that has the user, so it has to be admitted first.
 #[must_use]
-pub(super) fn competes(rival: &Rival, rulings: &Rulings) -> bool {
-    let resource = &*rival.resource;
-    rival.had_access
+pub(super) fn competes(claimant: &Claimant, admissions: &Rulings) -> bool {
+    let resource = &*claimant.resource;
+    claimant.had_access
         || resource.is_elsewhere()
         || resource.metadata.deletion_timestamp.is_some()
-        || (is_admitted(resource, rulings) && !never_gets_its_name(resource))
+        || (is_admitted(resource, admissions) && !is_name_rejected(resource))
 }
 
-fn is_admitted(resource: &KafkaUser, rulings: &Rulings) -> bool {
+fn is_admitted(resource: &KafkaUser, admissions: &Rulings) -> bool {
     let uid = resource.uid().unwrap_or_default();
-    !rulings.refused.contains_key(&uid) && !rulings.unknown.contains(&uid)
+    !admissions.refused.contains_key(&uid) && !admissions.unknown.contains(&uid)
 }
 
 #[cfg(test)]
@@ -278,14 +282,14 @@ mod tests {
     }
 
     fn rule(grant: &Grant, spec: &Value) -> &'static str {
-        match ask(&resource(&json!({"namespace": "shop"}), spec), grant) {
-            Asked::Own(_, broken) => broken.map_or("", |broken| broken.rule),
-            Asked::Foreign(broken) => panic!("{broken:?}"),
+        match grant_request(&resource(&json!({"namespace": "shop"}), spec), grant) {
+            Asked::Own(_, violation) => violation.map_or("", |violation| violation.rule),
+            Asked::Foreign(violation) => panic!("{violation:?}"),
         }
     }
 
     #[test]
-    fn a_user_gets_rights_to_what_its_namespace_has() {
+    fn acls_must_be_within_grant() {
         let acl = |acl: Value| json!({"acls": [acl]});
         let plain = grant(&json!({}));
         for (name, expected) in [
@@ -314,17 +318,19 @@ mod tests {
     }
 
     #[test]
-    fn each_service_account_counts_with_the_quotas_that_it_has_for_itself() {
+    fn charges_quotas_per_service_account() {
         let authentication = json!({"type": "service-account", "serviceAccounts": ["a", "b"]});
         let quotas = json!({"producerByteRate": 10, "requestPercentage": 5});
         let spec = json!({"authentication": authentication, "quotas": quotas});
         let user = resource(&json!({"namespace": "shop"}), &spec);
-        let Asked::Own(amounts, None) = ask(&user, &grant(&json!({}))) else { panic!("refused") };
+        let Asked::Own(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
+            panic!("rejected")
+        };
         assert_eq!((amounts.producer_byte_rate, amounts.request_percentage), (20, 10));
     }
 
     #[test]
-    fn a_certificate_has_room_for_the_name_with_its_namespace() {
+    fn prefixed_name_must_fit_common_name() {
         let named = |length: usize, type_: &str| {
             let cluster = json!({"name": "events", "namespace": "kafka"});
             let authentication = json!({"type": type_});
@@ -339,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_make_no_topics_past_the_rules_for_them() {
+    fn rejects_acls_that_bypass_topic_rules() {
         let topics = |operation: &str, permission: &str| {
             json!({"acls": [
                 {"topics": ["shop.*"], "operations": [operation], "permission": permission},
@@ -367,22 +373,22 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_that_never_had_a_user_takes_none_away() {
-        let broken = Broken { rule: "NotGranted", message: String::new() };
-        let rulings = Rulings {
-            refused: BTreeMap::from([("1".to_owned(), broken)]),
+    fn never_admitted_resource_revokes_nothing() {
+        let violation = Broken { rule: "NotGranted", message: String::new() };
+        let admissions = Rulings {
+            refused: BTreeMap::from([("1".to_owned(), violation)]),
             foreign: BTreeSet::from(["1".to_owned()]),
             ..Rulings::default()
         };
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({})));
-        let stall_reason = |had_access| stranger(&user, had_access, &rulings)?.stalled;
+        let stall_reason = |had_access| never_admitted(&user, had_access, &admissions)?.stalled;
         assert_eq!(stall_reason(false).as_deref(), Some("NotGranted"));
-        assert_eq!(stall_reason(true), None, "its rights are taken back");
+        assert_eq!(stall_reason(true), None, "its ACLs are revoked");
     }
 
     #[test]
-    fn no_tenant_becomes_a_user_that_has_the_rights_of_others() {
+    fn tenant_cannot_adopt_user_with_foreign_acls() {
         let spec = json!({"clusterRef": {"name": "events", "namespace": "kafka"}});
         let user = |metadata: &Value| {
             let mut resource = (*resource(metadata, &spec)).clone();
@@ -390,14 +396,14 @@ mod tests {
             validate(&Arc::new(resource))
         };
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let rulings = Rulings { grants, ..Rulings::default() };
+        let admissions = Rulings { grants, ..Rulings::default() };
         let step_for = |user: &User, topic: &str| {
             let acls = json!({"acls": [{"topics": [topic], "operations": ["Read"]}]});
             let found = validate(&resource(&json!({}), &acls)).acls;
             let acls = Some(BTreeMap::from([("shop.app".to_owned(), found)]));
-            usurped(user, false, &Observed { acls, ..Observed::default() }, &rulings)
+            prevent_takeover(user, false, &Observed { acls, ..Observed::default() }, &admissions)
         };
-        // Anybody can write this finalizer.
+        // A tenant can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
         assert!(matches!(step_for(&new, "salaries"), Some(Step::Stall { .. })));
         assert_eq!(step_for(&new, "shop.orders"), None, "an operator may have died half-way");
@@ -407,14 +413,14 @@ mod tests {
         for topic in ["salaries", "shop.orders"] {
             assert_eq!(step_for(&user(&leaving), topic), Some(Step::Release));
         }
-        let unseen = usurped(&new, false, &Observed::default(), &rulings);
+        let unseen = prevent_takeover(&new, false, &Observed::default(), &admissions);
         assert!(matches!(unseen, Some(Step::Wait { .. })), "its ACLs are unknown");
         let home = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
         assert_eq!(step_for(&home, "salaries"), None);
     }
 
     #[test]
-    fn what_is_no_longer_granted_is_taken_back_and_nothing_else() {
+    fn revokes_only_acls_outside_grant() {
         let acls = json!([
             {"topics": ["shop.a", "public.b"], "operations": ["Read"]},
             {"topics": ["sh*"], "operations": ["Read"], "permission": "Deny"},
@@ -425,10 +431,10 @@ mod tests {
         let observed = Observed { acls: Some(found), ..Observed::default() };
         let taken = |grant: Option<Grant>| -> Vec<String> {
             let grants = Grants::from([("shop".to_owned(), grant)]);
-            let broken = Broken { rule: "AclPrefix", message: String::new() };
-            let refused = BTreeMap::from([("1".to_owned(), broken)]);
-            let rulings = Rulings { refused, grants, ..Rulings::default() };
-            let change = confine(Change::default(), &user, &observed, &rulings);
+            let violation = Broken { rule: "AclPrefix", message: String::new() };
+            let refused = BTreeMap::from([("1".to_owned(), violation)]);
+            let admissions = Rulings { refused, grants, ..Rulings::default() };
+            let change = confine(Change::default(), &user, &observed, &admissions);
             assert_eq!(Change { taken: BTreeSet::new(), ..change.clone() }, Change::default());
             change.taken.into_iter().map(|acl| acl.resource_name).collect()
         };
@@ -439,16 +445,16 @@ mod tests {
     }
 
     #[test]
-    fn groups_beyond_the_grant_are_given_back_and_never_claimed() {
+    fn releases_and_never_claims_groups_outside_grant() {
         let configs = json!({"share.isolation.level": "read_committed"});
         let spec = json!({"groupConfigs": {"new": configs, "old": configs, "shop.a": configs}});
         let user = resource(&json!({"namespace": "shop"}), &spec);
-        let said = serde_json::from_value(json!({"groups": ["old", "shop.a"]})).unwrap();
+        let last_status = serde_json::from_value(json!({"groups": ["old", "shop.a"]})).unwrap();
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let rulings = Rulings { grants, ..Rulings::default() };
-        let found = admitted(&user, claims(&user, Some(&said), true), &rulings);
-        let found: Vec<_> = found.into_iter().skip(1).map(|it| (it.thing, it.is_wanted)).collect();
-        let group = |id: &str| Thing::Group(id.to_owned());
+        let admissions = Rulings { grants, ..Rulings::default() };
+        let found = admitted(&user, claims(&user, Some(&last_status), true), &admissions);
+        let found: Vec<_> = found.into_iter().skip(1).map(|it| (it.entity, it.is_wanted)).collect();
+        let group = |id: &str| Entity::Group(id.to_owned());
         assert_eq!(found, [(group("old"), false), (group("shop.a"), true)]);
     }
 }

@@ -1,4 +1,4 @@
-//! Raw resources in, typed users out: pure.
+//! Converts KafkaUsers to their desired state. No I/O.
 
 mod subject;
 
@@ -16,59 +16,57 @@ use kube::ResourceExt;
 
 use super::FINALIZER;
 use super::groups::{Group, Groups, may_join};
-use super::ownership::{Claim, Lost, Owner, Thing};
+use super::ownership::{Claim, Entity, Lost, Owner};
 use super::step::Step;
 use crate::kafka::{AclEntry, Quotas};
 use crate::tenant::Warning;
 
-/// Stands for all names, and for all hosts.
+/// The wildcard for names and hosts.
 const ALL: &str = "*";
 /// `Resource.CLUSTER_NAME`.
 const CLUSTER: &str = "kafka-cluster";
 
-/// A user as its spec wants it.
+/// The desired state of a Kafka user.
 #[derive(Clone, Debug)]
 pub(super) struct User {
     /// The resource, for its status and metadata.
     pub resource: Arc<KafkaUser>,
     /// Name in Kafka.
     pub name: String,
-    /// How it proves to know its password, if it has one.
+    /// The SCRAM mechanism, if the user has a password.
     pub mechanism: Option<ScramMechanism>,
-    /// What it may do.
     pub acls: BTreeSet<AclEntry>,
-    /// What it may use.
     pub quotas: Quotas,
-    /// The groups whose configs the resource looks after.
+    /// The groups whose configs the resource manages.
     pub groups: Groups,
-    /// What stalls the resource although its user gets everything else: a name that no client can
-    /// have, or the configs of some group.
+    /// A problem that stalls the resource without blocking other changes: an invalid subject or a
+    /// group config conflict.
     pub obstacle: Option<Step>,
-    /// Another resource that has this user.
+    /// Another resource that owns this user.
     pub owner: Option<Owner>,
-    /// Whether it is to have nothing any more: the resource is being deleted, or does not name it.
+    /// Whether to revoke the user, because the resource is being deleted or no longer lists it.
     pub is_leaving: bool,
-    /// Whether the resource looks after the user already.
+    /// Whether the resource already manages this user.
     pub is_adopted: bool,
-    /// Whether the resource looks after anything already.
+    /// Whether the resource already manages any user or group.
     pub is_known: bool,
 }
 
-/// The users of a resource: one, or one for each ServiceAccount. Those that it claims no longer are
-/// to have nothing. The configs of groups are looked after with one of the users.
+/// The users of a resource: one, or one per ServiceAccount. Users that are no longer wanted have an
+/// empty desired state. Group configs are attached to one of the users.
 #[must_use]
 pub(super) fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) -> Vec<User> {
     let uid = resource.uid().unwrap_or_default();
     let is_known = claims.iter().any(|claim| claim.is_held);
-    let owner = |thing: &Thing| lost.get(&(uid.clone(), thing.clone())).cloned();
+    let owner = |entity: &Entity| lost.get(&(uid.clone(), entity.clone())).cloned();
     let user = |claim: &Claim| {
-        let Thing::User(name) = &claim.thing else { return None };
+        let Entity::User(name) = &claim.entity else { return None };
         let user = if claim.is_wanted {
             validate(resource)
         } else {
-            User { is_leaving: true, ..nothing(resource) }
+            User { is_leaving: true, ..empty_user(resource) }
         };
-        let owner = owner(&claim.thing);
+        let owner = owner(&claim.entity);
         Some(User { name: name.clone(), owner, is_adopted: claim.is_held, is_known, ..user })
     };
     let mut users: Vec<User> = claims.iter().filter_map(user).collect();
@@ -76,8 +74,8 @@ pub(super) fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) ->
     let mut own = users.iter_mut().filter(|user| user.owner.is_none());
     if let Some(first) = own.find(|user| user.is_leaving == leaves) {
         for claim in claims {
-            if let Thing::Group(id) = &claim.thing {
-                first.add_group(id, claim, owner(&claim.thing).as_ref());
+            if let Entity::Group(id) = &claim.entity {
+                first.add_group(id, claim, owner(&claim.entity).as_ref());
             }
         }
     }
@@ -88,14 +86,15 @@ impl User {
     fn add_group(&mut self, id: &str, claim: &Claim, owner: Option<&Owner>) {
         let may_join = may_join(id, &self.acls);
         let obstacle = match owner {
-            Some(Owner { name, gives_back: true }) => {
-                let message = format!("KafkaUser {name} gives back the configs of group {id}");
+            Some(Owner { name, is_releasing: true }) => {
+                let message =
+                    format!("waiting for KafkaUser {name} to release the configs of group {id}");
                 Some(Step::Wait { reason: "Changing", message })
             }
             Some(Owner { name, .. }) => {
                 let message = format!(
                     "the configs of group {id} belong to KafkaUser {name}: remove the group from \
-                     groupConfigs here or there"
+                     groupConfigs in one of the two resources"
                 );
                 Some(Step::stall("GroupTaken", message))
             }
@@ -122,8 +121,8 @@ impl User {
     }
 }
 
-/// The user of a resource, without anything.
-fn nothing(resource: &Arc<KafkaUser>) -> User {
+/// A user with no credentials, ACLs or quotas.
+fn empty_user(resource: &Arc<KafkaUser>) -> User {
     let is_adopted = resource.finalizers().iter().any(|finalizer| finalizer == FINALIZER);
     User {
         resource: Arc::clone(resource),
@@ -140,12 +139,11 @@ fn nothing(resource: &Arc<KafkaUser>) -> User {
     }
 }
 
-/// The typed form of a resource with one user. One that is being deleted wants its user to have
-/// nothing.
+/// The desired state of a single-user resource; empty if it is being deleted.
 #[must_use]
 pub(super) fn validate(resource: &Arc<KafkaUser>) -> User {
     let spec = &resource.spec;
-    let user = nothing(resource);
+    let user = empty_user(resource);
     if user.is_leaving {
         return user;
     }
@@ -244,10 +242,10 @@ pub(super) fn entries(acl: &Acl) -> Vec<AclEntry> {
     entries
 }
 
-/// What a name of the short form stands for: `orders-*` for all that begin so.
+/// Parses a short-form name: `orders-*` is a prefixed pattern.
 fn pattern(kind: ResourceKind, name: &str) -> (i8, String, i8) {
     let (name, pattern) = match name.strip_suffix(ALL) {
-        Some(beginning) if !beginning.is_empty() => (beginning, PatternType::Prefixed),
+        Some(prefix) if !prefix.is_empty() => (prefix, PatternType::Prefixed),
         _ => (name, PatternType::Literal),
     };
     (kind_code(kind), name.to_owned(), pattern_code(pattern))

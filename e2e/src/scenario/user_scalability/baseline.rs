@@ -155,7 +155,7 @@ fn status(name: &str) -> Value {
             "type": "Ready",
             "status": "True",
             "reason": "InSync",
-            "message": "the user is as the spec says",
+            "message": "the user matches the spec",
             "observedGeneration": 1,
             "lastTransitionTime": "2026-01-01T00:00:00Z",
         }],

@@ -85,7 +85,7 @@ fn a_certificate_for_clients_only_is_rejected_with_and_without_a_ca() {
 
 /// `openssl req -x509` sets CA:TRUE by default. Java and OpenSSL accept that for a server.
 #[test]
-fn what_only_strict_clients_reject_is_accepted() {
+fn accepts_chains_that_only_strict_clients_reject() {
     let own = issue("kafka", None, as_ca);
     assert_eq!(error(&[&own], &[&own]), None);
     let root = issue("root", None, as_ca);

@@ -22,7 +22,7 @@ pub(crate) fn resource(spec: &Value) -> Arc<KafkaTopic> {
     )
 }
 
-/// A topic that the resource looks after already.
+/// An adopted topic.
 fn topic(spec: &Value) -> Topic {
     Topic { adopted: Some(Uuid([7; 16]).to_string()), ..validate(&resource(spec)) }
 }
@@ -55,19 +55,19 @@ fn spec() -> Value {
 }
 
 #[test]
-fn a_topic_that_is_not_there_is_created() {
+fn creates_missing_topic() {
     let Step::Create(new) = plan(&topic(&spec()), &Observed::default()) else { panic!() };
     assert_eq!((new.name.as_str(), new.partitions, new.replicas), ("orders", 3, -1));
     assert_eq!(new.configs["retention.ms"], "1000");
 }
 
 #[test]
-fn a_topic_as_the_spec_says_is_left_alone() {
+fn matching_topic_needs_no_step() {
     assert_eq!(plan(&topic(&spec()), &observed(3, &[("retention.ms", "1000")])), Step::Nothing);
 }
 
 #[test]
-fn drift_of_configs_is_set_back_and_partitions_grow() {
+fn reverts_config_drift_and_adds_partitions() {
     let found = observed(2, &[("retention.ms", "5"), ("segment.ms", "9")]);
     let expected = Step::Change {
         partitions: Some(3),
@@ -87,13 +87,13 @@ fn a_topic_is_adopted_only_when_the_spec_names_all_of_its_configs() {
     let found = observed(2, &[("retention.ms", "-1"), ("segment.ms", "9"), (THROTTLED[0], "*")]);
     let Step::Stall { reason, message } = plan(&new, &found) else { panic!() };
     assert_eq!(reason, "ConfigsNotInSpec");
-    assert!(message.ends_with("They are segment.ms=9"), "{message}");
-    // What the spec names has the spec's value.
+    assert!(message.ends_with("Missing from the spec: segment.ms=9"), "{message}");
+    // Configs in the spec are set to the spec's value.
     let Step::Change { configs, .. } = plan(&new, &observed(2, &[("retention.ms", "-1")])) else {
         panic!()
     };
     assert_eq!(configs, BTreeMap::from([("retention.ms".to_owned(), Some("1000".to_owned()))]));
-    // Another topic under the same name is adopted anew.
+    // A different topic with the same name must be adopted again.
     let other = Topic { adopted: Some(Uuid([8; 16]).to_string()), ..new };
     assert!(matches!(plan(&other, &found), Step::Stall { .. }));
 }
@@ -114,7 +114,7 @@ fn partitions_that_are_not_in_the_spec_are_not_managed() {
 }
 
 #[test]
-fn what_kafka_cannot_do_stalls_with_the_way_out() {
+fn partition_decrease_stalls_with_advice() {
     let Step::Stall { reason, message } = plan(&topic(&spec()), &observed(4, &[])) else {
         panic!()
     };
@@ -123,41 +123,41 @@ fn what_kafka_cannot_do_stalls_with_the_way_out() {
 }
 
 #[test]
-fn a_refusal_names_kafkas_error() {
-    let refusal = Refusal {
+fn rejection_reports_kafka_error() {
+    let rejection = Refusal {
         code: ErrorCode::INVALID_CONFIG,
         message: "retention.ms is too small".to_owned(),
     };
-    let Step::Stall { reason, message } = refused(&refusal, &observed(1, &[])) else { panic!() };
+    let Step::Stall { reason, message } = refused(&rejection, &observed(1, &[])) else { panic!() };
     assert_eq!(reason, "InvalidConfig");
     assert!(message.contains("retention.ms is too small"), "{message}");
-    let refusal = Refusal { code: ErrorCode::TOPIC_DELETION_DISABLED, message: String::new() };
-    let Step::Stall { message, .. } = refused(&refusal, &observed(1, &[])) else { panic!() };
+    let rejection = Refusal { code: ErrorCode::TOPIC_DELETION_DISABLED, message: String::new() };
+    let Step::Stall { message, .. } = refused(&rejection, &observed(1, &[])) else { panic!() };
     assert!(message.contains("deletionPolicy: Retain"), "{message}");
 }
 
 #[test]
-fn a_refusal_that_passes_by_itself_is_waited_for() {
-    let refused_with =
+fn waits_on_transient_rejection() {
+    let rejected_with =
         |code, observed: &Observed| refused(&Refusal { code, message: String::new() }, observed);
     let mut observed = observed(1, &[]);
     for code in [
         ErrorCode::NOT_CONTROLLER,
         ErrorCode::REQUEST_TIMED_OUT,
-        // What was planned for has changed meanwhile: a broker went, or somebody was faster.
+        // Stale plan: a broker left, or another client changed the topic.
         ErrorCode::INVALID_REPLICA_ASSIGNMENT,
-        // The broker that was asked how many partitions there are had not heard of all of them.
+        // The queried broker had a stale partition count.
         ErrorCode::INVALID_PARTITIONS,
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ErrorCode::UNKNOWN_TOPIC_ID,
     ] {
-        assert!(matches!(refused_with(code, &observed), Step::Wait { .. }), "{code}");
+        assert!(matches!(rejected_with(code, &observed), Step::Wait { .. }), "{code}");
     }
     // The default of three replicas is too many only until the third broker is there.
     let few = ErrorCode::INVALID_REPLICATION_FACTOR;
-    assert!(matches!(refused_with(few, &observed), Step::Stall { .. }));
+    assert!(matches!(rejected_with(few, &observed), Step::Stall { .. }));
     observed.brokers.pop_last();
-    assert!(matches!(refused_with(few, &observed), Step::Wait { .. }));
+    assert!(matches!(rejected_with(few, &observed), Step::Wait { .. }));
 }
 
 fn with_replicas(replicas: i32) -> Topic {
@@ -181,7 +181,7 @@ fn replicas_are_added_and_taken_away_where_they_differ() {
 }
 
 #[test]
-fn a_broker_that_is_to_go_keeps_its_replicas_and_gets_no_more() {
+fn leaving_broker_keeps_replicas_but_gets_none() {
     let mut found = observed(3, &[]);
     found.brokers.insert(3, Some("zone-3".to_owned()));
     // Broker 0 is still there, and in no pool any more.
@@ -190,7 +190,7 @@ fn a_broker_that_is_to_go_keeps_its_replicas_and_gets_no_more() {
     let Step::Change { replicas, .. } = plan(&with_replicas(2), &found) else { panic!() };
     let new: Vec<i32> = replicas.values().map(|replicas| replicas[1]).collect();
     assert!(replicas[&0][0] == 0 && !new.contains(&0), "{replicas:?}");
-    // Fewer replicas: that on the broker goes.
+    // With fewer replicas, the one on broker 0 is removed.
     if let Some(Ok(state)) = found.topics.get_mut("orders") {
         state.partitions[0].replicas = vec![0, 1];
         state.partitions[0].isr = vec![0, 1];
@@ -200,10 +200,10 @@ fn a_broker_that_is_to_go_keeps_its_replicas_and_gets_no_more() {
 }
 
 #[test]
-fn replicas_that_are_being_moved_count_as_they_will_be() {
+fn plans_against_reassignment_target() {
     let mut moving = observed(1, &[]);
     if let Some(Ok(state)) = moving.topics.get_mut("orders") {
-        // From broker 0 to broker 1, by somebody's hand.
+        // A manual reassignment from broker 0 to broker 1.
         state.partitions[0].replicas = vec![1, 0];
     }
     moving.moves = BTreeMap::from([("orders".to_owned(), Assignment::from([(0, vec![1])]))]);
@@ -211,7 +211,7 @@ fn replicas_that_are_being_moved_count_as_they_will_be() {
 }
 
 #[test]
-fn no_more_replicas_begin_to_move_at_a_time_than_one_request_may_move() {
+fn limits_reassignments_per_request() {
     let mut found = observed(12_000, &[]);
     let next = |found: &Observed| match plan(&with_replicas(2), found) {
         Step::Change { replicas, .. } => replicas,
@@ -225,7 +225,7 @@ fn no_more_replicas_begin_to_move_at_a_time_than_one_request_may_move() {
 }
 
 #[test]
-fn more_replicas_than_brokers_wait_for_those_that_start_or_stall() {
+fn too_few_brokers_waits_or_stalls() {
     let mut absent = observed(1, &[]);
     absent.topics.clear();
     absent.brokers.pop_last();
@@ -280,7 +280,7 @@ fn two_pools(partitions: i32, configs: &[(&str, &str)]) -> Observed {
 }
 
 #[test]
-fn a_topic_with_a_place_is_created_there_and_grows_there() {
+fn placement_applies_to_new_topics_and_partitions() {
     let mut absent = two_pools(0, &[]);
     absent.topics.clear();
     let Step::Create(new) = plan(&placed(|_| {}), &absent) else { panic!() };
@@ -295,13 +295,13 @@ fn a_topic_with_a_place_is_created_there_and_grows_there() {
     };
     assert_eq!((partitions, placed.len(), replicas.len()), (Some(3), 2, 0));
     assert!(placed.iter().flatten().all(|id| *id >= 10), "{placed:?}");
-    // Without a place, the controllers decide.
+    // Without a placement, the controller assigns replicas.
     let Step::Create(new) = plan(&with_replicas(3), &absent) else { panic!() };
     assert_eq!(new.assignment, Vec::<Vec<i32>>::new());
 }
 
 #[test]
-fn a_topic_gets_no_more_partitions_at_a_time_than_one_request_may_create() {
+fn limits_new_partitions_per_request() {
     let large = placed(|spec| spec["partitions"] = json!(30_000));
     let mut absent = two_pools(0, &[]);
     absent.topics.clear();
@@ -317,7 +317,7 @@ fn a_topic_gets_no_more_partitions_at_a_time_than_one_request_may_create() {
 }
 
 #[test]
-fn replicas_move_to_their_place_throttled_and_the_throttle_ends_with_them() {
+fn throttles_reassignment_until_complete() {
     let mut found = two_pools(3, &[]);
     found.layout.throttled = true;
     let Step::Change { configs, replicas, .. } = plan(&placed(|_| {}), &found) else { panic!() };
@@ -330,7 +330,7 @@ fn replicas_move_to_their_place_throttled_and_the_throttle_ends_with_them() {
         configs,
         THROTTLED.iter().map(|name| ((*name).to_owned(), all.clone())).collect::<ConfigChange>()
     );
-    // On their way, and there.
+    // During the reassignment, then after it.
     found = two_pools(3, &THROTTLED.map(|name| (name, "*")));
     found.layout.throttled = true;
     found.moves = BTreeMap::from([("orders".to_owned(), replicas.clone())]);
@@ -352,37 +352,37 @@ fn replicas_move_to_their_place_throttled_and_the_throttle_ends_with_them() {
 }
 
 #[test]
-fn replicas_that_somebody_else_throttles_are_no_drift() {
+fn external_throttle_is_not_drift() {
     let by_hand = [(THROTTLED[0], "0:1,1:2"), ("retention.ms", "1000")];
     assert_eq!(plan(&topic(&spec()), &observed(3, &by_hand)), Step::Nothing);
 }
 
 #[test]
-fn racks_restrict_the_brokers_of_a_place() {
+fn placement_racks_restrict_brokers() {
     let in_b = placed(|spec| spec["placement"] = json!({"pools": ["large"], "racks": ["b"]}));
     let Step::Change { replicas, .. } = plan(&in_b, &two_pools(3, &[])) else { panic!() };
     let mut used: Vec<i32> = replicas.into_values().flatten().collect();
     used.sort_unstable();
     used.dedup();
     assert_eq!(used, [11, 12]);
-    // One that started while there was no operator: it may be in b.
+    // A broker that started without an operator has no known rack.
     let mut unknown = two_pools(0, &[]);
     unknown.topics.clear();
     unknown.brokers.insert(12, None);
     let Step::Wait { reason, message } = plan(&in_b, &unknown) else { panic!() };
     assert_eq!(reason, "WaitingForRacks");
-    assert!(message.contains("those of brokers 12 are not known"), "{message}");
+    assert!(message.contains("the racks of brokers 12 are unknown"), "{message}");
 }
 
 #[test]
-fn a_place_that_is_none_stalls() {
+fn invalid_placement_stalls() {
     let stalled = |topic: &Topic| match plan(topic, &two_pools(3, &[])) {
         Step::Stall { reason, message } => (reason, message),
         other => panic!("{other:?}"),
     };
     let (reason, message) = stalled(&placed(|spec| spec["placement"]["pools"] = json!(["huge"])));
     assert_eq!(reason, "UnknownPool");
-    assert!(message.ends_with("correct placement.pools, it has large, small"), "{message}");
+    assert!(message.ends_with("correct placement.pools (available: large, small)"), "{message}");
     let (reason, message) = stalled(&placed(|spec| spec["replicas"] = json!(4)));
     assert_eq!(reason, "NotEnoughBrokers");
     assert!(message.contains("4 replicas and its placement has 3 brokers"), "{message}");
@@ -403,44 +403,44 @@ fn deleted(change: &Value) -> Topic {
 #[test]
 fn only_deletion_policy_delete_deletes() {
     let found = observed(3, &[]);
-    let looked_after = |policy: &str| {
+    let with_policy = |policy: &str| {
         let topic = deleted(&json!({"deletionPolicy": policy}));
         Topic { adopted: Some(Uuid([7; 16]).to_string()), ..topic }
     };
-    assert_eq!(plan(&looked_after("Retain"), &found), Step::Release);
-    assert_eq!(plan(&looked_after("Delete"), &found), Step::Delete(Uuid([7; 16])));
-    assert_eq!(plan(&looked_after("Delete"), &Observed::default()), Step::Release);
+    assert_eq!(plan(&with_policy("Retain"), &found), Step::Release);
+    assert_eq!(plan(&with_policy("Delete"), &found), Step::Delete(Uuid([7; 16])));
+    assert_eq!(plan(&with_policy("Delete"), &Observed::default()), Step::Release);
 }
 
 #[test]
 fn a_topic_that_was_never_adopted_outlives_its_resource() {
-    let as_made = observed(3, &[("retention.ms", "1000")]);
+    let matching = observed(3, &[("retention.ms", "1000")]);
     let planned = |change: Value, observed: &Observed| plan(&deleted(&change), observed);
-    // Made from the spec by an operator that ended before it had written that down.
-    assert_eq!(planned(json!({"replicas": 1}), &as_made), Step::Delete(Uuid([7; 16])));
+    // Created by an operator that exited before writing the status.
+    assert_eq!(planned(json!({"replicas": 1}), &matching), Step::Delete(Uuid([7; 16])));
     for (why, change, found) in [
-        ("more partitions", json!({"partitions": 2}), &as_made),
-        ("fewer partitions", json!({"partitions": 4}), &as_made),
-        ("fewer replicas", json!({"replicas": 2}), &as_made),
-        ("a config that the spec lacks", json!({"config": null}), &as_made),
+        ("more partitions", json!({"partitions": 2}), &matching),
+        ("fewer partitions", json!({"partitions": 4}), &matching),
+        ("fewer replicas", json!({"replicas": 2}), &matching),
+        ("a config that the spec lacks", json!({"config": null}), &matching),
         ("a config that it lacks", json!({}), &observed(3, &[])),
-        ("no such pool", json!({"replicas": 1, "placement": {"pools": ["huge"]}}), &as_made),
-        ("too few brokers", json!({"replicas": 4}), &as_made),
+        ("no such pool", json!({"replicas": 1, "placement": {"pools": ["huge"]}}), &matching),
+        ("too few brokers", json!({"replicas": 4}), &matching),
     ] {
         assert_eq!(planned(change, found), Step::Release, "{why}");
     }
-    // Without the finalizer, the operator has never been about to make it.
+    // Without the finalizer, the operator cannot have created the topic.
     let mut topic = deleted(&json!({}));
     Arc::make_mut(&mut topic.resource).metadata.finalizers = None;
-    assert_eq!(plan(&topic, &as_made), Step::Release);
+    assert_eq!(plan(&topic, &matching), Step::Release);
 }
 
 #[test]
-fn whose_a_topic_is_waits_for_its_configs() {
+fn deletion_waits_for_configs_to_decide_ownership() {
     let mut found = observed(3, &[("retention.ms", "1000")]);
     let mut with = |code: ErrorCode| {
-        let refusal = Refusal { code, message: String::new() };
-        found.configs.insert("orders".to_owned(), Err(refusal));
+        let rejection = Refusal { code, message: String::new() };
+        found.configs.insert("orders".to_owned(), Err(rejection));
         plan(&deleted(&json!({})), &found)
     };
     assert!(matches!(with(ErrorCode::REQUEST_TIMED_OUT), Step::Wait { .. }));
@@ -450,26 +450,26 @@ fn whose_a_topic_is_waits_for_its_configs() {
 }
 
 #[test]
-fn the_finalizer_is_there_exactly_while_deletion_has_work() {
-    let change = |policy: &str, finalizers: Value, looks_after: bool| {
+fn finalizer_is_set_only_if_topic_must_be_deleted() {
+    let change = |policy: &str, finalizers: Value, is_managed: bool| {
         let mut spec = spec();
         spec["deletionPolicy"] = json!(policy);
         let mut raw = (*resource(&spec)).clone();
         raw.metadata.finalizers = serde_json::from_value(finalizers).unwrap();
-        validate(&Arc::new(raw)).finalizer_change(looks_after)
+        validate(&Arc::new(raw)).finalizer_change(is_managed)
     };
     let ours = || json!(["kafka.barnabas.dev/topic"]);
     assert_eq!(change("Retain", json!([]), true), None);
     assert_eq!(change("Delete", json!([]), true), Some(true));
-    assert_eq!(change("Delete", json!([]), false), None, "the topic is somebody else's");
+    assert_eq!(change("Delete", json!([]), false), None, "the topic is not adopted");
     assert_eq!(change("Delete", ours(), true), None);
-    assert_eq!(change("Delete", ours(), false), None, "it may be about to be made");
+    assert_eq!(change("Delete", ours(), false), None, "creation may be pending");
     assert_eq!(change("Retain", ours(), true), Some(false));
 }
 
 #[test]
 fn the_oldest_of_two_resources_has_the_topic() {
-    let made = |name: &str, uid: &str, at: &str| {
+    let created = |name: &str, uid: &str, at: &str| {
         let spec = json!({"clusterRef": {"name": "events"}, "topicName": "t"});
         let mut raw = (*resource(&spec)).clone();
         raw.metadata.name = Some(name.to_owned());
@@ -477,9 +477,10 @@ fn the_oldest_of_two_resources_has_the_topic() {
         raw.metadata.creation_timestamp = Some(serde_json::from_value(json!(at)).unwrap());
         Arc::new(raw)
     };
-    let all = [made("b", "2", "2026-11-21T12:00:00Z"), made("a", "1", "2026-11-21T13:00:00Z")];
+    let all =
+        [created("b", "2", "2026-11-21T12:00:00Z"), created("a", "1", "2026-11-21T13:00:00Z")];
     assert_eq!(superseded(&all), BTreeMap::from([("1".to_owned(), "b".to_owned())]));
-    // Renamed: the new resource keeps the topic that the old one would take with it.
+    // Renamed resource: the new one takes over, so the topic is not deleted.
     let mut leaving = (*all[0]).clone();
     leaving.metadata.deletion_timestamp =
         Some(serde_json::from_value(json!("2026-11-21T14:00:00Z")).unwrap());

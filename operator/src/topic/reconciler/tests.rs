@@ -17,7 +17,7 @@ use crate::tenant::Tenants;
 /// The bodies of all writes.
 type Written = Arc<Mutex<Vec<Value>>>;
 
-/// An API server that takes every write of a topic.
+/// A fake API server that accepts every KafkaTopic write.
 async fn api_server() -> (Client, Written) {
     let written = Written::default();
     let log = Arc::clone(&written);
@@ -45,8 +45,8 @@ fn topic(name: &str, status: &Value) -> KafkaTopic {
     .unwrap()
 }
 
-/// As a topic stands that was in sync when it was seen last.
-fn well() -> Value {
+/// The status of a topic that was last observed in sync.
+fn in_sync() -> Value {
     json!({
         "observedGeneration": 1, "topicId": "a",
         "conditions": [{
@@ -56,14 +56,14 @@ fn well() -> Value {
     })
 }
 
-/// The worker of a cluster whose brokers serve, and do not answer the operator.
+/// A reconciler for a serving cluster that the operator cannot reach.
 async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let (worker, written) = early_worker(topics).await;
     worker.context.reach.set_trust(&worker.key, Some(Arc::default()));
     (worker, written)
 }
 
-/// The same before it is known how the brokers are talked to.
+/// Like `worker`, before the cluster's TLS config is loaded.
 async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let cluster = crate::cluster::fixtures::resource();
     let (client, written) = api_server().await;
@@ -88,7 +88,7 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     (TopicReconciler::new(key, Arc::new(context)), written)
 }
 
-/// What passes over everything write of `Ready`.
+/// The `Ready` statuses written by one full resync.
 async fn reported(worker: &mut TopicReconciler, written: &Written) -> Vec<Value> {
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Kafka(_))));
@@ -97,19 +97,20 @@ async fn reported(worker: &mut TopicReconciler, written: &Written) -> Vec<Value>
 }
 
 #[tokio::test(start_paused = true)]
-async fn topics_stay_ready_while_only_the_operator_reaches_nobody() {
-    let (mut worker, written) = worker(vec![topic("a", &well()), topic("new", &json!({}))]).await;
+async fn topics_stay_ready_during_unreachable_grace_period() {
+    let (mut worker, written) =
+        worker(vec![topic("a", &in_sync()), topic("new", &json!({}))]).await;
     assert_eq!(reported(&mut worker, &written).await, ["False"], "the new one only");
     tokio::time::advance(UNSEEN_MAX / 2).await;
     assert!(reported(&mut worker, &written).await.is_empty());
     tokio::time::advance(UNSEEN_MAX / 2).await;
     assert_eq!(reported(&mut worker, &written).await, ["Unknown"]);
-    assert!(reported(&mut worker, &written).await.is_empty(), "it is said once");
+    assert!(reported(&mut worker, &written).await.is_empty(), "written only once");
 }
 
 #[tokio::test(start_paused = true)]
 async fn thousands_of_topics_are_not_written_at_once() {
-    let many = (0..REPORTED_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &well()));
+    let many = (0..REPORTED_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &in_sync()));
     let (mut worker, written) = worker(many.collect()).await;
     assert!(reported(&mut worker, &written).await.is_empty());
     tokio::time::advance(UNSEEN_MAX).await;
@@ -119,8 +120,8 @@ async fn thousands_of_topics_are_not_written_at_once() {
 }
 
 #[tokio::test]
-async fn nodes_are_asked_nothing_before_it_is_known_how() {
-    let (mut worker, written) = early_worker(vec![topic("a", &well())]).await;
+async fn sends_no_requests_before_tls_config_is_loaded() {
+    let (mut worker, written) = early_worker(vec![topic("a", &in_sync())]).await;
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Early)));
     assert!(written.lock().unwrap().is_empty());
@@ -129,11 +130,11 @@ async fn nodes_are_asked_nothing_before_it_is_known_how() {
 }
 
 #[tokio::test]
-async fn a_resource_that_was_made_again_for_another_cluster_is_not_taken_for_this_one() {
+async fn ignores_resource_recreated_for_another_cluster() {
     let mut again = topic("a", &json!({}));
     again.metadata.namespace = Some("shop".to_owned());
     let (mut worker, _) = worker(vec![again, topic("b", &json!({}))]).await;
-    // Both had been of this cluster when the worker was woken.
+    // Both belonged to this cluster when they were queued.
     let name = |namespace: &str, name: &str| (namespace.to_owned(), name.to_owned());
     let mut dirty = BTreeSet::from([name("shop", "a"), name("kafka", "b")]);
     let names: Vec<String> =
@@ -142,7 +143,7 @@ async fn a_resource_that_was_made_again_for_another_cluster_is_not_taken_for_thi
 }
 
 #[tokio::test]
-async fn a_resource_is_judged_by_what_a_pass_does_for_it() {
+async fn admission_checks_the_reconciled_generation() {
     let foreign = |generation: i64| {
         let mut foreign = topic("a", &json!({}));
         foreign.metadata.namespace = Some("shop".to_owned());
@@ -151,26 +152,26 @@ async fn a_resource_is_judged_by_what_a_pass_does_for_it() {
         Arc::new(foreign)
     };
     let (worker, _) = worker(vec![(*foreign(2)).clone(), topic("b", &json!({}))]).await;
-    let judged = |taken: &[Arc<KafkaTopic>]| -> Vec<Option<i64>> {
-        let judged = worker.context.elsewhere(&worker.key, taken.iter());
-        judged.iter().map(|topic| topic.metadata.generation).collect()
+    let checked = |taken: &[Arc<KafkaTopic>]| -> Vec<Option<i64>> {
+        let checked = worker.context.elsewhere(&worker.key, taken.iter());
+        checked.iter().map(|topic| topic.metadata.generation).collect()
     };
-    assert_eq!(judged(&[]), [Some(2)]);
-    assert_eq!(judged(&[foreign(1)]), [Some(1)]);
+    assert_eq!(checked(&[]), [Some(2)]);
+    assert_eq!(checked(&[foreign(1)]), [Some(1)]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_topic_from_elsewhere_is_left_alone_until_it_is_known_what_it_may_be() {
+async fn cross_namespace_topic_waits_for_its_grant() {
     let foreign = |name: &str, status: &Value| {
         let mut foreign = topic(name, status);
         foreign.metadata.namespace = Some("shop".to_owned());
         foreign.spec.cluster_ref.namespace = Some("kafka".to_owned());
         foreign
     };
-    let both = vec![foreign("new", &json!({})), foreign("old", &well())];
+    let both = vec![foreign("new", &json!({})), foreign("old", &in_sync())];
     let (mut worker, written) = worker(both).await;
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
-    // The brokers do not answer: they are not asked.
+    // Succeeds despite unreachable brokers, because no request is sent.
     worker.reconcile(&topics, true).await.unwrap();
     let written = written.lock().unwrap();
     assert_eq!(written.len(), 1, "the old one keeps its status: {written:?}");

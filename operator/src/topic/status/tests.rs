@@ -14,7 +14,7 @@ use super::status;
 use crate::kafka::Refusal;
 
 #[test]
-fn a_topic_in_sync_is_ready_with_what_kafka_has() {
+fn topic_in_sync_is_ready() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let status = status(&topic, &observed(3, &[]), &Step::Nothing, Timestamp::UNIX_EPOCH);
     assert_eq!((status.partitions, status.replicas), (Some(3), Some(1)));
@@ -38,7 +38,7 @@ fn the_id_of_a_topic_is_kept_from_its_adoption_on() {
     assert!(adopted.is_some());
     topic.adopted.clone_from(&adopted);
     assert_eq!(id(&topic, &stalled), adopted);
-    // A broker that has not heard of it yet.
+    // A broker with stale metadata.
     let unknown = status(&topic, &Observed::default(), &Step::Nothing, Timestamp::UNIX_EPOCH);
     assert_eq!(unknown.topic_id, adopted);
 }
@@ -57,7 +57,7 @@ fn offline_partitions_keep_a_topic_from_being_ready() {
 }
 
 #[test]
-fn replicas_out_of_sync_are_counted_and_keep_nobody_from_using_the_topic() {
+fn under_replicated_topic_stays_ready() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}, "replicas": 2})));
     let mut observed = observed(3, &[]);
     if let Some(Ok(state)) = observed.topics.get_mut("orders") {
@@ -69,7 +69,7 @@ fn replicas_out_of_sync_are_counted_and_keep_nobody_from_using_the_topic() {
     assert_eq!(status.under_replicated, Some(1));
     assert_eq!(status.conditions[0].status, "True");
     assert_eq!(status.conditions[0].message, "1 of 3 partitions have replicas out of sync");
-    // The same, because one is on its way there.
+    // Under-replicated because of a reassignment.
     observed.moves = BTreeMap::from([("orders".to_owned(), [(1, vec![1, 2])].into())]);
     let status = status_of(&observed);
     assert_eq!(status.conditions[0].status, "True");
@@ -107,13 +107,13 @@ fn a_topic_that_waits_for_moving_replicas_stays_ready() {
 }
 
 #[test]
-fn a_topic_that_a_broker_says_nothing_about_stays_as_it_was() {
+fn unobserved_topic_keeps_readiness() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let at = Timestamp::UNIX_EPOCH;
     let ready = status(&topic, &observed(3, &[]), &Step::Nothing, at);
-    let refusal = Refusal { code: ErrorCode::NOT_CONTROLLER, message: String::new() };
+    let rejection = Refusal { code: ErrorCode::NOT_CONTROLLER, message: String::new() };
     let mut silent = observed(3, &[]);
-    silent.topics.insert("orders".to_owned(), Err(refusal));
+    silent.topics.insert("orders".to_owned(), Err(rejection));
     let reported = |topic: &Topic| {
         let status = status(topic, &silent, &plan(topic, &silent), at);
         status.conditions.iter().map(|c| format!("{}={}", c.type_, c.status)).collect::<Vec<_>>()
@@ -122,19 +122,19 @@ fn a_topic_that_a_broker_says_nothing_about_stays_as_it_was() {
     topic.adopted.clone_from(&ready.topic_id);
     Arc::make_mut(&mut topic.resource).status = Some(ready);
     assert_eq!(reported(&topic), ["Ready=True", "Reconciling=True"]);
-    // What the spec says anew was not done.
+    // The new generation was not applied.
     Arc::make_mut(&mut topic.resource).metadata.generation = Some(2);
     assert_eq!(reported(&topic), ["Ready=False", "Reconciling=True"]);
 }
 
 #[test]
-fn a_topic_that_gets_more_partitions_says_how_many_it_has() {
+fn reports_progress_while_adding_partitions() {
     let spec = json!({"clusterRef": {"name": "events"}, "partitions": 30_000});
     let topic = validate(&resource(&spec));
     let observed = observed(9_900, &[]);
     let status = status(&topic, &observed, &plan(&topic, &observed), Timestamp::UNIX_EPOCH);
     let ready = &status.conditions[0];
     assert_eq!((ready.status.as_str(), ready.reason.as_str()), ("False", "Changing"));
-    assert_eq!(ready.message, "partitions are being added: 9900 of 30000 are there");
+    assert_eq!(ready.message, "adding partitions: 9900 of 30000 created");
     assert_eq!((status.partitions, status.topic_id.is_some()), (Some(9_900), true));
 }

@@ -14,14 +14,14 @@ use warp::http::{Method, Request, Response, StatusCode};
 /// Plural of the kind, namespace and name.
 type Id = (String, String, String);
 
-/// Which requests fail. Those for namespaces never do.
+/// The requests to fail. Namespace requests always succeed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum Fault {
     #[default]
     None,
-    /// All after so many more.
+    /// All requests after this many more.
     After(usize),
-    /// All for a kind, with this status code.
+    /// All requests for a kind, with this status code.
     Kind(&'static str, u16),
     /// The writes of a kind, with this status code.
     Writes(&'static str, u16),
@@ -136,7 +136,7 @@ impl State {
         Ok(())
     }
 
-    /// A deleted KafkaUser goes with its last finalizer, and its Secret with it.
+    /// Removes a deleted KafkaUser and its Secret once its last finalizer is gone.
     fn store(&mut self, id: Id, mut object: Value) {
         let metadata = &mut object["metadata"];
         if metadata["finalizers"].as_array().is_none_or(Vec::is_empty) {

@@ -30,7 +30,7 @@ const APIS: [ApiKey; 9] = [
 /// `ConfigSource.DYNAMIC_GROUP_CONFIG`.
 const SET_ON_GROUP: i8 = 8;
 
-/// What Kafka has of one user.
+/// The state of one user.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Account {
     pub acls: BTreeSet<AclEntry>,
@@ -45,7 +45,7 @@ pub(crate) struct State {
     pub groups: BTreeMap<String, Configs>,
     /// Whether there is no authorizer. ACLs are kept, but not shown.
     pub is_open: bool,
-    /// After how many more requests the broker closes every connection.
+    /// The number of requests left before the broker closes every connection.
     pub fails_after: Option<usize>,
 }
 

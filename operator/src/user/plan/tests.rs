@@ -43,8 +43,8 @@ fn acls() -> Value {
     ])
 }
 
-/// Kafka after the user `app` got what its spec says.
-fn reached(user: &User) -> Observed {
+/// Kafka's state once the user `app` matches its spec.
+fn converged(user: &User) -> Observed {
     let mechanism = ScramMechanism::Sha512;
     let credential = BTreeMap::from([(mechanism, PASSWORD.iterations)]);
     Observed {
@@ -67,7 +67,7 @@ fn changed(step: Step) -> Change {
 }
 
 #[test]
-fn a_new_user_gets_what_its_spec_says_and_then_nothing_is_left_to_do() {
+fn new_user_converges_in_one_step() {
     let spec = json!({"acls": acls(), "quotas": {"producerByteRate": 1000}});
     let user = user(&spec);
     let change = changed(plan(&user, &empty(), Some(PASSWORD)));
@@ -80,13 +80,13 @@ fn a_new_user_gets_what_its_spec_says_and_then_nothing_is_left_to_do() {
     assert!(change.taken.is_empty() && change.dropped.is_empty());
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), Some(1000.0))]);
     assert_eq!(change.quotas, quotas);
-    assert_eq!(plan(&adopted(&spec), &reached(&user), Some(PASSWORD)), Step::Nothing);
+    assert_eq!(plan(&adopted(&spec), &converged(&user), Some(PASSWORD)), Step::Nothing);
 }
 
 #[test]
-fn what_others_change_of_a_user_is_set_back() {
+fn reverts_drift() {
     let user = adopted(&json!({"acls": acls()}));
-    let mut observed = reached(&user);
+    let mut observed = converged(&user);
     let foreign = AclEntry { operation: 6, ..user.acls.first().unwrap().clone() };
     let lost = user.acls.last().unwrap().clone();
     let acls = observed.acls.as_mut().unwrap().get_mut("app").unwrap();
@@ -94,7 +94,7 @@ fn what_others_change_of_a_user_is_set_back() {
     acls.insert(foreign.clone());
     let quota = BTreeMap::from([("request_percentage".to_owned(), 10.0)]);
     observed.quotas.insert("app".to_owned(), quota);
-    // Somebody has set another password.
+    // The password was changed externally.
     let credential = BTreeMap::from([(ScramMechanism::Sha512, 4096)]);
     observed.credentials.insert("app".to_owned(), credential);
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
@@ -110,9 +110,9 @@ fn what_others_change_of_a_user_is_set_back() {
 }
 
 #[test]
-fn users_of_others_are_never_touched() {
+fn ignores_unmanaged_users() {
     let user = adopted(&json!({"acls": acls()}));
-    let mut observed = reached(&user);
+    let mut observed = converged(&user);
     let others = observed.acls.as_ref().unwrap()["app"].clone();
     observed.acls.as_mut().unwrap().insert("other".to_owned(), others);
     let credential = BTreeMap::from([(ScramMechanism::Sha256, 4096)]);
@@ -121,7 +121,7 @@ fn users_of_others_are_never_touched() {
 }
 
 #[test]
-fn a_service_account_that_the_spec_no_longer_names_loses_its_rights() {
+fn removed_service_account_loses_its_acls() {
     let spec = json!({
         "authentication": {"type": "service-account", "serviceAccounts": ["web", "new"]},
         "acls": acls(),
@@ -144,7 +144,7 @@ fn a_service_account_that_the_spec_no_longer_names_loses_its_rights() {
 }
 
 #[test]
-fn configs_of_groups_are_kept_and_given_back() {
+fn reconciles_and_releases_group_configs() {
     let own = json!({"share.isolation.level": "read_committed", "share.session.timeout.ms": 50000});
     let spec = json!({"acls": acls(), "groupConfigs": {"own": own}});
     let mut resource = (*resource(&json!({"finalizers": [FINALIZER]}), &spec)).clone();
@@ -161,7 +161,7 @@ fn configs_of_groups_are_kept_and_given_back() {
         users(&Arc::new(resource.clone()), &claims, &Lost::new()).remove(0)
     };
     let user = of(&resource);
-    let observed = Observed { groups, ..reached(&user) };
+    let observed = Observed { groups, ..converged(&user) };
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
     let set = |name: &str, value: Option<&str>| (name.to_owned(), value.map(str::to_owned));
     let own =
@@ -169,11 +169,11 @@ fn configs_of_groups_are_kept_and_given_back() {
     let former = ConfigChange::from([set("share.isolation.level", None)]);
     let groups = BTreeMap::from([("own".to_owned(), own), ("former".to_owned(), former)]);
     assert_eq!(change, Change { groups, ..Change::default() });
-    // Without the right to the group, its configs go, too.
+    // Without an ACL for the group, its configs are reset too.
     resource.spec.acls.clear();
     let user = of(&resource);
     let Some(Step::Stall { reason, .. }) = obstacle(&user, &observed) else {
-        panic!("nothing is told")
+        panic!("expected a stall")
     };
     assert_eq!(reason, "GroupNotAllowed");
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
@@ -186,46 +186,46 @@ fn a_user_that_exists_is_adopted_only_if_it_loses_nothing() {
         Step::Stall { reason, message } => (reason, message),
         other => (String::new(), format!("{other:?}")),
     };
-    let rich = user(&json!({"acls": acls()}));
-    let (why, message) = reason(&user(&json!({})), &reached(&rich), Some(PASSWORD));
+    let with_acls = user(&json!({"acls": acls()}));
+    let (why, message) = reason(&user(&json!({})), &converged(&with_acls), Some(PASSWORD));
     assert_eq!(why, "UserExists");
-    assert!(message.contains("has 5 ACLs that spec.acls does not have"), "{message}");
+    assert!(message.contains("has 5 ACLs that are not in spec.acls"), "{message}");
     // Another password would lock out the clients of this user.
     let mut observed = empty();
     let credential = BTreeMap::from([(ScramMechanism::Sha512, 4096)]);
     observed.credentials.insert("app".to_owned(), credential);
-    let (why, message) = reason(&rich, &observed, Some(PASSWORD));
+    let (why, message) = reason(&with_acls, &observed, Some(PASSWORD));
     assert!(why == "UserExists" && message.contains("has a password"), "{message}");
     let chosen = Expected { is_chosen: true, ..PASSWORD };
-    let (why, message) = reason(&rich, &observed, Some(chosen));
+    let (why, message) = reason(&with_acls, &observed, Some(chosen));
     assert!(why.is_empty(), "{message}");
 }
 
 #[test]
-fn a_resource_that_goes_takes_back_what_the_user_has() {
-    let rich = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
-    let observed = reached(&rich);
+fn deletion_revokes_everything() {
+    let with_acls = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
+    let observed = converged(&with_acls);
     let change = changed(plan(&leaving(&[FINALIZER]), &observed, None));
-    assert_eq!(change.taken, rich.acls);
+    assert_eq!(change.taken, with_acls.acls);
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), None)]);
     assert_eq!(change.quotas, quotas);
     assert_eq!(plan(&leaving(&[FINALIZER]), &empty(), None), Step::Release);
-    // It never looked after the user, who has all of that from somebody else.
+    // The resource never adopted the user.
     assert_eq!(plan(&leaving(&["other"]), &observed, None), Step::Release);
 }
 
 #[test]
-fn acls_wait_until_the_brokers_control_access() {
-    let rich = user(&json!({"acls": acls()}));
-    let step = plan(&rich, &Observed::default(), Some(PASSWORD));
+fn acls_wait_for_broker_authorizer() {
+    let with_acls = user(&json!({"acls": acls()}));
+    let step = plan(&with_acls, &Observed::default(), Some(PASSWORD));
     assert!(matches!(step, Step::Wait { reason: "WaitingForCluster", .. }), "{step:?}");
     let change = changed(plan(&user(&json!({})), &Observed::default(), Some(PASSWORD)));
     assert!(change.password.is_some());
 }
 
 #[test]
-fn controllers_that_do_not_control_access_yet_are_waited_for() {
+fn waits_for_controller_authorizer() {
     let reason = |code: ErrorCode| match refused(&Refusal { code, message: String::new() }) {
         Step::Wait { reason, .. } => reason.to_owned(),
         Step::Stall { reason, .. } => reason,
@@ -238,16 +238,16 @@ fn controllers_that_do_not_control_access_yet_are_waited_for() {
 #[test]
 fn another_mechanism_replaces_the_credential() {
     let user = adopted(&json!({"authentication": {"type": "scram-sha-256"}}));
-    let change = changed(plan(&user, &reached(&user), Some(PASSWORD)));
+    let change = changed(plan(&user, &converged(&user), Some(PASSWORD)));
     assert_eq!(change.password, Some(ScramMechanism::Sha256));
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
 }
 
 #[test]
-fn a_password_that_was_replaced_stays_until_its_time_is_over() {
+fn previous_password_stays_until_overlap_ends() {
     let user = adopted(&json!({}));
     let new = Expected { iterations: 4500, is_swapped: true, last: Some(5000), ..PASSWORD };
-    let mut observed = reached(&user);
+    let mut observed = converged(&user);
     let change = changed(plan(&user, &observed, Some(new)));
     assert_eq!(change, Change { password: Some(ScramMechanism::Sha256), ..Change::default() });
     observed.credentials.get_mut("app").unwrap().insert(ScramMechanism::Sha256, 4500);
@@ -255,7 +255,7 @@ fn a_password_that_was_replaced_stays_until_its_time_is_over() {
     let alone = Some(Expected { last: None, ..new });
     let change = changed(plan(&user, &observed, alone));
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
-    // Somebody else has set another one in its place.
+    // The previous password was replaced externally.
     observed.credentials.get_mut("app").unwrap().insert(ScramMechanism::Sha512, 4096);
     let change = changed(plan(&user, &observed, Some(new)));
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
@@ -263,9 +263,9 @@ fn a_password_that_was_replaced_stays_until_its_time_is_over() {
 
 #[test]
 fn many_users_make_one_request_of_each_kind() {
-    let rich = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
-    let given = plan(&rich, &empty(), Some(PASSWORD));
-    let taken = plan(&leaving(&[FINALIZER]), &reached(&rich), None);
+    let with_acls = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
+    let given = plan(&with_acls, &empty(), Some(PASSWORD));
+    let taken = plan(&leaving(&[FINALIZER]), &converged(&with_acls), None);
     let steps = [("a", given.clone()), ("b", given), ("c", taken), ("d", Step::Nothing)];
     let steps = BTreeMap::from(steps.map(|(name, step)| (name.to_owned(), step)));
     let requests = gather(&steps);

@@ -1,4 +1,4 @@
-//! Brings Kafka in line with the users of one pass.
+//! Converges Kafka to the specs of a batch of users.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,8 +26,8 @@ use crate::failure::Failure;
 use crate::k8s::patch;
 use crate::managed::Member;
 use crate::tenant::Rulings;
-use crate::user::ownership::{self, Thing};
-use crate::user::password_update::{hand_over, lessons};
+use crate::user::ownership::{self, Entity};
+use crate::user::password_update::{hand_over, password_updates};
 use crate::user::{FINALIZER, client_config, groups, tenancy};
 
 /// By name in Kafka.
@@ -40,25 +40,27 @@ impl UserReconciler {
     pub(super) async fn converge(
         &mut self,
         users: &[User],
-        rulings: &Rulings,
+        admissions: &Rulings,
         loaded: kube::Result<()>,
         full: bool,
     ) -> Result<Vec<Report>, Failure> {
         let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
         for user in users {
-            let is_owned = self.apart(user, rulings).is_none();
+            let is_owned = self.excluded(user, admissions).is_none();
             let is_managed =
                 user.owner.is_none() && user.is_adopted && self.had_access(&user.resource);
             watched.extend((is_owned || is_managed).then_some(user));
             managed.extend(is_managed.then_some(user));
-            granted.extend((is_owned && tenancy::refusal(user, rulings).is_none()).then_some(user));
+            granted.extend(
+                (is_owned && tenancy::rejection(user, admissions).is_none()).then_some(user),
+            );
         }
         let cluster = self.context.cluster(&self.key).ok_or(Failure::Early)?;
         let trust = self.context.trust(&self.key)?;
         let site = Site { cluster: &cluster, trust: &trust };
         let observed = observe(&self.admin, &watched).await?;
         let prepared = match loaded {
-            Ok(()) => self.prepare(&granted, (&observed, rulings), site, full).await,
+            Ok(()) => self.prepare(&granted, (&observed, admissions), site, full).await,
             Err(error) => Err(Failure::Kube(error)),
         };
         match &prepared {
@@ -66,7 +68,7 @@ impl UserReconciler {
             Err(Failure::Kube(_)) => {}
             Err(_) => managed.clear(),
         }
-        let restricted = self.restrict(&managed, &observed, rulings).await?;
+        let restricted = self.restrict(&managed, &observed, admissions).await?;
         let (mut steps, known, credentials) = prepared?;
         self.report_drift(&granted, &steps).await;
         self.change(&granted, &mut steps, credentials).await?;
@@ -79,40 +81,46 @@ impl UserReconciler {
                 _ => {}
             }
         }
-        let reports = self.reports(users, (&steps, &restricted), (&observed, rulings), &cluster);
+        let reports = self.reports(users, (&steps, &restricted), (&observed, admissions), &cluster);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
     }
 
     /// The health of a user that its resource may not change, such as one that another owns.
-    fn apart(&self, user: &User, rulings: &Rulings) -> Option<Health> {
+    fn excluded(&self, user: &User, admissions: &Rulings) -> Option<Health> {
         let uid = user.resource.uid().unwrap_or_default();
-        let unknown = rulings.unknown(&uid).filter(|_| !user.is_leaving);
-        let stranger = || tenancy::stranger(user, self.had_access(&user.resource), rulings);
-        unknown.or_else(stranger).or_else(|| user.owner.as_ref().map(|owner| taken(user, owner)))
+        let unknown = admissions.unknown(&uid).filter(|_| !user.is_leaving);
+        let never_admitted =
+            || tenancy::never_admitted(user, self.had_access(&user.resource), admissions);
+        unknown
+            .or_else(never_admitted)
+            .or_else(|| user.owner.as_ref().map(|owner| taken(user, owner)))
     }
 
-    /// Plans the steps, and writes all that Kubernetes must have before Kafka changes. Returns the
-    /// steps, what to remember of Secrets, and the new credentials.
+    /// Plans the steps and makes the Kubernetes writes that must precede changes in Kafka. Returns
+    /// the steps, the Secret cache entries and the new credentials.
     async fn prepare(
         &mut self,
         users: &[&User],
-        (observed, rulings): (&Observed, &Rulings),
+        (observed, admissions): (&Observed, &Rulings),
         site: Site<'_>,
         full: bool,
     ) -> Result<(Steps, BTreeMap<String, Known>, Credentials), Failure> {
         let client = &self.context.client;
-        let prepared = self.secrets.prepare((client, site), &firsts(users), observed, full).await?;
+        let prepared = self
+            .secrets
+            .prepare((client, site), &first_per_resource(users), observed, full)
+            .await?;
         let mut steps = self.plan(users, observed, &prepared, site.cluster);
         for user in users {
             let had_access = self.had_access(&user.resource);
-            if let Some(step) = tenancy::usurped(user, had_access, observed, rulings) {
+            if let Some(step) = tenancy::prevent_takeover(user, had_access, observed, admissions) {
                 steps.insert(user.name.clone(), step);
             }
         }
-        let credentials = compute(lessons(&prepared, &steps));
+        let credentials = compute(password_updates(&prepared, &steps));
         self.adopt(users, &mut steps).await?;
-        self.note(users, observed, &mut steps).await?;
+        self.record_in_status(users, observed, &mut steps).await?;
         for user in users {
             if !user.is_leaving && gives(steps.get(&user.name)) {
                 self.record(&user.resource);
@@ -133,7 +141,7 @@ impl UserReconciler {
         &self,
         users: &[&User],
         observed: &Observed,
-        rulings: &Rulings,
+        admissions: &Rulings,
     ) -> Result<BTreeSet<String>, Failure> {
         let mut reads = Vec::new();
         for user in self.sample_passwords(users, observed) {
@@ -146,15 +154,15 @@ impl UserReconciler {
         for user in users {
             let valid = valid.get(&user.name).and_then(Option::as_deref);
             let change = restriction(user, observed, valid);
-            let change = tenancy::confine(change, user, observed, rulings);
+            let change = tenancy::confine(change, user, observed, admissions);
             steps.insert(user.name.clone(), Step::Change(change));
         }
-        let refusals = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
-        Ok(steps.into_keys().filter(|name| !refusals.contains_key(name)).collect())
+        let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
+        Ok(steps.into_keys().filter(|name| !rejections.contains_key(name)).collect())
     }
 
-    /// The blocked users whose passwords are compared with their Secrets in this pass. A password
-    /// is the operator's to revoke only once it has written the Secret.
+    /// Samples blocked users whose passwords are compared with their Secrets. The operator revokes
+    /// a password only after it has written the Secret.
     fn sample_passwords<'a>(&self, users: &[&'a User], observed: &Observed) -> Vec<&'a User> {
         let mut sample = users.to_vec();
         sample.retain(|user| {
@@ -171,7 +179,7 @@ impl UserReconciler {
         &self,
         users: &[User],
         (steps, restricted): (&Steps, &BTreeSet<String>),
-        (observed, rulings): (&Observed, &Rulings),
+        (observed, admissions): (&Observed, &Rulings),
         cluster: &KafkaCluster,
     ) -> Vec<Report> {
         let now = Timestamp::now();
@@ -179,14 +187,15 @@ impl UserReconciler {
         let open = listeners.find(|listener| listener.authentication.is_none());
         let open = open.map(|listener| listener.name.as_str());
         let report = |user: &User| {
-            let refusal = tenancy::refusal(user, rulings);
+            let rejection = tenancy::rejection(user, admissions);
             // A status that is not `Stalled` would exempt a rejected spec from the limits.
-            let apart = self.apart(user, rulings);
-            if let Some(health) = apart.filter(|it| it.stalled.is_some() || refusal.is_none()) {
-                let keeps_status = rulings.leaves(&*user.resource, user.is_known);
-                return (!keeps_status).then(|| Report::apart(user, &health, now));
+            let excluded = self.excluded(user, admissions);
+            if let Some(health) = excluded.filter(|it| it.stalled.is_some() || rejection.is_none())
+            {
+                let keeps_status = admissions.leaves(&*user.resource, user.is_known);
+                return (!keeps_status).then(|| Report::excluded(user, &health, now));
             }
-            let step = refusal.or_else(|| steps.get(&user.name).cloned());
+            let step = rejection.or_else(|| steps.get(&user.name).cloned());
             let mut step = step.unwrap_or(Step::Nothing);
             // The status has to name a removed ServiceAccount until its ACLs can be deleted.
             if step == Step::Release && observed.acls.is_none() && !is_deleted(&user.resource) {
@@ -200,7 +209,7 @@ impl UserReconciler {
             let facts = (open, self.secrets.expires(user));
             let mut report = Report::after(user, &step, observed, facts, now);
             if restricted.contains(&user.name) {
-                report.give_back_groups();
+                report.release_groups();
             }
             Some(report)
         };
@@ -238,7 +247,7 @@ impl UserReconciler {
     async fn adopt(&self, users: &[&User], steps: &mut BTreeMap<String, Step>) -> kube::Result<()> {
         let adopts = |user: &&User| gives(steps.get(&user.name)) && !has_finalizer(&user.resource);
         let due: Vec<&User> = users.iter().copied().filter(adopts).collect();
-        let writes = firsts(&due).into_iter().map(|user| {
+        let writes = first_per_resource(&due).into_iter().map(|user| {
             let resource = Arc::clone(&user.resource);
             let api = self.context.api_of(&resource);
             async move {
@@ -254,10 +263,10 @@ impl UserReconciler {
                 // The resource is gone.
                 Ok(false) => Step::Release,
                 Err(error) => {
-                    let words = patch::lasting(error)?;
+                    let cause = patch::lasting(error)?;
                     let message = format!(
-                        "Kubernetes rejects the finalizer, without which the user would outlive \
-                         the resource: {words}. Allow it"
+                        "the API server rejected the finalizer, without which the user would \
+                         outlive the resource: {cause}. Allow the finalizer"
                     );
                     Step::stall("FinalizerRefused", message)
                 }
@@ -270,13 +279,13 @@ impl UserReconciler {
 
     /// Records ServiceAccounts and groups in the status before they get anything. A later spec may
     /// omit them, and they must still be revoked.
-    async fn note(
+    async fn record_in_status(
         &mut self,
         users: &[&User],
         observed: &Observed,
         steps: &mut BTreeMap<String, Step>,
     ) -> kube::Result<()> {
-        let mut all: BTreeMap<String, (Arc<KafkaUser>, BTreeSet<Thing>)> = BTreeMap::new();
+        let mut all: BTreeMap<String, (Arc<KafkaUser>, BTreeSet<Entity>)> = BTreeMap::new();
         let stays = |user: &&&User| user.resource.metadata.deletion_timestamp.is_none();
         for user in users.iter().filter(stays) {
             let gives = !user.is_leaving && gives(steps.get(&user.name));
@@ -284,15 +293,15 @@ impl UserReconciler {
             let (_, has) =
                 all.entry(uid).or_insert_with(|| (Arc::clone(&user.resource), BTreeSet::new()));
             if gives || user.is_adopted {
-                has.insert(Thing::User(user.name.clone()));
+                has.insert(Entity::User(user.name.clone()));
             }
             if gives {
                 let ids = groups::held(&user.groups, &observed.groups);
-                has.extend(ids.map(|id| Thing::Group(id.clone())));
+                has.extend(ids.map(|id| Entity::Group(id.clone())));
             }
         }
         let writes = all.into_iter().filter_map(|(uid, (resource, has))| {
-            let status = ownership::ahead(&resource, self.said(&resource), &has)?;
+            let status = ownership::ahead(&resource, self.last_status(&resource), &has)?;
             let api = self.context.api_of(&resource);
             Some(async move {
                 let written = patch::status(&api, &*resource, &status).await;
@@ -310,8 +319,8 @@ impl UserReconciler {
                 Err(error) => error,
             };
             // A rejected status blocks only its own resource.
-            let words = patch::lasting(error)?;
-            let message = format!("Kubernetes rejects the status of the resource: {words}");
+            let cause = patch::lasting(error)?;
+            let message = format!("the API server rejected the status update: {cause}");
             let wait = Step::Wait { reason: TRYING_AGAIN, message };
             let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
             let own = own.filter(|user| !user.is_leaving);
@@ -320,7 +329,7 @@ impl UserReconciler {
         Ok(())
     }
 
-    /// Sends the requests, and notes what each user still needs after them.
+    /// Sends the requests and updates each user's remaining step.
     async fn change(
         &self,
         users: &[&User],
@@ -331,15 +340,15 @@ impl UserReconciler {
         if requests == Requests::default() {
             return Ok(());
         }
-        let refusals = apply(&self.admin, requests, credentials).await?;
+        let rejections = apply(&self.admin, requests, credentials).await?;
         for user in users {
             let Some(step) = steps.get_mut(&user.name) else { continue };
             if !matches!(step, Step::Change(_)) {
                 continue;
             }
             // Accepted changes count as applied. The next full reconciliation verifies them.
-            *step = match refusals.get(&user.name) {
-                Some(refusal) => plan::refused(refusal),
+            *step = match rejections.get(&user.name) {
+                Some(rejection) => plan::refused(rejection),
                 None if user.is_leaving => Step::Release,
                 None => Step::Nothing,
             };
@@ -351,32 +360,34 @@ impl UserReconciler {
     async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
         let drifted = users.iter().filter(|user| {
             let Some(Step::Change(change)) = steps.get(&user.name) else { return false };
-            // A new password comes from its Secret, and ends the old one, at once or by a rotation.
+            // Password changes from `passwordFrom` or a rotation are not drift.
             let authentication = &user.resource.spec.authentication;
             let rotates =
                 authentication.rotation.is_some() || authentication.password_from.is_some();
             let dropped = if rotates { change.dropped.clone() } else { BTreeSet::new() };
             let own = Change { password: change.password, dropped, ..Change::default() };
-            self.stood(user) && *change != own
+            self.was_in_sync(user) && *change != own
         });
-        let news = drifted.map(|user| {
+        let events = drifted.map(|user| {
             let (reason, note) =
-                ("DriftReverted", "the user was changed in Kafka: set back to the spec");
+                ("DriftReverted", "the user was changed in Kafka; reverted to the spec");
             tracing::info!(user = user.name, reason, "{note}");
             self.context.metrics.drift_reverted.inc();
             self.context.events.publish(&*user.resource, EventType::Normal, reason, note)
         });
-        futures::stream::iter(news.collect::<Vec<_>>()).for_each_concurrent(WRITES, |it| it).await;
+        futures::stream::iter(events.collect::<Vec<_>>())
+            .for_each_concurrent(WRITES, |it| it)
+            .await;
     }
 }
 
-/// Whether a user does not get its whole spec in this pass.
+/// Whether the user's spec cannot be fully applied in this reconciliation.
 fn is_blocked(step: Option<&Step>) -> bool {
     !gives(step) && step != Some(&Step::Release)
 }
 
 /// The first user of each resource that is not being removed.
-fn firsts<'a>(users: &[&'a User]) -> Vec<&'a User> {
+fn first_per_resource<'a>(users: &[&'a User]) -> Vec<&'a User> {
     let mut seen = BTreeSet::new();
     let stay = users.iter().copied().filter(|user| !user.is_leaving);
     stay.filter(|user| seen.insert(user.resource.uid())).collect()

@@ -20,25 +20,25 @@ use crate::failure::Failure;
 use crate::k8s::api_server::may_pass;
 use crate::managed::Member;
 use crate::tenant::{Rulings, Warning, warn};
-use crate::user::ownership::{self, Rival};
+use crate::user::ownership::{self, Claimant};
 
-/// Most resources whose deletion one reconciliation confirms.
+/// Maximum number of deletions confirmed per reconciliation.
 const CONFIRMED_MAX: usize = 100;
 /// Reason of conditions and Events if a deleted user may keep its access.
 const NOT_RECORDED: &str = "RevocationNotRecorded";
 
 impl UserReconciler {
-    /// Whether the operator has given a resource anything that it has not revoked. The finalizer
-    /// does not prove that: whoever may edit the resource can add or remove it.
+    /// Whether the resource has access that was not revoked yet. The finalizer is no proof, because
+    /// anyone who may edit the resource can add or remove it.
     pub(super) fn had_access(&self, resource: &KafkaUser) -> bool {
         let is_released = is_deleted(resource) && !has_finalizer(resource);
         resource.metadata.uid.as_ref().is_some_and(|uid| self.ledger.get(uid).is_some())
             || (self.has_secret(resource) && !is_released)
     }
 
-    /// Whether the status says that the operator has written the Secret of a resource.
+    /// Whether the status shows that the operator has written the resource's Secret.
     pub(super) fn has_secret(&self, resource: &KafkaUser) -> bool {
-        self.said(resource).is_some_and(|said| said.secret_name.is_some())
+        self.last_status(resource).is_some_and(|last_status| last_status.secret_name.is_some())
     }
 
     /// Whether a resource manages its user. After a restore from a backup, the finalizer is the
@@ -47,11 +47,11 @@ impl UserReconciler {
         has_finalizer(resource) || self.had_access(resource)
     }
 
-    /// Enters what a resource holds in the ledger.
+    /// Records a resource's users and groups in the ledger.
     pub(super) fn record(&mut self, resource: &KafkaUser) {
         let uid = resource.uid().unwrap_or_default();
         let id = self.cluster_id().or_else(|| self.ledger.get(&uid)?.cluster_id.clone());
-        let claims = ownership::claims(resource, self.said(resource), true);
+        let claims = ownership::claims(resource, self.last_status(resource), true);
         self.ledger.put(&uid, Entry::new(resource, claims, id));
     }
 
@@ -59,7 +59,7 @@ impl UserReconciler {
     pub(super) fn record_all(&mut self, resources: &[Arc<KafkaUser>]) {
         let cluster_lives = self.context.cluster_lives(&self.key);
         for resource in resources {
-            // A deleted one may just have been revoked, with the watch still behind.
+            // A deleted resource may already be revoked while the watch cache lags.
             if self.had_access(resource) && !(cluster_lives && is_deleted(resource)) {
                 self.record(resource);
             }
@@ -73,12 +73,12 @@ impl UserReconciler {
     }
 
     /// Placeholders for the resources that no longer exist and still have access.
-    pub(super) async fn find_gone(&mut self, taken: &[Arc<KafkaUser>]) -> Vec<Rival> {
+    pub(super) async fn find_gone(&mut self, batch: &[Arc<KafkaUser>]) -> Vec<Claimant> {
         self.gone.clear();
         if !self.context.cluster_serves(&self.key) {
             return Vec::new();
         }
-        let missing = self.missing(taken);
+        let missing = self.missing(batch);
         self.unconfirmed.retain(|uid, at| missing.contains(uid) && at.elapsed() < REJECTED_RETRY);
         self.confirm_deletions(&missing).await;
         let mut gone = Vec::new();
@@ -87,7 +87,7 @@ impl UserReconciler {
             if self.is_of_another_cluster(entry) || entry.users.is_empty() {
                 self.ledger.remove(&uid);
             } else {
-                gone.extend(entry.rival(&uid, &self.key));
+                gone.extend(entry.claimant(&uid, &self.key));
                 self.gone.insert(uid);
             }
         }
@@ -95,16 +95,16 @@ impl UserReconciler {
     }
 
     /// Uids of the entries whose resources the watch does not have.
-    fn missing(&self, taken: &[Arc<KafkaUser>]) -> BTreeSet<String> {
+    fn missing(&self, batch: &[Arc<KafkaUser>]) -> BTreeSet<String> {
         let all = self.context.members_of(&self.key);
         let present: BTreeSet<&String> =
-            all.iter().chain(taken).filter_map(|it| it.metadata.uid.as_ref()).collect();
+            all.iter().chain(batch).filter_map(|it| it.metadata.uid.as_ref()).collect();
         let uids = self.ledger.entries().map(|(uid, _)| uid);
         uids.filter(|uid| !present.contains(uid)).cloned().collect()
     }
 
-    /// Asks the API server whether resources are deleted. The watch cannot tell: it may not have
-    /// listed their namespace yet, or no longer cover it.
+    /// Confirms deletions with the API server. The watch cache is not enough: it may not have
+    /// listed the namespace yet, or may no longer cover it.
     async fn confirm_deletions(&mut self, missing: &BTreeSet<String>) {
         let mut reads = Vec::new();
         for uid in missing {
@@ -137,7 +137,7 @@ impl UserReconciler {
     /// with the finalizer, and names all that the entry has. Its clients must keep working.
     fn is_restored(&self, uid: &str, found: &KafkaUser) -> bool {
         let Some(old) = self.ledger.get(uid) else { return false };
-        let new = Entry::new(found, ownership::claims(found, self.said(found), true), None);
+        let new = Entry::new(found, ownership::claims(found, self.last_status(found), true), None);
         found.metadata.uid.as_deref() != Some(uid)
             && found.key() == self.key
             && has_finalizer(found)
@@ -188,10 +188,10 @@ impl UserReconciler {
 
     /// Reports on users while there is no KafkaCluster. A deleted resource is released once the
     /// ledger has it, because the volumes of the cluster may still have its user.
-    pub(super) async fn settle_without_cluster(
+    pub(super) async fn report_without_cluster(
         &mut self,
         users: &[User],
-        rulings: &Rulings,
+        admissions: &Rulings,
     ) -> Result<(), Failure> {
         self.ledger.save().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
@@ -210,7 +210,7 @@ impl UserReconciler {
             let (resource, uid) = (&*user.resource, user.resource.uid().unwrap_or_default());
             let is_lost = self.had_access(resource) && !self.ledger.is_stored(&uid);
             let blocked = blocked.as_ref().filter(|_| is_lost && is_deleted(resource));
-            let report = Report::unasked(user, rulings, blocked.unwrap_or(&waiting), now);
+            let report = Report::unasked(user, admissions, blocked.unwrap_or(&waiting), now);
             let release = user.is_leaving && blocked.is_none();
             reports.extend(report.map(|report| Report { release, ..report }));
         }
@@ -221,7 +221,7 @@ impl UserReconciler {
                 self.publish_deferral(resource).await;
             }
         }
-        self.settle(reports).await
+        self.write_reports(reports).await
     }
 
     async fn publish_deferral(&self, resource: &KafkaUser) {

@@ -1,4 +1,4 @@
-//! How resources stand after a pass.
+//! The results of reconciling users.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,26 +13,26 @@ use super::super::step::{Step, TRYING_AGAIN};
 use super::super::validate::User;
 use crate::condition::{self, Health};
 use crate::tenant::Rulings;
-use crate::user::ownership::{Owner, Thing};
+use crate::user::ownership::{Entity, Owner};
 
-/// How a user stands after a pass, or a resource with all of its users.
+/// The result for one user, or merged for all users of a resource.
 pub(super) struct Report {
     pub user: User,
-    /// Whether the resource may go.
+    /// Whether to remove the finalizer so that deletion can complete.
     pub release: bool,
-    /// What it does not have any more.
-    pub given_back: BTreeSet<Thing>,
-    /// What to say.
+    /// Entities that the resource no longer holds.
+    pub released: BTreeSet<Entity>,
+    /// The status to write.
     pub status: KafkaUserStatus,
 }
 
 impl Report {
-    /// A user that goes on.
+    /// A report that releases nothing.
     pub(super) fn new(user: &User, status: KafkaUserStatus) -> Self {
-        Self { user: user.clone(), release: false, given_back: BTreeSet::new(), status }
+        Self { user: user.clone(), release: false, released: BTreeSet::new(), status }
     }
 
-    /// How a user stands that still needs `step`. `facts` are those of [`status::status`].
+    /// The report for a user whose remaining work is `step`. See [`status::status`] for `facts`.
     pub(super) fn after(
         user: &User,
         step: &Step,
@@ -47,45 +47,45 @@ impl Report {
             status.conditions = status::status(user, &obstacle, facts, now).conditions;
         }
         let release = *step == Step::Release;
-        let given_back = release.then(|| Thing::User(user.name.clone())).into_iter().collect();
-        let mut report = Self { release, given_back, ..Self::new(user, status) };
+        let released = release.then(|| Entity::User(user.name.clone())).into_iter().collect();
+        let mut report = Self { release, released, ..Self::new(user, status) };
         if matches!(step, Step::Nothing | Step::Release) {
-            report.give_back_groups();
+            report.release_groups();
         }
         report
     }
 
-    /// Notes that the groups which the user is not to have are reset.
-    pub(super) fn give_back_groups(&mut self) {
+    /// Marks the groups that were reset as released.
+    pub(super) fn release_groups(&mut self) {
         let groups = self.user.groups.iter().filter(|(_, group)| group.configs.is_none());
-        self.given_back.extend(groups.map(|(id, _)| Thing::Group(id.clone())));
+        self.released.extend(groups.map(|(id, _)| Entity::Group(id.clone())));
     }
 
-    /// How a user stands that its resource does not look after.
-    pub(super) fn apart(user: &User, health: &Health, now: Timestamp) -> Self {
+    /// The report for a user that its resource does not manage.
+    pub(super) fn excluded(user: &User, health: &Health, now: Timestamp) -> Self {
         let status = status::with_health(user, health, now);
         let is_lost = user.is_leaving && user.owner.is_some();
-        let given_back = is_lost.then(|| Thing::User(user.name.clone())).into_iter().collect();
-        Self { release: user.is_leaving, given_back, ..Self::new(user, status) }
+        let released = is_lost.then(|| Entity::User(user.name.clone())).into_iter().collect();
+        Self { release: user.is_leaving, released, ..Self::new(user, status) }
     }
 
-    /// How a user stands when Kafka is not asked about it, if there is anything to say.
+    /// The report without querying Kafka. `None` keeps the current status.
     pub(super) fn unasked(
         user: &User,
-        rulings: &Rulings,
+        admissions: &Rulings,
         health: &Health,
         now: Timestamp,
     ) -> Option<Self> {
-        let health = rulings.unasked(&*user.resource, user.is_known, health)?;
+        let health = admissions.unasked(&*user.resource, user.is_known, health)?;
         Some(Self::new(user, status::with_health(user, &health, now)))
     }
 
-    /// Whether Kafka refused a step that it may take later.
-    pub(super) fn is_refused(&self) -> bool {
+    /// Whether Kafka rejected a step with a transient error.
+    pub(super) fn is_retrying(&self) -> bool {
         self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
     }
 
-    /// One report for each resource: it stands as the worst of its users.
+    /// Merges reports by resource. The least healthy user determines the status.
     pub(super) fn by_resource(reports: impl IntoIterator<Item = Self>) -> Vec<Self> {
         let mut all: BTreeMap<String, Vec<Self>> = BTreeMap::new();
         for report in reports {
@@ -95,14 +95,14 @@ impl Report {
     }
 
     fn merged(reports: Vec<Self>) -> Option<Self> {
-        let given_back = reports.iter().flat_map(|report| report.given_back.clone()).collect();
+        let released = reports.iter().flat_map(|report| report.released.clone()).collect();
         let secret_name = reports.iter().find_map(|report| report.status.secret_name.clone());
-        // A resource that stays has no more to say of a user that it has given back.
+        // Released users do not affect the status of a live resource.
         let relevant =
             reports.into_iter().filter(|it| !it.release || is_leaving(&it.user.resource));
         let worst = relevant.max_by_key(|report| (!report.release, report.severity()))?;
         let status = KafkaUserStatus { secret_name, ..worst.status };
-        Some(Self { given_back, status, ..worst })
+        Some(Self { released, status, ..worst })
     }
 
     fn severity(&self) -> usize {
@@ -115,27 +115,27 @@ fn is_leaving(resource: &KafkaUser) -> bool {
     resource.metadata.deletion_timestamp.is_some()
 }
 
-/// How a resource stands whose user another one looks after.
+/// The health of a resource whose user is managed by another resource.
 pub(super) fn taken(user: &User, owner: &Owner) -> Health {
-    let (name, Owner { name: owner, gives_back }) = (&user.name, owner);
-    if *gives_back {
-        let message = format!("KafkaUser {owner} gives back user {name}");
+    let (name, Owner { name: owner, is_releasing }) = (&user.name, owner);
+    if *is_releasing {
+        let message = format!("waiting for KafkaUser {owner} to release user {name}");
         return Health::reconciling("Changing", message);
     }
     let listed = &user.resource.spec.authentication.service_accounts;
-    let way_out = if listed.is_empty() {
-        "delete this resource, or set another userName in a new one"
+    let advice = if listed.is_empty() {
+        "delete this resource, or recreate it with a different userName"
     } else {
-        "remove it from authentication.serviceAccounts here or there"
+        "remove it from authentication.serviceAccounts in one of the two resources"
     };
     let message = format!(
-        "user {name} belongs to KafkaUser {owner}, which had it first or is beside the \
-         KafkaCluster: {way_out}"
+        "user {name} belongs to KafkaUser {owner}, which claimed it first or is in the \
+         KafkaCluster's namespace: {advice}"
     );
     Health::stalled("UserTaken", message)
 }
 
-/// Whether two statuses say the same; when they began to is left aside.
+/// Whether two statuses are equal, ignoring transition times.
 pub(super) fn same(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
     let timeless = |status: &KafkaUserStatus| {
         let conditions = condition::timeless(&status.conditions);

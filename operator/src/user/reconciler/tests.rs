@@ -29,11 +29,11 @@ use crate::event::Events;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
 
-/// What was asked of Kubernetes and of Kafka, in order, with the bodies of writes.
+/// Requests to Kubernetes and Kafka in order, with the bodies of writes.
 type Log = Arc<Mutex<Vec<(String, Value)>>>;
 
-/// An API server that has the Secrets that were written. It takes every write but the status of the
-/// KafkaUser `refused`.
+/// A fake API server that stores Secrets. It accepts every write except the status of the KafkaUser
+/// `rejected`.
 async fn api_server(log: Log) -> Client {
     let query = warp::query::raw().or(warp::any().map(String::new)).unify();
     let request = warp::method().and(warp::path::full()).and(query).and(warp::body::bytes());
@@ -41,9 +41,9 @@ async fn api_server(log: Log) -> Client {
         move |method: Method, path: warp::path::FullPath, query: String, body: Bytes| {
             let mut name = path.as_str().rsplit("/namespaces/kafka/").next().unwrap().to_owned();
             let is_secret = name.starts_with("secrets/");
-            let is_refused = name == "kafkausers/refused/status";
+            let is_rejected = name == "kafkausers/rejected/status";
             let mut log = log.lock().unwrap();
-            let known = log.iter().rfind(|(asked, _)| is_secret && *asked == name);
+            let known = log.iter().rfind(|(call, _)| is_secret && *call == name);
             let mut reply = known.map(|(_, secret)| secret.clone());
             if method == Method::PATCH {
                 let body: Value = serde_json::from_slice(&body).unwrap();
@@ -58,7 +58,7 @@ async fn api_server(log: Log) -> Client {
                 json!({"status": "Failure", "code": code, "reason": reason})
             };
             let (code, reply) = match reply {
-                Some(_) if is_refused => (StatusCode::FORBIDDEN, failure(403, "Forbidden")),
+                Some(_) if is_rejected => (StatusCode::FORBIDDEN, failure(403, "Forbidden")),
                 Some(reply) => (StatusCode::OK, reply),
                 None => (StatusCode::NOT_FOUND, failure(404, "NotFound")),
             };
@@ -71,7 +71,7 @@ async fn api_server(log: Log) -> Client {
     Client::try_from(Config::new(address.parse().unwrap())).unwrap()
 }
 
-/// A broker without users, which takes every change.
+/// A fake broker without users that accepts every change.
 async fn broker(log: Log) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -91,11 +91,11 @@ async fn serve(mut stream: TcpStream, log: Log) -> std::io::Result<()> {
         let mut body = Decoder::new(Bytes::from(body));
         let header = RequestHeader::decode(&mut body).unwrap();
         log.lock().unwrap().push((format!("{:?}", header.api_key), Value::Null));
-        stream.write_all(&answer(&header, &mut body)).await?;
+        stream.write_all(&respond(&header, &mut body)).await?;
     }
 }
 
-fn answer(header: &RequestHeader, body: &mut Decoder) -> Bytes {
+fn respond(header: &RequestHeader, body: &mut Decoder) -> Bytes {
     let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
     let user = "app".to_owned();
     let frame = match key {
@@ -154,14 +154,14 @@ fn answer(header: &RequestHeader, body: &mut Decoder) -> Bytes {
     frame.unwrap().bytes
 }
 
-/// The worker of a cluster that asks its clients for passwords, with one user.
+/// A reconciler for a SCRAM cluster with one user.
 async fn worker(log: &Log) -> UserReconciler {
     let acls = json!([{"topics": ["orders-*"], "operations": ["Read"]}]);
     let user = resource(&json!({}), &json!({"acls": acls}));
     worker_of(log, broker(Arc::clone(log)).await, vec![user]).await
 }
 
-/// The same with these users and with a broker at this address.
+/// A reconciler with the given broker address and users.
 async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> UserReconciler {
     let client = api_server(Arc::clone(log)).await;
     let mut cluster = crate::cluster::fixtures::resource();
@@ -196,14 +196,14 @@ async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Us
 }
 
 #[tokio::test]
-async fn a_user_is_ready_when_its_clients_have_what_they_need() {
+async fn user_is_ready_after_secret_and_acls_exist() {
     let log = Log::default();
     let mut worker = worker(&log).await;
     let users = worker.next_batch(&mut BTreeSet::new(), true);
     worker.reconcile(&users, true).await.unwrap();
     let log = log.lock().unwrap();
-    let at = |name: &str| log.iter().position(|(asked, _)| asked == name).expect(name);
-    // Whoever dies half-way leaves nothing that nobody takes back, and no password that nobody has.
+    let at = |name: &str| log.iter().position(|(call, _)| call == name).expect(name);
+    // This order ensures that a crash leaves no orphaned access and no unpublished password.
     assert!(at("kafkausers/app") < at("secrets/app"));
     assert!(at("secrets/app") < at("AlterUserScramCredentials"));
     assert!(at("CreateAcls") < at("kafkausers/app/status"));
@@ -216,7 +216,7 @@ async fn a_user_is_ready_when_its_clients_have_what_they_need() {
 }
 
 #[tokio::test]
-async fn kafka_knows_a_new_password_before_clients_do() {
+async fn sets_rotated_password_in_kafka_before_secret() {
     let requested = json!({"rotation": {"request": 1}});
     let chosen = json!({"passwordFrom": {"name": "mine"}, "rotation": {"overlapHours": 2}});
     for authentication in [requested, chosen] {
@@ -226,17 +226,17 @@ async fn kafka_knows_a_new_password_before_clients_do() {
         worker.reconcile(&users, true).await.unwrap();
         let mine = json!({"metadata": {"name": "mine"}, "data": {"password": "bWluZQ=="}});
         log.lock().unwrap().push(("secrets/mine".to_owned(), mine));
-        let begun = log.lock().unwrap().len();
+        let start = log.lock().unwrap().len();
         let spec = json!({"authentication": authentication});
         worker.reconcile(&[resource(&json!({}), &spec)], true).await.unwrap();
         let log = log.lock().unwrap();
         let is_password =
-            |asked: &str| asked.starts_with("secrets/") || asked == "AlterUserScramCredentials";
-        let asked = log[begun..].iter().map(|(asked, _)| asked.as_str());
-        let asked: Vec<&str> = asked.filter(|asked| is_password(asked)).collect();
-        // Kafka learns nothing for a Secret that Kubernetes would refuse.
-        assert_eq!(asked, ["secrets/app (dry run)", "AlterUserScramCredentials", "secrets/app"]);
-        let secrets = log.iter().filter(|(asked, _)| asked == "secrets/app");
+            |call: &str| call.starts_with("secrets/") || call == "AlterUserScramCredentials";
+        let call = log[start..].iter().map(|(call, _)| call.as_str());
+        let call: Vec<&str> = call.filter(|call| is_password(call)).collect();
+        // The dry run keeps Kafka unchanged if the Secret would be rejected.
+        assert_eq!(call, ["secrets/app (dry run)", "AlterUserScramCredentials", "secrets/app"]);
+        let secrets = log.iter().filter(|(call, _)| call == "secrets/app");
         let passwords: BTreeSet<&str> =
             secrets.map(|(_, secret)| secret["data"]["password"].as_str().unwrap()).collect();
         assert_eq!(passwords.len(), 2);
@@ -244,7 +244,7 @@ async fn kafka_knows_a_new_password_before_clients_do() {
 }
 
 #[tokio::test]
-async fn a_status_names_service_accounts_before_they_get_rights() {
+async fn records_service_accounts_before_creating_acls() {
     let spec = json!({
         "authentication": {"type": "service-account", "serviceAccounts": ["web", "worker"]},
         "acls": [{"topics": ["orders"], "operations": ["Read"]}],
@@ -255,12 +255,12 @@ async fn a_status_names_service_accounts_before_they_get_rights() {
     let users = worker.next_batch(&mut BTreeSet::new(), true);
     worker.reconcile(&users, true).await.unwrap();
     let log = log.lock().unwrap();
-    let at = |name: &str| log.iter().position(|(asked, _)| asked == name).expect(name);
+    let at = |name: &str| log.iter().position(|(call, _)| call == name).expect(name);
     assert!(at("kafkausers/app") < at("kafkausers/app/status"));
     assert!(at("kafkausers/app/status") < at("CreateAcls"));
     let names = json!(["web", "worker"]);
     assert_eq!(log[at("kafkausers/app/status")].1[1]["value"]["serviceAccounts"], names);
-    assert_eq!(log.iter().filter(|(asked, _)| asked == "secrets/app").count(), 1);
+    assert_eq!(log.iter().filter(|(call, _)| call == "secrets/app").count(), 1);
     let (last, status) = log.last().unwrap();
     assert_eq!(last, "kafkausers/app/status");
     assert_eq!(status[1]["value"]["conditions"][0]["status"], "True", "{status}");
@@ -268,39 +268,39 @@ async fn a_status_names_service_accounts_before_they_get_rights() {
 }
 
 #[tokio::test]
-async fn a_status_that_kubernetes_refuses_holds_up_no_other_user() {
+async fn rejected_status_blocks_no_other_user() {
     let spec = json!({
         "authentication": {"type": "service-account", "serviceAccounts": ["web"]},
         "acls": [{"topics": ["orders"], "operations": ["Read"]}],
     });
-    let refused = resource(&json!({"name": "refused", "uid": "2"}), &spec);
+    let rejected = resource(&json!({"name": "rejected", "uid": "2"}), &spec);
     let log = Log::default();
     let address = broker(Arc::clone(&log)).await;
     let other = resource(&json!({}), &json!({}));
-    let mut worker = worker_of(&log, address, vec![refused, other]).await;
+    let mut worker = worker_of(&log, address, vec![rejected, other]).await;
     let users = worker.next_batch(&mut BTreeSet::new(), true);
-    assert!(worker.reconcile(&users, true).await.is_err(), "it is tried again");
+    assert!(worker.reconcile(&users, true).await.is_err(), "must be retried");
     let log = log.lock().unwrap();
-    let is_asked = |name: &str| log.iter().any(|(asked, _)| asked == name);
-    assert!(is_asked("AlterUserScramCredentials"));
-    assert!(!is_asked("CreateAcls"), "nobody would know whose rights they are");
+    let was_called = |name: &str| log.iter().any(|(call, _)| call == name);
+    assert!(was_called("AlterUserScramCredentials"));
+    assert!(!was_called("CreateAcls"), "the ACLs would have no recorded owner");
 }
 
 #[tokio::test]
-async fn users_stay_ready_while_only_the_operator_reaches_nobody() {
+async fn users_stay_ready_during_unreachable_grace_period() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
-    // It hangs up at once.
+    // The broker closes every connection immediately.
     tokio::spawn(async move { while listener.accept().await.is_ok() {} });
     let ready = json!({"observedGeneration": 1, "conditions": [{
         "type": "Ready", "status": "True", "reason": "InSync", "message": "",
         "lastTransitionTime": "2026-11-21T12:00:00Z", "observedGeneration": 1,
     }]});
     let new = resource(&json!({"name": "new", "uid": "2"}), &json!({}));
-    let mut well = (*resource(&json!({}), &json!({}))).clone();
-    well.status = Some(serde_json::from_value(ready).unwrap());
+    let mut in_sync = (*resource(&json!({}), &json!({}))).clone();
+    in_sync.status = Some(serde_json::from_value(ready).unwrap());
     let log = Log::default();
-    let mut worker = worker_of(&log, address, vec![Arc::new(well), new]).await;
+    let mut worker = worker_of(&log, address, vec![Arc::new(in_sync), new]).await;
     let users = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&users, true).await, Err(Failure::Kafka(_))));
     let log = log.lock().unwrap();

@@ -1,4 +1,4 @@
-//! The principal that brokers derive from a certificate, for a subject as tools print it. Pure.
+//! The principal that brokers derive from a certificate, for a subject as tools print it. No I/O.
 //!
 //! Brokers write a subject as Java's `X500Principal.getName()` does (RFC 2253), and shorten one
 //! that is only a simple CN to that name. `keytool` and `openssl` print subjects differently.
@@ -42,7 +42,7 @@ const ALIASES: [(&[&str], &str, u8); 14] = [
     (&["ORGANIZATIONIDENTIFIER"], "2.5.4.97", UTF8),
 ];
 
-/// What Kafka's tools, `openssl` and `keytool` print before a subject.
+/// Prefixes that Kafka's tools, `openssl` and `keytool` print before a subject.
 const LABELS: [&str; 4] = ["User:", "subject=", "Subject:", "Owner:"];
 
 enum Value {
@@ -51,7 +51,7 @@ enum Value {
     Der(String),
 }
 
-/// Why no client can have this name, and the right spelling; `None` if a client can.
+/// An error message with the correct spelling, if no client principal can match `name`.
 #[must_use]
 pub(super) fn problem(name: &str) -> Option<String> {
     let step = match principal(name) {

@@ -43,7 +43,7 @@ async fn access_in_kafka_never_ends_up_wider_than_the_resources_grant() {
         for _ in 0..ROUNDS {
             for _ in 0..run.rng.random_range(1..6_u32) {
                 run.edit();
-                run.disturb().await;
+                run.inject_faults().await;
             }
             checked += run.recover_and_check().await;
         }
@@ -59,7 +59,7 @@ struct Run {
     is_limited: bool,
     /// The quota of each resource that was applied since the last check.
     rates: BTreeMap<Id, Option<i64>>,
-    /// What happened, for the message of a failure.
+    /// The event log, for failure messages.
     history: Vec<String>,
 }
 
@@ -110,7 +110,8 @@ impl Run {
                 format!("delete {id:?} without its finalizer")
             }
             7 => {
-                // Beside the cluster, the finalizer is how a restored resource claims its user.
+                // In the cluster's namespace, a restored resource claims its user through the
+                // finalizer.
                 let is_set = id.0 != "kafka" && self.rng.random_bool(0.5);
                 self.world.set_finalizer(id, is_set);
                 format!("finalizer of {id:?}: {is_set}")
@@ -202,7 +203,7 @@ impl Run {
     }
 
     /// Lets the operator restart, miss the change, or work on it while a server fails half-way.
-    async fn disturb(&mut self) {
+    async fn inject_faults(&mut self) {
         if self.rng.random_bool(0.25) {
             self.world.restart();
             self.history.push("restart".to_owned());
@@ -219,8 +220,9 @@ impl Run {
         let only = self.rng.random_bool(0.3).then(|| *RESOURCES.choose(&mut self.rng).unwrap());
         self.world.api.set_fault(fault);
         self.world.kafka.state().fails_after = fails_after;
-        let outcome = self.world.pass(only).await;
-        self.history.push(format!("pass {only:?}, {fault:?}, Kafka {fails_after:?}: {outcome:?}"));
+        let outcome = self.world.reconcile(only).await;
+        self.history
+            .push(format!("reconcile {only:?}, {fault:?}, Kafka {fails_after:?}: {outcome:?}"));
     }
 
     /// Ends the outages, but sometimes not that of Secrets. Returns how many users have access.
@@ -234,7 +236,7 @@ impl Run {
         self.world.kafka.state().fails_after = None;
         let mut outcome = Ok(());
         for _ in 0..3 {
-            outcome = self.world.pass(None).await;
+            outcome = self.world.reconcile(None).await;
         }
         self.history.push(format!("recover, {fault:?}: {outcome:?}"));
         self.rates.clear();

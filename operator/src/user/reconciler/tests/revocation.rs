@@ -220,17 +220,17 @@ async fn failing_requests_for_secrets_delay_no_revocation() {
     world.api.set_fault(Fault::Kind("secrets", 500));
     world.apply(HOME, &reads(&["shop.a"]));
     world.delete(TENANT);
-    assert!(world.pass(None).await.is_err());
+    assert!(world.reconcile(None).await.is_err());
     assert_eq!(topics(&world, "app"), ["shop.a"]);
     assert_eq!(world.kafka.account("shop.app"), Account::default());
 }
 
 #[tokio::test]
-async fn a_deleted_secret_has_its_password_replaced_in_the_next_pass() {
+async fn deleted_secret_gets_new_password() {
     let mut world = granted().await;
     let before = world.kafka.account("app").passwords;
     world.api.remove("secrets", HOME);
-    world.pass(None).await.unwrap();
+    world.reconcile(None).await.unwrap();
     let after = world.kafka.account("app").passwords;
     assert!(after.len() == 1 && after != before);
 }
@@ -242,11 +242,11 @@ async fn users_deleted_without_a_cluster_are_revoked_when_the_same_cluster_retur
         world.cluster = None;
         world.delete(HOME);
         world.delete(TENANT);
-        world.pass(None).await.unwrap();
+        world.reconcile(None).await.unwrap();
         assert!(world.users().is_empty(), "a deletion does not wait for the cluster");
         let events = world.api.list("events");
         assert_eq!(events.iter().filter(|it| it["reason"] == "RevocationDeferred").count(), 2);
-        // The operator's Role went with the tenant's namespace.
+        // The operator's Role was deleted with the tenant's namespace.
         world.api.set_fault(Fault::Kind(USERS, 403));
         world.restart();
         world.start_cluster(id, &LISTENERS);

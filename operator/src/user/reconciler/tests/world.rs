@@ -57,7 +57,7 @@ impl World {
         let watched = (Arc::clone(&tenants), Tenants::new().1);
         Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
         let (clusters, cluster_writer) = reflector::store();
-        tenants.note_clusters(&clusters);
+        tenants.set_clusters(&clusters);
         let (members, user_writer) = reflector::store();
         let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
         let context = Context { client, members, clusters, reach, tenants, events, metrics };
@@ -75,7 +75,7 @@ impl World {
         world
     }
 
-    /// Has a cluster with this ID serve, with listeners of these types.
+    /// Starts a cluster with this ID and listeners of these types.
     pub(super) fn start_cluster(&mut self, id: &str, listeners: &[&str]) {
         let listener = |(port, type_): (i32, &&str)| {
             let authentication = json!({"type": type_});
@@ -138,14 +138,14 @@ impl World {
         self.api.list(USERS).into_iter().map(|it| serde_json::from_value(it).unwrap()).collect()
     }
 
-    /// Replaces the worker with one that remembers nothing.
+    /// Replaces the reconciler, discarding its in-memory state.
     pub(super) fn restart(&mut self) {
         self.worker =
             UserReconciler::new(self.worker.key.clone(), Arc::clone(&self.worker.context));
     }
 
     /// Lets the watches catch up, and reconciles one resource or all.
-    pub(super) async fn pass(&mut self, only: Option<Id>) -> Result<(), Failure> {
+    pub(super) async fn reconcile(&mut self, only: Option<Id>) -> Result<(), Failure> {
         let mut tenants = Vec::new();
         for (namespace, overrides) in &self.tenants {
             let mut spec = json!({"namespaceSelector": {"matchLabels": {"team": namespace}}});
@@ -165,7 +165,7 @@ impl World {
     /// Reconciles until a revocation and the grant that waits for it are both done.
     pub(super) async fn settle(&mut self) {
         for _ in 0..3 {
-            self.pass(None).await.unwrap();
+            self.reconcile(None).await.unwrap();
         }
     }
 }
