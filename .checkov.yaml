@@ -1,28 +1,26 @@
-# What checkov looks at, what it leaves out, and why. Everything else has to pass, in the stage
-# `manifests` of `make qualify`, or by `checkov` in this folder. The scenario `external-access` has
-# a running cluster checked.
+# Files to scan and rules to skip. Run `checkov` in this directory, or the `manifests` stage of
+# `make qualify`. The `external-access` scenario also scans a running cluster.
 framework: [kubernetes]
 file:
 # The chart with its defaults.
 - manifests/operator.yaml
-# What the operator makes for a cluster.
+# The resources that the operator creates for a cluster.
 - operator/src/cluster/resources/snapshot.yaml
 skip-check:
-# A limit on CPU slows a program down although nobody else needs the processor.
+# CPU limits throttle a container even when the node is idle.
 - CKV_K8S_11
-# How much memory brokers need is yours to say: `resources` of a node pool. The operator has a limit,
-# which a test of the chart sees to.
+# Users set broker memory in a node pool's `resources`. A chart test checks the operator's limit.
 - CKV_K8S_13
-# Where images come from is yours to say: `image.pullPolicy`, and a tag that ends with a digest, are
-# values of the chart. By default the images are on the nodes already, and in no registry.
+# `image.pullPolicy` and image digests are chart values. By default, images are preloaded on the
+# nodes and are not in a registry.
 - CKV_K8S_15
 - CKV_K8S_43
-# The operator is there to talk to the API server, and needs a token for that.
+# The operator needs its service account token to reach the API server.
 - CKV_K8S_38
-# The Secrets of KafkaUsers have names that nobody knows before. The operator cannot list Secrets,
-# and `watchNamespaces` keeps it to some namespaces.
+# KafkaUser Secret names are not known in advance. The operator cannot list Secrets, and
+# `watchNamespaces` restricts its namespaces.
 - CKV2_K8S_5
-# Nothing is fetched from the makers of checkov.
+# Do not download anything from checkov's vendor.
 skip-download: true
 compact: true
 quiet: true

@@ -1,6 +1,6 @@
-# Everything that a person or a pipeline runs. `make help` lists it.
+# Entry points for developers and CI. `make help` lists them.
 
-# Some services start pipelines without it. Go needs it.
+# Go needs HOME, which some CI services do not set.
 export HOME ?= /root
 
 # Output of cargo is kept outside the checkout, so that a fresh clone starts warm.
@@ -19,7 +19,7 @@ SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-s
 BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
 	--release -p barnabas-xtask -- bench
 TARGET ?= local
-# `make up` reports its time from here, so that the first build counts.
+# Lets `make up` include the initial build in its reported time.
 export MAKE_STARTED_S := $(shell date +%s)
 
 .DEFAULT_GOAL := help
@@ -37,7 +37,7 @@ times:
 	@.cargo/times.sh '$(CARGO_TARGET_DIR)'
 	@cat broker/crates/*/clippy.toml >'$(LAYER_LINTS)'
 
-# What static binaries are made with.
+# The toolchain for static binaries.
 APT = DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300
 MUSL_TOOLS = $(APT) install -y --no-install-recommends musl-tools
 .PHONY: musl
@@ -48,64 +48,64 @@ musl: times
 	@test -d "$$(rustc --print target-libdir --target $(MUSL))" || rustup target add $(MUSL)
 
 .PHONY: up
-up: musl ## A cluster with broker, operator, a topic and a user (TARGET=current: the one of KUBECONFIG)
+up: musl ## Deploy the operator and samples (TARGET=current: use the KUBECONFIG cluster)
 	@$(E2E) up --target $(TARGET)
 
-# With TARGET=current it deletes every KafkaCluster in the namespace kafka, that namespace and the
-# operator's Helm release, whoever made them.
+# With TARGET=current, deletes the namespace kafka, every KafkaCluster in it and the operator's Helm
+# release, even if `make up` did not create them.
 .PHONY: down
-down: musl ## End what `make up` started (TARGET=current: the operator and all in namespace kafka)
+down: musl ## Undo `make up` (TARGET=current: delete the operator and the namespace kafka)
 	@$(E2E) down --target $(TARGET)
 
 .PHONY: release
-release: musl ## Make and try a release (REGISTRY=HOST/PATH; ARM64=0: only amd64; MACOS=0; FILES_ONLY=1)
+release: musl ## Build and verify a release (REGISTRY=HOST/PATH; ARM64=0; MACOS=0; FILES_ONLY=1)
 	@$(E2E) release $(if $(REGISTRY),--registry '$(REGISTRY)') \
 		$(if $(filter 0,$(ARM64)),,--arm64) \
 		$(if $(filter 0,$(MACOS)),,--macos) \
 		$(if $(FILES_ONLY),--files-only)
 
 .PHONY: test
-test: musl ## The gate of CI: format, lints, tests, a simulation, clients, core Kubernetes scenarios
+test: musl ## Run the CI gate: format, lints, tests, simulation, clients, core scenarios
 	@$(E2E) test
 
 .PHONY: qualify
-qualify: musl ## All slower checks (SHARD=name: only that shard; an unknown name lists them)
+qualify: musl ## Run the slower checks (SHARD=name: one shard; an unknown name lists them)
 	@$(E2E) qualify $(SHARD)
 
 .PHONY: check
-check: musl ## Before a commit: format, lints and the tests that take seconds
+check: musl ## Run pre-commit checks: format, lints and fast tests
 	@$(E2E) test format lints quick
 
 .PHONY: clients
-clients: musl ## The client matrix
+clients: musl ## Run the client compatibility matrix
 	@$(E2E) test clients
 
 .PHONY: scenarios
-scenarios: musl ## All scenarios on a real Kubernetes
+scenarios: musl ## Run all Kubernetes scenarios
 	@$(E2E) test scenarios installation
 
 .PHONY: upgrade
-upgrade: musl ## Upgrades from earlier releases under load; the first run builds those releases
+upgrade: musl ## Test upgrades under load; the first run builds the earlier releases
 	@$(E2E) upgrade
 
 .PHONY: cluster
-cluster: musl ## Faults and Kafka's tools on three brokers
+cluster: musl ## Run fault tests and Kafka's tools on three brokers
 	@$(E2E) test faults tools
 
 RELEASED = $(CARGO_TARGET_DIR)/$(MUSL)/release/barnabas-broker
 
 .PHONY: e2e
-e2e: musl ## Any command of the program behind these targets: make e2e ARGS='test-cluster status'
+e2e: musl ## Run any barnabas-e2e command: make e2e ARGS='test-cluster status'
 	@$(E2E) $(ARGS)
 
 .PHONY: suites
-suites: musl ## The test suites of librdkafka and of the rdkafka crate
+suites: musl ## Run the test suites of librdkafka and the rdkafka crate
 	@$(E2E) test build
 	@$(E2E) suite librdkafka --broker $(RELEASED)
 	@$(E2E) suite rdkafka --broker $(RELEASED)
 
 .PHONY: faults
-faults: musl ## Faults and Java's tools on three brokers, often enough for percentiles; JSON in target
+faults: musl ## Like `cluster`, with enough repetitions for percentiles; writes faults.json
 	@$(E2E) test build
 	@$(E2E) faults --broker $(RELEASED) --json $(CARGO_TARGET_DIR)/faults.json
 	@$(E2E) tools --broker $(RELEASED)
@@ -115,7 +115,7 @@ soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEED
 	@$(SOAK) --seeds $(or $(SEEDS),0..) $(ARGS)
 
 .PHONY: bugs
-bugs: times ## Whether the simulator finds every seeded bug; keeps the seeds that did
+bugs: times ## Check that the simulator finds every seeded bug, and record the seeds
 	@$(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
 		--memory broker/crates/testing/sim/found-by.json $(ARGS)
 
@@ -123,7 +123,7 @@ COVERAGE = $(CARGO_TARGET_DIR)/coverage
 
 # One job: threads would race on the counters.
 .PHONY: coverage
-coverage: times ## Line coverage of the broker under simulation alone (SEEDS=0..500)
+coverage: times ## Measure the broker's line coverage under simulation (SEEDS=0..500)
 	@rm -rf '$(COVERAGE)'
 	@RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
 		LLVM_PROFILE_FILE='$(COVERAGE)/simulation.profraw' \
@@ -131,9 +131,9 @@ coverage: times ## Line coverage of the broker under simulation alone (SEEDS=0..
 	@.cargo/coverage-report.sh '$(CARGO_TARGET_DIR)/soak/barnabas-sim' '$(COVERAGE)'
 
 .PHONY: bench
-bench: times ## Barnabas and Apache Kafka side by side (QUICK=1: fewer and shorter runs)
+bench: times ## Benchmark against Apache Kafka (QUICK=1: fewer, shorter runs)
 	@$(BENCH) $(if $(QUICK),--quick)
 
 .PHONY: bench-cluster
-bench-cluster: times ## Three brokers of each side by side, three replicas (QUICK=1: fewer, shorter runs)
+bench-cluster: times ## Like `bench`, with three brokers and replication factor 3
 	@$(BENCH) --cluster $(if $(QUICK),--quick)

@@ -5,16 +5,16 @@
 FROM scratch
 COPY barnabas-broker /barnabas-broker
 USER 65532:65532
-# Where data is by default, and where compose files for apache/kafka mount it. The user owns them.
+# The default data directory and apache/kafka's mount points, owned by the broker's user.
 WORKDIR /tmp
 WORKDIR /var/lib/kafka
 WORKDIR /var/lib/kafka/data
-# The same for bitnami/kafka.
+# The mount points of bitnami/kafka.
 WORKDIR /bitnami
 WORKDIR /bitnami/kafka
 WORKDIR /bitnami/kafka/data
 WORKDIR /
 EXPOSE 9092
 ENTRYPOINT ["/barnabas-broker"]
-# Configured by KAFKA_... variables. The operator, and whoever names a command, say something else.
+# Reads KAFKA_... variables. The operator and explicit commands override this default.
 CMD ["container"]

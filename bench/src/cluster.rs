@@ -1,5 +1,5 @@
-//! The measures of three brokers: every record is on all of them before it is acknowledged, and
-//! the CPU of all three counts.
+//! Three-broker benchmarks: records are fully replicated before they are acknowledged, and CPU time
+//! is summed over all brokers.
 
 use std::time::{Duration, Instant};
 
@@ -9,35 +9,37 @@ use barnabas_testkit::kafka::{self, Access};
 use barnabas_testkit::system::System;
 
 use crate::load::{self, PARTITIONS, Route};
-use crate::measure::{LARGE, PACED, Times};
-use crate::measurements::{Figures, GB, as_f64, name};
+use crate::measure::{Durations, LARGE, PACED};
+use crate::measurements::{GB, Measurements, as_f64, name};
 
 const TOPIC: &str = "replicated";
-/// Three JVMs that share few cores take longer to warm up than one: so many times as long.
-const WARM_UP_TIMES: u32 = 5;
+/// Warm-up multiplier: three JVMs that share few cores warm up more slowly than one.
+const WARM_UP_FACTOR: u32 = 5;
 /// A follower may fall behind under the heaviest load.
-const IN_SYNC_MAX: Duration = Duration::from_secs(60);
+const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Throughput and CPU of large batches, two connections to each broker, and the peak of paced ones.
+/// Measures throughput and CPU time with large batches over two connections per broker, and peak
+/// throughput with [`PACED`] batches.
 ///
 /// # Errors
-/// When the cluster cannot be started or fails under load.
-pub(super) fn throughput(system: &System, times: Times) -> Result<Figures> {
+///
+/// Fails if the cluster cannot be started or fails under load.
+pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measurements> {
     let cluster = Cluster::start(&Plan::three(system))?;
     let routes = ready_topic(&cluster)?;
-    load::produce_at_will(&routes, TOPIC, LARGE, 2, WARM_UP_TIMES * times.warm_up)?;
+    load::produce_unthrottled(&routes, TOPIC, LARGE, 2, WARM_UP_FACTOR * durations.warm_up)?;
     let cpu = cluster.cpu_seconds()?;
-    let begun = Instant::now();
-    let batches = load::produce_at_will(&routes, TOPIC, LARGE, 2, times.measure)?;
-    let seconds = begun.elapsed().as_secs_f64();
+    let started_at = Instant::now();
+    let batches = load::produce_unthrottled(&routes, TOPIC, LARGE, 2, durations.measure)?;
+    let seconds = started_at.elapsed().as_secs_f64();
     let bytes = LARGE.bytes(batches);
-    // With an ISR of less than three the followers had less to do.
-    cluster.await_in_sync(TOPIC, IN_SYNC_MAX)?;
+    // Include the replication work of followers that dropped out of the ISR.
+    cluster.await_in_sync(TOPIC, IN_SYNC_TIMEOUT)?;
     let cpu = cluster.cpu_seconds()? - cpu;
-    let begun = Instant::now();
-    let paced = load::produce_at_will(&routes, TOPIC, PACED, 2, times.measure)?;
-    let paced_seconds = begun.elapsed().as_secs_f64();
-    Ok(Figures::from([
+    let started_at = Instant::now();
+    let paced = load::produce_unthrottled(&routes, TOPIC, PACED, 2, durations.measure)?;
+    let paced_seconds = started_at.elapsed().as_secs_f64();
+    Ok(Measurements::from([
         (name::CLUSTER_PACED_PEAK, PACED.bytes(paced) / 1e6 / paced_seconds),
         (name::CLUSTER_CPU, cpu / (bytes / GB)),
         (name::CLUSTER_PEAK, bytes / 1e6 / seconds),
@@ -48,19 +50,25 @@ pub(super) fn throughput(system: &System, times: Times) -> Result<Figures> {
 /// Latency of batches at a rate of `mb_per_second`.
 ///
 /// # Errors
-/// When the cluster cannot be started or fails under load.
-pub(super) fn latency(system: &System, mb_per_second: f64, times: Times) -> Result<Figures> {
+///
+/// Fails if the cluster cannot be started or fails under load.
+pub(super) fn latency(
+    system: &System,
+    mb_per_second: f64,
+    durations: Durations,
+) -> Result<Measurements> {
     let cluster = Cluster::start(&Plan::three(system))?;
     let routes = ready_topic(&cluster)?;
     let rate = mb_per_second * 1e6 / PACED.bytes(1);
-    let (none, warm_up) = (Duration::ZERO, WARM_UP_TIMES * times.warm_up);
+    let (none, warm_up) = (Duration::ZERO, WARM_UP_FACTOR * durations.warm_up);
     load::produce_at_rate(&routes, TOPIC, PACED, rate, none, warm_up)?;
     let cpu = cluster.cpu_seconds()?;
-    let latencies = load::produce_at_rate(&routes, TOPIC, PACED, rate, none, 2 * times.measure)?;
+    let latencies =
+        load::produce_at_rate(&routes, TOPIC, PACED, rate, none, 2 * durations.measure)?;
     let cpu = cluster.cpu_seconds()? - cpu;
     let bytes = PACED.bytes(latencies.batches);
     let at = |quantile| as_f64(latencies.histogram.value_at_quantile(quantile)) / 1e3;
-    Ok(Figures::from([
+    Ok(Measurements::from([
         (name::CLUSTER_P50, at(0.5)),
         (name::CLUSTER_P99, at(0.99)),
         (name::CLUSTER_P999, at(0.999)),
@@ -68,7 +76,7 @@ pub(super) fn latency(system: &System, mb_per_second: f64, times: Times) -> Resu
     ]))
 }
 
-/// Creates the topic and has every partition take a record.
+/// Creates the topic and produces one record to each partition.
 fn ready_topic(cluster: &Cluster) -> Result<Vec<Route>> {
     cluster.create(TOPIC, PARTITIONS, &[])?;
     let state = cluster.topic(TOPIC)?;

@@ -1,5 +1,5 @@
-//! Consuming, in passes over the same records that the systems take in turns: what a machine gives
-//! changes within seconds, and only what was measured side by side can be compared.
+//! Consume benchmarks. The systems read the same records in interleaved passes, because machine
+//! performance drifts within seconds.
 
 use std::time::Duration;
 
@@ -7,33 +7,38 @@ use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{Access, Connection};
 use barnabas_testkit::system::System;
 
-use crate::comparison::Rival;
-use crate::load::{self, Appetite, Route};
+use crate::comparison::Contender;
+use crate::load::{self, FetchLimits, Route};
 use crate::measure::{self, LARGE, PACED};
-use crate::measurements::{Figures, GB, as_f64, name};
+use crate::measurements::{GB, Measurements, as_f64, name};
 use crate::sendfile::Files;
 use crate::server::Server;
 
-/// Records that are consumed of each partition in a pass, 1 KiB each.
+/// The number of 1 KiB records consumed per partition in a pass.
 pub(super) const RECORDS: i64 = 80_000;
-/// The same of those that come in smaller batches, each with a request of its own.
-const RECORDS_SINGLY: i64 = 8_000;
-/// What consumers ask for that have much to catch up with, and by default.
-pub(super) const BULK: Appetite = Appetite { partitions: usize::MAX, bytes: 1 << 20 };
-/// What consumers get that keep up: one batch at a time.
-const SINGLY: Appetite = Appetite { partitions: 1, bytes: 1 };
-/// Passes before those that count: a JVM compiles what it runs often.
+/// Records per partition when fetching one small batch per request.
+const SINGLE_BATCH_RECORDS: i64 = 8_000;
+/// The default fetch size, which lagging consumers use in full.
+pub(super) const BULK: FetchLimits = FetchLimits { partitions: usize::MAX, bytes: 1 << 20 };
+/// One batch per fetch, as for consumers that are caught up.
+const SINGLE_BATCH: FetchLimits = FetchLimits { partitions: 1, bytes: 1 };
+/// Unmeasured passes for JIT warm-up.
 const WARM_UP: u32 = 3;
 
-/// The figures of each pass of both systems, those of a bare `sendfile` server among the second's.
+/// Returns both systems' measurements for each pass. The second system's include the bare
+/// `sendfile` baseline.
 ///
 /// # Errors
-/// When a broker cannot be started or fails under load.
-pub(super) fn in_turns(rivals: &[Rival; 2], passes: u32) -> Result<Vec<[Figures; 2]>> {
-    let [other, ours] = rivals;
-    let (other, ours) = (filled(&other.system)?, filled(&ours.system)?);
+///
+/// Fails if a broker cannot be started or fails under load.
+pub(super) fn run_interleaved(
+    contenders: &[Contender; 2],
+    passes: u32,
+) -> Result<Vec<[Measurements; 2]>> {
+    let [other, ours] = contenders;
+    let (other, ours) = (start_filled(&other.system)?, start_filled(&ours.system)?);
     let files = Files::new()?;
-    // The kernel would write meanwhile, the more the faster a broker had been.
+    // Flush first: background writeback would penalize the broker that wrote more.
     rustix::fs::sync();
     let mut all = Vec::new();
     for pass in 0..WARM_UP + passes {
@@ -47,39 +52,41 @@ pub(super) fn in_turns(rivals: &[Rival; 2], passes: u32) -> Result<Vec<[Figures;
     Ok(all)
 }
 
-/// A broker with enough records in each partition.
-fn filled(system: &System) -> Result<Server> {
+/// Starts a broker and fills each partition with enough records.
+fn start_filled(system: &System) -> Result<Server> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
     let mut connection = Connection::open(&address)?;
-    for (topic, shape, records) in [("large", LARGE, RECORDS), ("paced", PACED, RECORDS_SINGLY)] {
+    for (topic, shape, records) in
+        [("large", LARGE, RECORDS), ("paced", PACED, SINGLE_BATCH_RECORDS)]
+    {
         measure::ready_topic(&mut connection, topic)?;
-        let mut lacks = true;
-        while lacks {
+        let mut needs_more = true;
+        while needs_more {
             let second = Duration::from_secs(1);
-            load::produce_at_will(&load::all_at(&address), topic, shape, 2, second)?;
-            lacks = false;
+            load::produce_unthrottled(&load::plaintext_routes(&address), topic, shape, 2, second)?;
+            needs_more = false;
             for partition in 0..load::PARTITIONS {
-                lacks |= connection.end_offset(topic, partition)? < records;
+                needs_more |= connection.end_offset(topic, partition)? < records;
             }
         }
     }
     Ok(server)
 }
 
-fn consume(server: &Server) -> Result<Figures> {
-    let route = Route::alone(&server.bootstrap(), &Access::default());
-    let counted = |topic, records, appetite| {
-        let work = || load::consume(&route, topic, 2, records, appetite);
-        let (bytes, seconds, cpu) = measure::counted(server, work)?;
+fn consume(server: &Server) -> Result<Measurements> {
+    let route = Route::single_broker(&server.bootstrap(), &Access::default());
+    let timed = |topic, records, limits| {
+        let work = || load::consume(&route, topic, 2, records, limits);
+        let (bytes, seconds, cpu) = measure::timed(server, work)?;
         let bytes = as_f64(bytes);
         Ok::<_, Failure>((cpu / (bytes / GB), bytes / 1e6 / seconds))
     };
-    let (cpu, speed) = counted("large", RECORDS, BULK)?;
-    let (cpu_singly, _) = counted("paced", RECORDS_SINGLY, SINGLY)?;
-    Ok(Figures::from([
+    let (cpu, speed) = timed("large", RECORDS, BULK)?;
+    let (single_batch_cpu, _) = timed("paced", SINGLE_BATCH_RECORDS, SINGLE_BATCH)?;
+    Ok(Measurements::from([
         (name::CONSUME_CPU, cpu),
         (name::CONSUME_PEAK, speed),
-        (name::CONSUME_SINGLY_CPU, cpu_singly),
+        (name::CONSUME_SINGLE_BATCH_CPU, single_batch_cpu),
     ]))
 }

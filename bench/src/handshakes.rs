@@ -1,5 +1,4 @@
-//! What new connections with TLS cost a broker: with a full handshake, and with one that resumes an
-//! earlier session.
+//! Broker CPU cost of full and resumed TLS handshakes.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -14,26 +13,27 @@ use rustls::client::Resumption;
 use rustls::{ClientConfig, HandshakeKind};
 
 use crate::load::Route;
-use crate::measure::{self, Times};
-use crate::measurements::{Figures, as_f64, name};
+use crate::measure::{self, Durations};
+use crate::measurements::{Measurements, as_f64, name};
 use crate::security::{CIPHER, Listener};
 
 /// The name in the certificate of the broker.
 const HOST: &str = "localhost";
-/// The last one without the name of the client's software.
+/// The last version without the client software name.
 const API_VERSIONS_VERSION: i16 = 2;
 
-/// CPU of a new connection with one request.
+/// Measures the CPU time of a new connection with one request.
 ///
 /// # Errors
-/// When the broker cannot be started or refuses a connection.
-pub(super) fn handshakes(system: &System, times: Times) -> Result<Figures> {
+///
+/// Fails if the broker cannot be started or rejects a connection.
+pub(super) fn handshakes(system: &System, durations: Durations) -> Result<Measurements> {
     let listener = Listener::start(system, "SSL", &CIPHER)?;
     let Route { address, access, .. } = listener.route();
-    let usual = access.tls.context("a listener without TLS")?;
+    let base_config = access.tls.context("the listener has no TLS")?;
     let request = kafka::frame(&ApiVersionsRequest::default(), API_VERSIONS_VERSION)?;
     let client = |resumption| {
-        let mut config = ClientConfig::clone(&usual);
+        let mut config = ClientConfig::clone(&base_config);
         config.resumption = resumption;
         Arc::new(config)
     };
@@ -43,23 +43,23 @@ pub(super) fn handshakes(system: &System, times: Times) -> Result<Figures> {
     ];
     // The first handshake of a client has nothing to resume.
     for (_, _, client) in &clients {
-        connect_at_will(&address, client, &request, times.warm_up)?;
+        connect_repeatedly(&address, client, &request, durations.warm_up)?;
     }
-    let mut figures = Figures::new();
+    let mut measurements = Measurements::new();
     for (name, kind, client) in &clients {
-        let connect = || connect_at_will(&address, client, &request, times.measure);
-        let (kinds, _, cpu) = measure::counted(&listener.server, connect)?;
+        let connect = || connect_repeatedly(&address, client, &request, durations.measure);
+        let (kinds, _, cpu) = measure::timed(&listener.server, connect)?;
         if kinds.iter().all(|seen| seen == kind) {
-            figures.insert(*name, cpu * 1e6 / as_f64(kinds.len() as u64));
+            measurements.insert(*name, cpu * 1e6 / as_f64(kinds.len() as u64));
         } else {
-            println!("    left out: {name}: not every handshake was of the kind {kind:?}");
+            println!("    skipped {name}: not every handshake was {kind:?}");
         }
     }
-    Ok(figures)
+    Ok(measurements)
 }
 
 /// Opens one connection after the other for `time`, and returns the kind of each handshake.
-fn connect_at_will(
+fn connect_repeatedly(
     address: &str,
     client: &Arc<ClientConfig>,
     request: &[u8],
@@ -73,17 +73,17 @@ fn connect_at_will(
     Ok(kinds)
 }
 
-/// Opens a connection, has a request answered and closes the connection.
+/// Connects, completes one request and disconnects.
 fn connect(address: &str, client: &Arc<ClientConfig>, request: &[u8]) -> Result<HandshakeKind> {
     let mut socket = Socket::connect_with_tls(address, HOST, client)?;
     socket.write_all(request)?;
-    // Before the answer come the tickets, with which later connections resume the session.
+    // Session tickets for resumption arrive before the response.
     let mut size = [0; 4];
     socket.read_exact(&mut size)?;
     let size = u64::from(u32::from_be_bytes(size));
     let read = io::copy(&mut (&mut socket).take(size), &mut io::sink())?;
-    ensure!(read == size, "the answer ends after {read} of {size} bytes");
-    let Socket::Tls(mut stream) = socket else { fail!("a connection without TLS") };
+    ensure!(read == size, "response truncated after {read} of {size} bytes");
+    let Socket::Tls(mut stream) = socket else { fail!("expected a TLS connection") };
     stream.conn.send_close_notify();
     stream.flush()?;
     stream.conn.handshake_kind().context("no handshake")

@@ -1,6 +1,6 @@
-//! `make bench`: our broker and another one side by side, in turns, under the same loads. The other
-//! one is Apache Kafka 4.3.1 unless an earlier binary of ours is given. Machines differ, and so do
-//! absolute figures: what counts are the ratios.
+//! `make bench`: compares Barnabas with a baseline in interleaved runs of the same workloads. The
+//! baseline is Apache Kafka 4.3.1 or another Barnabas binary. Absolute values depend on the
+//! machine, so compare the ratios.
 
 mod cluster;
 mod comparison;
@@ -22,232 +22,243 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::system::System;
 
-use comparison::{Rival, order};
-use measure::Times;
-use measurements::{Figures, figure, middle, name};
+use comparison::{Contender, order};
+use measure::Durations;
+use measurements::{Measurements, format_value, median, name};
 
 pub use comparison::{Against, Options};
 
-/// What a figure is to reach.
+/// The performance target of a measurement.
 #[derive(Clone, Copy)]
-enum Target {
-    /// At most this share of Apache Kafka's.
-    ShareAtMost(f64),
-    /// At least this multiple of Apache Kafka's.
-    MultipleAtLeast(f64),
-    /// At most this, whatever Apache Kafka does.
+enum PerformanceTarget {
+    /// At most this fraction of Apache Kafka's value.
+    RatioAtMost(f64),
+    /// At least this multiple of Apache Kafka's value.
+    RatioAtLeast(f64),
+    /// An absolute upper bound.
     AtMost(f64),
-    /// At least this, whatever Apache Kafka does.
+    /// An absolute lower bound.
     AtLeast(f64),
     /// No target: for information.
     None,
-    /// No target and no broker: shown beside this figure of Apache Kafka.
-    Beside(&'static str),
+    /// A reference value measured without a broker, shown next to the named Apache Kafka
+    /// measurement.
+    ReferenceFor(&'static str),
 }
 
-const TARGETS: &[(&str, Target)] = &[
-    (name::PRODUCE_CPU, Target::ShareAtMost(0.35)),
-    (name::PRODUCE_PEAK, Target::MultipleAtLeast(1.5)),
-    (name::PACED_PEAK, Target::None),
-    (name::CONSUME_CPU, Target::ShareAtMost(0.25)),
-    (name::CONSUME_FLOOR, Target::Beside(name::CONSUME_CPU)),
-    (name::CONSUME_PEAK, Target::None),
-    (name::CONSUME_SINGLY_CPU, Target::None),
-    (name::SINGLE_4K_CPU, Target::ShareAtMost(0.45)),
-    (name::SINGLE_10K_CPU, Target::ShareAtMost(0.45)),
-    (name::P50, Target::None),
-    (name::P99, Target::ShareAtMost(0.2)),
-    (name::P999, Target::ShareAtMost(0.2)),
-    (name::RSS_IDLE, Target::AtMost(20.0)),
-    (name::RSS_LOAD, Target::AtMost(80.0)),
-    (name::START, Target::AtMost(150.0)),
-    (name::RESTART, Target::AtMost(2_000.0)),
-    (name::TLS_PRODUCE_CPU, Target::ShareAtMost(0.35)),
-    (name::TLS_PRODUCE_PEAK, Target::None),
-    (name::TLS_CONSUME_CPU, Target::ShareAtMost(0.5)),
-    (name::TLS_FULL_CPU, Target::None),
-    (name::TLS_RESUMED_CPU, Target::None),
-    (name::SASL_PRODUCE_CPU, Target::ShareAtMost(0.35)),
-    (name::SASL_PRODUCE_PEAK, Target::None),
-    (name::SASL_CONSUME_CPU, Target::ShareAtMost(0.5)),
-    (name::ACLS_PEAK, Target::AtLeast(97.0)),
-    (name::TRANSACTIONS_PEAK, Target::MultipleAtLeast(1.5)),
-    (name::TRANSACTIONS_CPU, Target::ShareAtMost(0.4)),
-    (name::COMMIT_P99, Target::ShareAtMost(0.5)),
-    (name::REBALANCE, Target::ShareAtMost(0.5)),
-    (name::JAVA_SHARE, Target::MultipleAtLeast(1.5)),
-    (name::RSS_GROUPS, Target::AtMost(100.0)),
-    (name::CLUSTER_CPU, Target::ShareAtMost(0.4)),
-    (name::CLUSTER_PEAK, Target::MultipleAtLeast(2.0)),
-    (name::CLUSTER_PACED_PEAK, Target::None),
-    (name::CLUSTER_P50, Target::None),
-    (name::CLUSTER_P99, Target::ShareAtMost(0.2)),
-    (name::CLUSTER_P999, Target::None),
-    (name::CLUSTER_PACED_CPU, Target::None),
-    (name::CLUSTER_RSS, Target::None),
-    (name::JAVA_PRODUCE, Target::None),
-    (name::JAVA_PRODUCE_CPU, Target::None),
-    (name::JAVA_CONSUME, Target::None),
+const TARGETS: &[(&str, PerformanceTarget)] = &[
+    (name::PRODUCE_CPU, PerformanceTarget::RatioAtMost(0.35)),
+    (name::PRODUCE_PEAK, PerformanceTarget::RatioAtLeast(1.5)),
+    (name::PACED_PEAK, PerformanceTarget::None),
+    (name::CONSUME_CPU, PerformanceTarget::RatioAtMost(0.25)),
+    (name::CONSUME_FLOOR, PerformanceTarget::ReferenceFor(name::CONSUME_CPU)),
+    (name::CONSUME_PEAK, PerformanceTarget::None),
+    (name::CONSUME_SINGLE_BATCH_CPU, PerformanceTarget::None),
+    (name::SINGLE_4K_CPU, PerformanceTarget::RatioAtMost(0.45)),
+    (name::SINGLE_10K_CPU, PerformanceTarget::RatioAtMost(0.45)),
+    (name::P50, PerformanceTarget::None),
+    (name::P99, PerformanceTarget::RatioAtMost(0.2)),
+    (name::P999, PerformanceTarget::RatioAtMost(0.2)),
+    (name::RSS_IDLE, PerformanceTarget::AtMost(20.0)),
+    (name::RSS_LOAD, PerformanceTarget::AtMost(80.0)),
+    (name::START, PerformanceTarget::AtMost(150.0)),
+    (name::RESTART, PerformanceTarget::AtMost(2_000.0)),
+    (name::TLS_PRODUCE_CPU, PerformanceTarget::RatioAtMost(0.35)),
+    (name::TLS_PRODUCE_PEAK, PerformanceTarget::None),
+    (name::TLS_CONSUME_CPU, PerformanceTarget::RatioAtMost(0.5)),
+    (name::TLS_FULL_CPU, PerformanceTarget::None),
+    (name::TLS_RESUMED_CPU, PerformanceTarget::None),
+    (name::SASL_PRODUCE_CPU, PerformanceTarget::RatioAtMost(0.35)),
+    (name::SASL_PRODUCE_PEAK, PerformanceTarget::None),
+    (name::SASL_CONSUME_CPU, PerformanceTarget::RatioAtMost(0.5)),
+    (name::ACLS_PEAK, PerformanceTarget::AtLeast(97.0)),
+    (name::TRANSACTIONS_PEAK, PerformanceTarget::RatioAtLeast(1.5)),
+    (name::TRANSACTIONS_CPU, PerformanceTarget::RatioAtMost(0.4)),
+    (name::COMMIT_P99, PerformanceTarget::RatioAtMost(0.5)),
+    (name::REBALANCE, PerformanceTarget::RatioAtMost(0.5)),
+    (name::JAVA_SHARE, PerformanceTarget::RatioAtLeast(1.5)),
+    (name::RSS_GROUPS, PerformanceTarget::AtMost(100.0)),
+    (name::CLUSTER_CPU, PerformanceTarget::RatioAtMost(0.4)),
+    (name::CLUSTER_PEAK, PerformanceTarget::RatioAtLeast(2.0)),
+    (name::CLUSTER_PACED_PEAK, PerformanceTarget::None),
+    (name::CLUSTER_P50, PerformanceTarget::None),
+    (name::CLUSTER_P99, PerformanceTarget::RatioAtMost(0.2)),
+    (name::CLUSTER_P999, PerformanceTarget::None),
+    (name::CLUSTER_PACED_CPU, PerformanceTarget::None),
+    (name::CLUSTER_RSS, PerformanceTarget::None),
+    (name::JAVA_PRODUCE, PerformanceTarget::None),
+    (name::JAVA_PRODUCE_CPU, PerformanceTarget::None),
+    (name::JAVA_CONSUME, PerformanceTarget::None),
 ];
 
-/// The figures of all runs of one system.
+/// The measurements of all runs of one system.
 type Runs = BTreeMap<&'static str, Vec<f64>>;
 
 /// Runs everything and prints the tables.
 ///
 /// # Errors
-/// When a broker cannot be started or fails under load. A missed target is not a failure.
+///
+/// Fails if a broker cannot be started or fails under load. A missed target is not a failure.
 pub fn run(options: &Options) -> Result<()> {
-    let (runs, times) = (options.runs(), options.times());
+    let (runs, durations) = (options.runs(), options.durations());
     let records = if options.quick { 200_000 } else { 1_000_000 };
-    let begun = Instant::now();
-    let rivals = options.rivals()?;
+    let started_at = Instant::now();
+    let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
     for run in 1..=runs {
         println!("run {run} of {runs}");
-        one_run(&rivals, &mut all, times, run)?;
+        one_run(&contenders, &mut all, durations, run)?;
     }
-    println!("in turns");
-    consume_in_turns(&rivals, &mut all, options.quick)?;
-    // What was measured before is shown in any case.
-    let others = in_turns(&SECURED, &rivals, &mut all, options)
-        .and_then(|()| in_turns(&COORDINATED, &rivals, &mut all, options));
-    // Those of a JVM take long.
+    println!("interleaved benchmarks");
+    consume_interleaved(&contenders, &mut all, options.quick)?;
+    // Defer errors so that earlier results are still printed.
+    let others = run_interleaved(&SECURITY_BENCHMARKS, &contenders, &mut all, options)
+        .and_then(|()| run_interleaved(&COORDINATOR_BENCHMARKS, &contenders, &mut all, options));
+    // These benchmarks are slow on a JVM, so they repeat only between Barnabas binaries.
     let is_quick = matches!(options.against, Against::Binary(_));
     for _ in 0..if is_quick { runs } else { 1 } {
-        for (rival, runs) in rivals.iter().zip(&mut all) {
-            let Rival { name, system } = rival;
+        for (contender, runs) in contenders.iter().zip(&mut all) {
+            let Contender { name, system } = contender;
             add(runs, step(&format!("{name}: restart"), || measure::restart(system))?);
-            let opinion = || measure::java_tools(system, records);
-            add(runs, step(&format!("{name}: Java's tools"), opinion)?);
+            let java_tools = || measure::java_tools(system, records);
+            add(runs, step(&format!("{name}: Java's tools"), java_tools)?);
         }
     }
-    print_table(options, &rivals, &all);
+    print_table(options, &contenders, &all);
     others?;
-    openmessaging::run(&rivals, options)?;
-    println!("{:.1} minutes", begun.elapsed().as_secs_f64() / 60.0);
+    openmessaging::run(&contenders, options)?;
+    println!("{:.1} minutes", started_at.elapsed().as_secs_f64() / 60.0);
     Ok(())
 }
 
-/// The same for three brokers, whose topic has three replicas of each partition.
+/// Runs the three-broker benchmarks with replication factor 3.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// See [`run`].
 pub fn run_cluster(options: &Options) -> Result<()> {
-    let (runs, times) = (options.runs(), options.times());
-    let begun = Instant::now();
-    let rivals = options.rivals()?;
+    let (runs, durations) = (options.runs(), options.durations());
+    let started_at = Instant::now();
+    let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
     for run in 1..=runs {
         println!("run {run} of {runs}");
-        // Half of the first one's peak is the rate of both.
-        for (rival, runs) in rivals.iter().zip(all.iter_mut()) {
-            let what = format!("three brokers of {}: throughput", rival.name);
-            add(runs, step(&what, || cluster::throughput(&rival.system, times))?);
+        // Both systems run at half of the baseline's peak rate.
+        for (contender, runs) in contenders.iter().zip(all.iter_mut()) {
+            let what = format!("three brokers of {}: throughput", contender.name);
+            add(runs, step(&what, || cluster::throughput(&contender.system, durations))?);
         }
         let rate = half_of_peak(&all, name::CLUSTER_PACED_PEAK);
         for index in order(run) {
-            let (Some(rival), Some(runs)) = (rivals.get(index), all.get_mut(index)) else {
+            let (Some(contender), Some(runs)) = (contenders.get(index), all.get_mut(index)) else {
                 continue;
             };
-            let what = format!("three brokers of {}: latency at {rate:.0} MB/s", rival.name);
-            add(runs, step(&what, || cluster::latency(&rival.system, rate, times))?);
+            let what = format!("three brokers of {}: latency at {rate:.0} MB/s", contender.name);
+            add(runs, step(&what, || cluster::latency(&contender.system, rate, durations))?);
         }
     }
-    print_table(options, &rivals, &all);
-    println!("{:.1} minutes", begun.elapsed().as_secs_f64() / 60.0);
+    print_table(options, &contenders, &all);
+    println!("{:.1} minutes", started_at.elapsed().as_secs_f64() / 60.0);
     Ok(())
 }
 
-/// Consuming alone.
+/// Runs only the consume benchmarks.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// See [`run`].
 pub fn run_consume(options: &Options) -> Result<()> {
-    let rivals = options.rivals()?;
+    let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
-    consume_in_turns(&rivals, &mut all, options.quick)?;
-    print_table(options, &rivals, &all);
+    consume_interleaved(&contenders, &mut all, options.quick)?;
+    print_table(options, &contenders, &all);
     Ok(())
 }
 
-/// TLS, SASL and ACLs alone.
+/// Runs only the TLS, SASL and ACL benchmarks.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// See [`run`].
 pub fn run_secured(options: &Options) -> Result<()> {
-    let rivals = options.rivals()?;
+    let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
-    let outcome = in_turns(&SECURED, &rivals, &mut all, options);
-    print_table(options, &rivals, &all);
+    let outcome = run_interleaved(&SECURITY_BENCHMARKS, &contenders, &mut all, options);
+    print_table(options, &contenders, &all);
     outcome
 }
 
-/// What coordinators do, alone.
+/// Runs only the coordinator benchmarks.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// See [`run`].
 pub fn run_coordinated(options: &Options) -> Result<()> {
-    let rivals = options.rivals()?;
+    let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
-    let outcome = in_turns(&COORDINATED, &rivals, &mut all, options);
-    print_table(options, &rivals, &all);
+    let outcome = run_interleaved(&COORDINATOR_BENCHMARKS, &contenders, &mut all, options);
+    print_table(options, &contenders, &all);
     outcome
 }
 
-/// The workloads of the OpenMessaging Benchmark alone.
+/// Runs only the OpenMessaging Benchmark workloads.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// See [`run`].
 pub fn run_openmessaging(options: &Options) -> Result<()> {
-    openmessaging::run(&options.rivals()?, options)
+    openmessaging::run(&options.contenders()?, options)
 }
 
-fn consume_in_turns(rivals: &[Rival; 2], all: &mut [Runs; 2], quick: bool) -> Result<()> {
+fn consume_interleaved(
+    contenders: &[Contender; 2],
+    all: &mut [Runs; 2],
+    quick: bool,
+) -> Result<()> {
     let passes = if quick { 5 } else { 15 };
     let what = format!("consume, {passes} passes");
-    for pass in step(&what, || consume::in_turns(rivals, passes))? {
-        for (runs, figures) in all.iter_mut().zip(pass) {
-            add(runs, figures);
+    for pass in step(&what, || consume::run_interleaved(contenders, passes))? {
+        for (runs, measurements) in all.iter_mut().zip(pass) {
+            add(runs, measurements);
         }
     }
     Ok(())
 }
 
-type Measure = fn(&System, Times) -> Result<Figures>;
+type Benchmark = fn(&System, Durations) -> Result<Measurements>;
 
-const SECURED: [(&str, Measure); 4] = [
+const SECURITY_BENCHMARKS: [(&str, Benchmark); 4] = [
     ("TLS", security::tls),
     ("TLS handshakes", handshakes::handshakes),
     ("TLS and SCRAM", security::scram),
     ("ACLs", security::acls),
 ];
-const COORDINATED: [(&str, Measure); 4] = [
+const COORDINATOR_BENCHMARKS: [(&str, Benchmark); 4] = [
     ("transactions", coordinators::transactions),
     ("rebalances", coordinators::rebalance),
     ("a share group", coordinators::share),
     ("many groups", coordinators::groups),
 ];
 
-fn in_turns(
-    measures: &[(&str, Measure)],
-    rivals: &[Rival; 2],
+fn run_interleaved(
+    benchmarks: &[(&str, Benchmark)],
+    contenders: &[Contender; 2],
     all: &mut [Runs; 2],
     options: &Options,
 ) -> Result<()> {
-    let times = options.times();
+    let durations = options.durations();
     let is_ours = matches!(options.against, Against::Binary(_));
     for run in 1..=options.runs() {
         for index in order(run) {
-            let (Some(rival), Some(runs)) = (rivals.get(index), all.get_mut(index)) else {
+            let (Some(contender), Some(runs)) = (contenders.get(index), all.get_mut(index)) else {
                 continue;
             };
-            let Rival { name, system } = rival;
-            for (what, measure) in measures {
-                match step(&format!("{name}: {what}"), || measure(system, times)) {
-                    // An earlier release may not have it.
-                    Err(error) if is_ours => println!("left out: {error}"),
-                    figures => add(runs, figures?),
+            let Contender { name, system } = contender;
+            for (what, measure) in benchmarks {
+                match step(&format!("{name}: {what}"), || measure(system, durations)) {
+                    // An earlier release may lack the feature.
+                    Err(error) if is_ours => println!("skipped: {error}"),
+                    measurements => add(runs, measurements?),
                 }
             }
         }
@@ -255,32 +266,39 @@ fn in_turns(
     Ok(())
 }
 
-fn one_run(rivals: &[Rival; 2], all: &mut [Runs; 2], times: Times, run: u32) -> Result<()> {
-    for (Rival { name, system }, runs) in rivals.iter().zip(all.iter_mut()) {
+fn one_run(
+    contenders: &[Contender; 2],
+    all: &mut [Runs; 2],
+    durations: Durations,
+    run: u32,
+) -> Result<()> {
+    for (Contender { name, system }, runs) in contenders.iter().zip(all.iter_mut()) {
         add(runs, step(&format!("{name}: start"), || measure::start(system))?);
-        add(runs, step(&format!("{name}: throughput"), || measure::throughput(system, times))?);
+        add(runs, step(&format!("{name}: throughput"), || measure::throughput(system, durations))?);
     }
     let rate = half_of_peak(all, name::PACED_PEAK);
     for index in order(run) {
-        let (Some(rival), Some(runs)) = (rivals.get(index), all.get_mut(index)) else { continue };
-        let what = format!("{}: latency at {rate:.0} MB/s", rival.name);
-        add(runs, step(&what, || measure::latency(&rival.system, rate, times))?);
+        let (Some(contender), Some(runs)) = (contenders.get(index), all.get_mut(index)) else {
+            continue;
+        };
+        let what = format!("{}: latency at {rate:.0} MB/s", contender.name);
+        add(runs, step(&what, || measure::latency(&contender.system, rate, durations))?);
     }
     Ok(())
 }
 
-/// Half of the first one's peak.
+/// Half of the baseline's median peak.
 fn half_of_peak([first, _]: &[Runs; 2], peak: &str) -> f64 {
-    middle(first.get(peak).map_or(&[], Vec::as_slice)) / 2.0
+    median(first.get(peak).map_or(&[], Vec::as_slice)) / 2.0
 }
 
-fn add(runs: &mut Runs, figures: Figures) {
-    for (name, value) in figures {
+fn add(runs: &mut Runs, measurements: Measurements) {
+    for (name, value) in measurements {
         runs.entry(name).or_default().push(value);
     }
 }
 
-fn print_table(options: &Options, [first, second]: &[Rival; 2], [theirs, ours]: &[Runs; 2]) {
+fn print_table(options: &Options, [first, second]: &[Contender; 2], [theirs, ours]: &[Runs; 2]) {
     let is_kafka = options.against == Against::Apache;
     println!(
         "\n{:<48} {:>20} {:>20} {:>7}  {}",
@@ -291,39 +309,41 @@ fn print_table(options: &Options, [first, second]: &[Rival; 2], [theirs, ours]: 
         if is_kafka { "target" } else { "" }
     );
     for (name, target) in TARGETS {
-        let other = if let Target::Beside(other) = target { other } else { name };
+        let other = if let PerformanceTarget::ReferenceFor(other) = target { other } else { name };
         let Some(own) = ours.get(name) else { continue };
         let Some(theirs) = theirs.get(other) else {
             println!("{name:<48} {:>20} {:>20}", "-", spread(own));
             continue;
         };
-        let ratio = middle(own) / middle(theirs);
+        let ratio = median(own) / median(theirs);
         println!(
             "{name:<48} {:>20} {:>20} {ratio:>6.2}x  {}",
             spread(theirs),
             spread(own),
             if is_kafka {
-                judged(*target, middle(own), ratio)
+                check_target(*target, median(own), ratio)
             } else {
-                compared(name, theirs, own).to_owned()
+                compare_runs(name, theirs, own).to_owned()
             }
         );
     }
 }
 
-fn judged(target: Target, value: f64, ratio: f64) -> String {
+fn check_target(target: PerformanceTarget, value: f64, ratio: f64) -> String {
     let (met, text) = match target {
-        Target::ShareAtMost(share) => (ratio <= share, format!("at most {share}x")),
-        Target::MultipleAtLeast(multiple) => (ratio >= multiple, format!("at least {multiple}x")),
-        Target::AtMost(most) => (value <= most, format!("at most {most}")),
-        Target::AtLeast(least) => (value >= least, format!("at least {least}")),
-        Target::None | Target::Beside(_) => return String::new(),
+        PerformanceTarget::RatioAtMost(share) => (ratio <= share, format!("at most {share}x")),
+        PerformanceTarget::RatioAtLeast(multiple) => {
+            (ratio >= multiple, format!("at least {multiple}x"))
+        }
+        PerformanceTarget::AtMost(most) => (value <= most, format!("at most {most}")),
+        PerformanceTarget::AtLeast(least) => (value >= least, format!("at least {least}")),
+        PerformanceTarget::None | PerformanceTarget::ReferenceFor(_) => return String::new(),
     };
     format!("{text} {}", if met { "met" } else { "MISSED" })
 }
 
-/// Whether the second one is better or worse by more than the runs of each differ.
-fn compared(name: &str, first: &[f64], second: &[f64]) -> &'static str {
+/// Labels `second` as better or worse if its range does not overlap that of `first`.
+fn compare_runs(name: &str, first: &[f64], second: &[f64]) -> &'static str {
     if first.len() < 2 || second.len() < 2 {
         return "";
     }
@@ -347,9 +367,14 @@ fn highest(values: &[f64]) -> f64 {
 
 fn spread(values: &[f64]) -> String {
     if values.len() < 2 {
-        return figure(middle(values));
+        return format_value(median(values));
     }
-    format!("{} ({}-{})", figure(middle(values)), figure(lowest(values)), figure(highest(values)))
+    format!(
+        "{} ({}-{})",
+        format_value(median(values)),
+        format_value(lowest(values)),
+        format_value(highest(values))
+    )
 }
 
 #[cfg(test)]
@@ -358,28 +383,30 @@ mod tests {
 
     #[test]
     fn a_target_is_met_or_missed() {
-        assert!(judged(Target::ShareAtMost(0.35), 9.0, 0.34).ends_with("met"));
-        assert!(judged(Target::ShareAtMost(0.35), 9.0, 0.36).ends_with("MISSED"));
-        assert!(judged(Target::MultipleAtLeast(1.5), 9.0, 1.6).ends_with("met"));
-        assert!(judged(Target::AtMost(20.0), 21.0, 0.1).ends_with("MISSED"));
-        // A figure that was never taken meets nothing.
-        assert!(judged(Target::AtMost(20.0), f64::NAN, f64::NAN).ends_with("MISSED"));
+        assert!(check_target(PerformanceTarget::RatioAtMost(0.35), 9.0, 0.34).ends_with("met"));
+        assert!(check_target(PerformanceTarget::RatioAtMost(0.35), 9.0, 0.36).ends_with("MISSED"));
+        assert!(check_target(PerformanceTarget::RatioAtLeast(1.5), 9.0, 1.6).ends_with("met"));
+        assert!(check_target(PerformanceTarget::AtMost(20.0), 21.0, 0.1).ends_with("MISSED"));
+        // A missing measurement misses its target.
+        assert!(
+            check_target(PerformanceTarget::AtMost(20.0), f64::NAN, f64::NAN).ends_with("MISSED")
+        );
     }
 
     #[test]
-    fn what_differs_by_more_than_the_runs_do_is_better_or_worse() {
+    fn only_disjoint_ranges_are_better_or_worse() {
         let (slow, fast) = ([1.0, 2.0, 3.0], [4.0, 5.0, 6.0]);
-        assert_eq!(compared("peak MB/s", &slow, &fast), "better");
-        assert_eq!(compared("peak MB/s", &fast, &slow), "WORSE");
-        assert_eq!(compared("10 k records/s, CPU s/GB", &slow, &fast), "WORSE");
-        assert_eq!(compared("p99 ms", &fast, &slow), "better");
-        assert_eq!(compared("p99 ms", &fast, &[3.0, 4.5]), "", "they overlap");
-        assert_eq!(compared("p99 ms", &fast, &[1.0]), "", "one run says nothing of the noise");
+        assert_eq!(compare_runs("peak MB/s", &slow, &fast), "better");
+        assert_eq!(compare_runs("peak MB/s", &fast, &slow), "WORSE");
+        assert_eq!(compare_runs("10 k records/s, CPU s/GB", &slow, &fast), "WORSE");
+        assert_eq!(compare_runs("p99 ms", &fast, &slow), "better");
+        assert_eq!(compare_runs("p99 ms", &fast, &[3.0, 4.5]), "", "the ranges overlap");
+        assert_eq!(compare_runs("p99 ms", &fast, &[1.0]), "", "one run cannot estimate noise");
     }
 
     #[test]
-    fn the_middle_is_the_median() {
-        assert!((middle(&[3.0, 1.0, 200.0]) - 3.0).abs() < f64::EPSILON);
-        assert!(middle(&[]).is_nan());
+    fn computes_median() {
+        assert!((median(&[3.0, 1.0, 200.0]) - 3.0).abs() < f64::EPSILON);
+        assert!(median(&[]).is_nan());
     }
 }

@@ -1,4 +1,4 @@
-//! The loads: the same frames, encoded before the clock starts, for every system.
+//! Load generators. Every system receives the same frames, encoded before timing starts.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
@@ -16,23 +16,23 @@ use crate::measurements::as_f64;
 /// Partitions of the topics under load.
 pub(super) const PARTITIONS: i32 = 12;
 
-/// Whatever takes longer counts as this.
+/// Higher latencies are clamped to this value.
 const LATENCY_MAX_MICROS: u64 = 120_000_000;
 
-/// Requests that a connection has on the way at once, as Kafka's own producer by default.
+/// In-flight requests per connection; the Java producer's default.
 const IN_FLIGHT: usize = 5;
 
-/// What is produced: the size of a record, and how many are sent together.
+/// The record size and record count of produced batches.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Shape {
+pub(super) struct BatchShape {
     /// Bytes of a record's value.
     pub record_bytes: usize,
     /// Records of a batch.
     pub batch_records: usize,
 }
 
-impl Shape {
-    /// User bytes of so many batches.
+impl BatchShape {
+    /// Payload bytes in `batches` batches.
     pub(super) fn bytes(self, batches: u64) -> f64 {
         as_f64(batches) * as_f64((self.record_bytes * self.batch_records) as u64)
     }
@@ -63,17 +63,15 @@ impl Shape {
 /// A broker and the partitions that it leads.
 #[derive(Clone, Debug)]
 pub(super) struct Route {
-    /// Where it is.
     pub address: String,
-    /// How it lets clients in.
+    /// TLS and SASL settings.
     pub access: Access,
-    /// What it leads.
     pub partitions: Vec<i32>,
 }
 
 impl Route {
-    /// To the one broker that leads everything.
-    pub(super) fn alone(address: &str, access: &Access) -> Self {
+    /// A route to a single broker that leads all partitions.
+    pub(super) fn single_broker(address: &str, access: &Access) -> Self {
         let partitions = (0..PARTITIONS).collect();
         Self { address: address.to_owned(), access: access.clone(), partitions }
     }
@@ -83,20 +81,21 @@ impl Route {
     }
 }
 
-/// The one broker that leads everything, and lets everybody in.
-pub(super) fn all_at(address: &str) -> Vec<Route> {
-    vec![Route::alone(address, &Access::default())]
+/// Routes for a single plaintext broker that leads all partitions.
+pub(super) fn plaintext_routes(address: &str) -> Vec<Route> {
+    vec![Route::single_broker(address, &Access::default())]
 }
 
-/// Produces as fast as the brokers take it, for `time`, over so many connections to each, and
-/// returns how many batches they took.
+/// Produces at the maximum rate for `time`, over `connections` connections per broker. Returns the
+/// number of acknowledged batches.
 ///
 /// # Errors
-/// When a broker refuses a batch or closes a connection.
-pub(super) fn produce_at_will(
+///
+/// Fails if a broker rejects a batch or closes a connection.
+pub(super) fn produce_unthrottled(
     routes: &[Route],
     topic: &str,
-    shape: Shape,
+    shape: BatchShape,
     connections: usize,
     time: Duration,
 ) -> Result<u64> {
@@ -113,15 +112,15 @@ pub(super) fn produce_at_will(
                 workers.push(scope.spawn(move || {
                     let mut connection = route.open()?;
                     let mut next = frames.iter().cycle().skip(first);
-                    let mut under_way = 0;
-                    while Instant::now() < deadline || under_way > 0 {
-                        while under_way < IN_FLIGHT && Instant::now() < deadline {
+                    let mut in_flight = 0;
+                    while Instant::now() < deadline || in_flight > 0 {
+                        while in_flight < IN_FLIGHT && Instant::now() < deadline {
                             connection.send(next.next().context("no frame")?)?;
-                            under_way += 1;
+                            in_flight += 1;
                         }
-                        if under_way > 0 {
+                        if in_flight > 0 {
                             expect_acknowledged(&mut connection)?;
-                            under_way -= 1;
+                            in_flight -= 1;
                             batches.fetch_add(1, Ordering::Relaxed);
                         }
                     }
@@ -134,7 +133,7 @@ pub(super) fn produce_at_will(
     Ok(batches.load(Ordering::Relaxed))
 }
 
-/// What came of an open-loop run.
+/// The result of an open-loop run.
 pub(super) struct Latencies {
     /// Microseconds from when a batch was due to when it was acknowledged.
     pub histogram: Histogram<u64>,
@@ -143,21 +142,23 @@ pub(super) struct Latencies {
 }
 
 impl Latencies {
-    /// None yet.
+    /// Creates an empty result.
     ///
     /// # Errors
-    /// When there can be no histogram.
+    ///
+    /// Fails if the histogram cannot be created.
     pub(super) fn none() -> Result<Self> {
         let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_MICROS, 3);
         let histogram = histogram.map_err(|error| Failure::new(format!("{error:?}")))?;
         Ok(Self { histogram, batches: 0 })
     }
 
-    /// Those of all workers.
+    /// Joins the workers and merges their results.
     ///
     /// # Errors
-    /// When one of them has failed.
-    pub(super) fn of_all(
+    ///
+    /// Fails if a worker failed.
+    pub(super) fn merge(
         workers: Vec<std::thread::ScopedJoinHandle<'_, Result<Self>>>,
     ) -> Result<Self> {
         let mut all = Self::none()?;
@@ -170,16 +171,17 @@ impl Latencies {
     }
 }
 
-/// Produces `rate` batches a second over one connection to each broker, evenly over the partitions,
-/// each at its time whether or not those before are acknowledged, so that a stall is felt by
-/// everything that falls due in it. The first `warm_up` is not counted.
+/// Produces `rate` batches per second, evenly over the partitions, with one connection per broker.
+/// Batches are sent on schedule regardless of acknowledgements, which avoids coordinated omission.
+/// The `warm_up` period is not measured.
 ///
 /// # Errors
-/// When a broker refuses a batch or closes the connection.
+///
+/// Fails if a broker rejects a batch or closes the connection.
 pub(super) fn produce_at_rate(
     routes: &[Route],
     topic: &str,
-    shape: Shape,
+    shape: BatchShape,
     rate: f64,
     warm_up: Duration,
     time: Duration,
@@ -190,17 +192,18 @@ pub(super) fn produce_at_rate(
         for route in routes {
             #[expect(clippy::cast_precision_loss, reason = "a few partitions")]
             let share = route.partitions.len() as f64 / partitions as f64;
-            let produce = move || to_one_at_rate(route, topic, shape, rate * share, warm_up, time);
+            let produce =
+                move || produce_to_broker_at_rate(route, topic, shape, rate * share, warm_up, time);
             workers.push(scope.spawn(produce));
         }
-        Latencies::of_all(workers)
+        Latencies::merge(workers)
     })
 }
 
-fn to_one_at_rate(
+fn produce_to_broker_at_rate(
     route: &Route,
     topic: &str,
-    shape: Shape,
+    shape: BatchShape,
     rate: f64,
     warm_up: Duration,
     time: Duration,
@@ -246,26 +249,27 @@ fn to_one_at_rate(
     })
 }
 
-/// How much a consumer asks for at once.
+/// Size limits of a fetch request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Appetite {
+pub(super) struct FetchLimits {
     /// Partitions in a request.
     pub partitions: usize,
-    /// Bytes of each (`max.partition.fetch.bytes`); a whole batch at least.
+    /// Bytes per partition (`max.partition.fetch.bytes`). At least one batch is returned.
     pub bytes: i32,
 }
 
-/// Fetches so many records of each partition, some partitions on each connection, and returns how
-/// many bytes of batches came.
+/// Fetches `records` records from each partition, spreading the partitions over the connections.
+/// Returns the batch bytes received.
 ///
 /// # Errors
-/// When the broker refuses a fetch or closes a connection.
+///
+/// Fails if the broker rejects a fetch or closes a connection.
 pub(super) fn consume(
     route: &Route,
     topic: &str,
     connections: i32,
     records: i64,
-    appetite: Appetite,
+    limits: FetchLimits,
 ) -> Result<u64> {
     let bytes = AtomicU64::new(0);
     std::thread::scope(|scope| {
@@ -281,8 +285,7 @@ pub(super) fn consume(
                         positions.push(Position { partition, offset: 0, end: records });
                     }
                     while positions.iter().any(|position| position.offset < position.end) {
-                        let fetched =
-                            fetch_round(&mut connection, topic, &mut positions, appetite)?;
+                        let fetched = fetch_round(&mut connection, topic, &mut positions, limits)?;
                         bytes.fetch_add(fetched, Ordering::Relaxed);
                     }
                     Ok(())
@@ -304,14 +307,14 @@ fn fetch_round(
     connection: &mut Connection,
     topic: &str,
     positions: &mut Vec<Position>,
-    appetite: Appetite,
+    limits: FetchLimits,
 ) -> Result<u64> {
     positions.retain(|position| position.offset < position.end);
-    let asked = positions.iter().take(appetite.partitions);
-    let from: Vec<(i32, i64)> = asked.map(|p| (p.partition, p.offset)).collect();
+    let requested = positions.iter().take(limits.partitions);
+    let from: Vec<(i32, i64)> = requested.map(|p| (p.partition, p.offset)).collect();
     let mut request = kafka::fetch_request(topic, &from);
     for partition in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-        partition.partition_max_bytes = appetite.bytes;
+        partition.partition_max_bytes = limits.bytes;
     }
     let response = connection.fetch_by(topic, &request)?;
     let mut fetched = 0;
@@ -321,18 +324,18 @@ fn fetch_round(
         };
         fetched += bytes.len() as u64;
         let position = positions.iter_mut().find(|p| p.partition == data.partition_index);
-        let position = position.context("a partition that was not asked for")?;
+        let position = position.context("unexpected partition in the response")?;
         for batch in barnabas_records::Batches::new(bytes.clone()) {
-            // The last batch of a fetch may be cut off.
+            // The last batch of a fetch may be truncated.
             let Ok(batch) = batch else { break };
             position.offset = batch.header.next_offset();
         }
     }
-    // What is asked for next comes after what is left, so that no partition starves.
+    // Rotate so that no partition starves.
     if !positions.is_empty() {
         positions.rotate_left(1);
     }
-    ensure!(fetched > 0, "nothing is fetched from {topic}");
+    ensure!(fetched > 0, "empty fetch from {topic}");
     Ok(fetched)
 }
 
@@ -340,7 +343,7 @@ fn expect_acknowledged(connection: &mut Connection) -> Result<()> {
     let response = connection.receive::<ProduceRequest>(PRODUCE_VERSION)?;
     match kafka::acknowledged(&response) {
         Ok(_) => Ok(()),
-        Err(code) => fail!("a batch is refused: {code:?}"),
+        Err(code) => fail!("failed to produce: {code:?}"),
     }
 }
 

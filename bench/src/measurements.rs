@@ -1,22 +1,23 @@
-//! Figures: their names, and how they are added up and shown.
+//! Measurement names, aggregation and formatting.
 
 use std::collections::BTreeMap;
 
-/// User bytes of a gigabyte.
+/// Bytes per gigabyte.
 pub(super) const GB: f64 = 1e9;
 
-/// Figures by name.
-pub(super) type Figures = BTreeMap<&'static str, f64>;
+/// Measurements by name.
+pub(super) type Measurements = BTreeMap<&'static str, f64>;
 
-/// Names of figures.
+/// Names of measurements.
 pub(super) mod name {
-    #![allow(missing_docs, reason = "each is shown with what it says")]
+    #![allow(missing_docs, reason = "the values are self-describing labels")]
     pub(crate) const PRODUCE_CPU: &str = "produce 1 KiB, CPU s/GB";
     pub(crate) const PRODUCE_PEAK: &str = "produce 1 KiB, peak MB/s";
     pub(crate) const PACED_PEAK: &str = "the same in 16 KiB batches, peak MB/s";
     pub(crate) const CONSUME_CPU: &str = "consume, CPU s/GB";
     pub(crate) const CONSUME_PEAK: &str = "consume, MB/s";
-    pub(crate) const CONSUME_SINGLY_CPU: &str = "consume, one 16 KiB batch a request, CPU s/GB";
+    pub(crate) const CONSUME_SINGLE_BATCH_CPU: &str =
+        "consume, one 16 KiB batch a request, CPU s/GB";
     pub(crate) const CONSUME_FLOOR: &str = "the same of a bare sendfile server, CPU s/GB";
     pub(crate) const SINGLE_4K_CPU: &str = "4 k unbatched records/s, CPU s/GB";
     pub(crate) const SINGLE_10K_CPU: &str = "10 k unbatched records/s, CPU s/GB";
@@ -60,13 +61,11 @@ pub(super) fn as_f64(number: u64) -> f64 {
     number as f64
 }
 
-/// A figure as it is shown.
-pub(super) fn figure(value: f64) -> String {
+pub(super) fn format_value(value: f64) -> String {
     if value >= 100.0 { format!("{value:.0}") } else { format!("{value:.2}") }
 }
 
-/// The median.
-pub(super) fn middle(values: &[f64]) -> f64 {
+pub(super) fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     sorted.get(sorted.len() / 2).copied().unwrap_or(f64::NAN)

@@ -1,6 +1,6 @@
-//! The workloads of the OpenMessaging Benchmark, by which others publish their figures: a producer
-//! and a consumer in one JVM, which stays for all runs, and three brokers of each system. All run
-//! the whole time, and the client turns from one to the other.
+//! The OpenMessaging Benchmark workloads, for comparison with published results. One long-lived JVM
+//! runs the producer and the consumer, alternating between two three-broker clusters that both stay
+//! up.
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
@@ -12,16 +12,15 @@ use barnabas_testkit::progress::step;
 use barnabas_testkit::{ensure, system};
 use serde::Deserialize;
 
-use crate::comparison::{Options, Rival, order};
-use crate::measure::Times;
-use crate::measurements::{GB, figure, middle};
+use crate::comparison::{Contender, Options, order};
+use crate::measure::Durations;
+use crate::measurements::{GB, format_value, median};
 
-/// Records a second of one producer, unless that is more than half of what the first system takes.
+/// Records per second in latency runs, capped at half of the baseline's peak.
 const RATE: f64 = 50_000.0;
-/// Figures of a run in a row of the table.
+/// Measurements per table row.
 const COLUMNS: usize = 8;
 
-/// What is sent to a topic of which kind.
 #[derive(Clone, Copy, Debug)]
 struct Workload {
     record_bytes: u32,
@@ -29,8 +28,8 @@ struct Workload {
     replicas: i16,
 }
 
-/// What every run shows: each size, number of partitions and number of replicas once.
-const CHOSEN: [Workload; 4] = [
+/// The quick subset, which covers each record size, partition count and replication factor.
+const QUICK_WORKLOADS: [Workload; 4] = [
     Workload { record_bytes: 1_024, partitions: 1, replicas: 1 },
     Workload { record_bytes: 1_024, partitions: 16, replicas: 3 },
     Workload { record_bytes: 1_024, partitions: 100, replicas: 3 },
@@ -60,9 +59,9 @@ impl Workload {
     }
 }
 
-/// What the client says of a run.
+/// The client's report for one run.
 #[derive(Debug, Deserialize)]
-struct Seen {
+struct ClientReport {
     records_per_second: f64,
     /// The median, the 99th and the 99.9th percentile.
     publish_ms: [f64; 3],
@@ -72,32 +71,33 @@ struct Seen {
 /// Runs the workloads and prints their table.
 ///
 /// # Errors
-/// When a cluster cannot be started, or a record is refused.
-pub(super) fn run(rivals: &[Rival; 2], options: &Options) -> Result<()> {
-    let times = options.times();
-    let workloads = if options.quick { CHOSEN.to_vec() } else { Workload::all() };
+///
+/// Fails if a cluster cannot be started, or a record is rejected.
+pub(super) fn run(contenders: &[Contender; 2], options: &Options) -> Result<()> {
+    let durations = options.durations();
+    let workloads = if options.quick { QUICK_WORKLOADS.to_vec() } else { Workload::all() };
     println!("workloads of the OpenMessaging Benchmark");
-    let [first, second] = rivals;
-    let what = "start three brokers of each system, and warm them and the client up";
+    let [first, second] = contenders;
+    let what = "start and warm up both clusters and the client";
     let (clusters, mut client) = step(what, || {
-        let start = |rival: &Rival| Cluster::start(&Plan::three(&rival.system));
+        let start = |contender: &Contender| Cluster::start(&Plan::three(&contender.system));
         let clusters = [start(first)?, start(second)?];
         let mut client = Client::start()?;
-        let [_, usual, ..] = CHOSEN;
-        let times = Times { warm_up: 2 * times.warm_up, measure: times.warm_up };
+        let [_, usual, ..] = QUICK_WORKLOADS;
+        let durations = Durations { warm_up: 2 * durations.warm_up, measure: durations.warm_up };
         for cluster in &clusters {
-            client.run(cluster, usual, 0.0, times)?;
+            client.run(cluster, usual, 0.0, durations)?;
         }
         Ok((clusters, client))
     })?;
     let mut table = Vec::new();
     for workload in workloads {
         let rows = step(&workload.name(), || {
-            measure(&clusters, &mut client, workload, options.runs(), times)
+            measure(&clusters, &mut client, workload, options.runs(), durations)
         })?;
         table.push((workload, rows));
     }
-    print_table(rivals, &table);
+    print_table(contenders, &table);
     Ok(())
 }
 
@@ -107,41 +107,41 @@ fn measure(
     client: &mut Client,
     workload: Workload,
     runs: u32,
-    times: Times,
+    durations: Durations,
 ) -> Result<[[f64; COLUMNS]; 2]> {
     let mut peaks = [Vec::new(), Vec::new()];
     let mut others: [Vec<[f64; COLUMNS - 1]>; 2] = [Vec::new(), Vec::new()];
     for run in 1..=runs {
         for index in order(run) {
-            let (seen, _) = client.run(&clusters[index], workload, 0.0, times)?;
-            peaks[index].push(seen.records_per_second);
+            let (report, _) = client.run(&clusters[index], workload, 0.0, durations)?;
+            peaks[index].push(report.records_per_second);
         }
-        let rate = RATE.min(middle(&peaks[0]) / 2.0);
+        let rate = RATE.min(median(&peaks[0]) / 2.0);
         for index in order(run) {
-            let (seen, cpu) = client.run(&clusters[index], workload, rate, times)?;
-            let bytes = seen.records_per_second
+            let (report, cpu) = client.run(&clusters[index], workload, rate, durations)?;
+            let bytes = report.records_per_second
                 * f64::from(workload.record_bytes)
-                * times.measure.as_secs_f64();
-            let ([p50, p99, p999], [e50, e99, e999]) = (seen.publish_ms, seen.end_to_end_ms);
+                * durations.measure.as_secs_f64();
+            let ([p50, p99, p999], [e50, e99, e999]) = (report.publish_ms, report.end_to_end_ms);
             others[index].push([p50, p99, p999, e50, e99, e999, cpu / (bytes / GB)]);
         }
     }
     Ok([0, 1].map(|index| {
-        let mut row = [middle(&peaks[index]); COLUMNS];
+        let mut row = [median(&peaks[index]); COLUMNS];
         for (column, value) in row.iter_mut().skip(1).enumerate() {
             let values: Vec<f64> = others[index].iter().map(|run| run[column]).collect();
-            *value = middle(&values);
+            *value = median(&values);
         }
         row
     }))
 }
 
-fn print_table(rivals: &[Rival; 2], table: &[(Workload, [[f64; COLUMNS]; 2])]) {
+fn print_table(contenders: &[Contender; 2], table: &[(Workload, [[f64; COLUMNS]; 2])]) {
     println!(
         "\nJava's client with acks=all, idempotent, one request in flight. Latencies in ms, and"
     );
     println!("CPU of all brokers, at {RATE:.0} records/s, or at half of the highest rate of");
-    println!("{} if that is less.\n", rivals[0].name);
+    println!("{} if that is less.\n", contenders[0].name);
     let row = |name: &str, [peak, p50, p99, p999, e50, e99, e999, cpu]: [&str; COLUMNS]| {
         println!("{name:<22}{peak:>10}{p50:>9}{p99:>8}{p999:>8}{e50:>9}{e99:>8}{e999:>8}{cpu:>8}");
     };
@@ -149,9 +149,9 @@ fn print_table(rivals: &[Rival; 2], table: &[(Workload, [[f64; COLUMNS]; 2])]) {
     row("", ["records/s", "p50", "p99", "p99.9", "p50", "p99", "p99.9", "s/GB"]);
     for (workload, rows) in table {
         println!("{}", workload.name());
-        for (rival, figures) in rivals.iter().zip(rows) {
-            let shown = figures.map(figure);
-            row(&format!("  {}", rival.name), shown.each_ref().map(String::as_str));
+        for (contender, measurements) in contenders.iter().zip(rows) {
+            let shown = measurements.map(format_value);
+            row(&format!("  {}", contender.name), shown.each_ref().map(String::as_str));
         }
     }
 }
@@ -175,19 +175,19 @@ impl Client {
         Ok(Self { process, input, output: BufReader::new(output).lines(), runs: 0 })
     }
 
-    /// One run on a new topic, at a rate of records a second, or as fast as it goes (0). Returns
-    /// the seconds of CPU of all brokers, too.
+    /// Runs a workload on a new topic at `rate` records per second (0: unthrottled). Also returns
+    /// the brokers' total CPU seconds.
     fn run(
         &mut self,
         cluster: &Cluster,
         workload: Workload,
         rate: f64,
-        times: Times,
-    ) -> Result<(Seen, f64)> {
+        durations: Durations,
+    ) -> Result<(ClientReport, f64)> {
         self.runs += 1;
         let topic = format!("workload-{}", self.runs);
         cluster.create_with(&topic, workload.partitions, workload.replicas, &[])?;
-        let Times { warm_up, measure } = times;
+        let Durations { warm_up, measure } = durations;
         let ms = |time: Duration| time.as_millis();
         writeln!(
             self.input,
@@ -197,33 +197,33 @@ impl Client {
             ms(warm_up),
             ms(measure)
         )
-        .context("the client has ended")?;
+        .context("the client exited")?;
         self.expect("begin")?;
         let before = cluster.cpu_seconds()?;
         self.expect("end")?;
         let cpu = cluster.cpu_seconds()? - before;
-        let seen: Seen = serde_json::from_str(&self.line()?)?;
-        // What it has written would be written to the disk while others are measured.
+        let report: ClientReport = serde_json::from_str(&self.line()?)?;
+        // Delete the topic so that its writeback does not disturb later runs.
         cluster.ask(|connection| connection.delete_topic(&topic))?;
-        Ok((seen, cpu))
+        Ok((report, cpu))
     }
 
     fn expect(&mut self, what: &str) -> Result<()> {
         let line = self.line()?;
-        ensure!(line == what, "the client says {line} instead of {what}");
+        ensure!(line == what, "expected {what} from the client, got {line}");
         Ok(())
     }
 
     fn line(&mut self) -> Result<String> {
-        Ok(self.output.next().context("the client has ended")??)
+        Ok(self.output.next().context("the client exited")??)
     }
 }
 
 impl Drop for Client {
     fn drop(&mut self) {
-        // It may have ended by itself.
-        let _ended = self.process.kill();
-        let _ended = self.process.wait();
+        // The process may have exited already.
+        let _ignored = self.process.kill();
+        let _ignored = self.process.wait();
     }
 }
 
@@ -232,20 +232,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_workload_says_what_it_is() {
+    fn formats_workload_names() {
         let names: Vec<String> = Workload::all().into_iter().map(Workload::name).collect();
         assert_eq!(names.len(), 12);
         assert_eq!(names.first().map(String::as_str), Some("1 KB, 1 partition, 1 replica"));
         assert_eq!(names.last().map(String::as_str), Some("100 B, 100 partitions, 3 replicas"));
-        assert!(CHOSEN.iter().all(|chosen| names.contains(&chosen.name())));
+        assert!(QUICK_WORKLOADS.iter().all(|chosen| names.contains(&chosen.name())));
     }
 
     #[test]
-    fn what_the_client_prints_is_understood() -> Result<()> {
+    fn parses_client_report() -> Result<()> {
         let line = r#"{"records_per_second":9.5,"publish_ms":[1,2,3.0],"end_to_end_ms":[4,5,6]}"#;
-        let seen: Seen = serde_json::from_str(line)?;
-        assert!((seen.records_per_second - 9.5).abs() < f64::EPSILON);
-        assert!((seen.publish_ms[2] + seen.end_to_end_ms[0] - 7.0).abs() < f64::EPSILON);
+        let report: ClientReport = serde_json::from_str(line)?;
+        assert!((report.records_per_second - 9.5).abs() < f64::EPSILON);
+        assert!((report.publish_ms[2] + report.end_to_end_ms[0] - 7.0).abs() < f64::EPSILON);
         Ok(())
     }
 }

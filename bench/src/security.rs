@@ -1,4 +1,4 @@
-//! The same loads with TLS, with SASL, and with many ACLs.
+//! Benchmarks with TLS, SASL, and many ACLs.
 
 use std::time::{Duration, Instant};
 
@@ -15,31 +15,30 @@ use tempfile::TempDir;
 
 use crate::consume::{BULK, RECORDS};
 use crate::load::{self, PARTITIONS, Route};
-use crate::measure::{self, LARGE, PACED, Times};
-use crate::measurements::{Figures, GB, as_f64, middle, name};
+use crate::measure::{self, Durations, LARGE, PACED};
+use crate::measurements::{GB, Measurements, as_f64, median, name};
 use crate::server::Server;
 
 const TOPIC: &str = "large";
 const USER: &str = "bench";
 const PASSWORD: &str = "a password";
-/// How long it may take until a new user is known.
-const KNOWN_WITHIN: Duration = Duration::from_secs(10);
+/// Timeout for a new user's credentials to take effect.
+const CREDENTIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Both systems encrypt in the same way: as each does with this client by default.
+/// Pins both systems to the protocol and cipher that each negotiates with this client by default.
 pub(super) const CIPHER: [(&str, &str); 2] =
     [("ssl.enabled.protocols", "TLSv1.3"), ("ssl.cipher.suites", "TLS_AES_256_GCM_SHA384")];
-/// The node itself is a user without authentication at its controller.
+/// The node connects to its controller unauthenticated, so ANONYMOUS is a super user.
 const AUTHORIZER: [(&str, &str); 2] =
     [("authorizer.class.name", security::AUTHORIZER), ("super.users", "User:ANONYMOUS;User:admin")];
 
 const ACLS: usize = 10_000;
-/// ACLs of one request.
-const ACLS_AT_ONCE: usize = 1_000;
-/// Users that have them, [`USER`] among them.
+const ACLS_PER_REQUEST: usize = 1_000;
+/// The number of users with ACLs, including [`USER`].
 const ACL_USERS: usize = 100;
-/// How long the loads with and without ACLs alternate, as a multiple of other measures.
-const ACL_TIMES: u32 = 6;
-/// How long each of them lasts: the shorter, the less the machine changes between the two.
+/// Duration of the ACL benchmark, as a multiple of the normal measurement time.
+const ACL_DURATION_FACTOR: u32 = 6;
+/// Duration of one pass with or without ACLs. Short passes limit drift between the two.
 const ACL_PASS: Duration = Duration::from_millis(200);
 /// `ResourceType.TOPIC`, `PatternType.LITERAL`, `AclOperation.ALL` and `AclPermissionType.ALLOW`.
 const ALLOW_ALL: [i8; 4] = [2, 3, 2, 3];
@@ -47,42 +46,47 @@ const ALLOW_ALL: [i8; 4] = [2, 3, 2, 3];
 /// Throughput and CPU with TLS.
 ///
 /// # Errors
-/// When the broker cannot be started or fails under load.
-pub(super) fn tls(system: &System, times: Times) -> Result<Figures> {
+///
+/// Fails if the broker cannot be started or fails under load.
+pub(super) fn tls(system: &System, durations: Durations) -> Result<Measurements> {
     let names = [name::TLS_PRODUCE_CPU, name::TLS_PRODUCE_PEAK, name::TLS_CONSUME_CPU];
-    loads(&Listener::start(system, "SSL", &CIPHER)?, names, times)
+    loads(&Listener::start(system, "SSL", &CIPHER)?, names, durations)
 }
 
-/// The same with TLS and SCRAM.
+/// Throughput and CPU with TLS and SCRAM.
 ///
 /// # Errors
-/// As [`tls`].
-pub(super) fn scram(system: &System, times: Times) -> Result<Figures> {
+///
+/// See [`tls`].
+pub(super) fn scram(system: &System, durations: Durations) -> Result<Measurements> {
     let names = [name::SASL_PRODUCE_CPU, name::SASL_PRODUCE_PEAK, name::SASL_CONSUME_CPU];
-    loads(&Listener::start(system, "SASL_SSL", &CIPHER)?, names, times)
+    loads(&Listener::start(system, "SASL_SSL", &CIPHER)?, names, durations)
 }
 
-/// Throughput of a user with ACLs among many others, beside that of one who needs none.
+/// Throughput with many ACLs, relative to a broker without an authorizer.
 ///
 /// # Errors
-/// As [`tls`].
-pub(super) fn acls(system: &System, times: Times) -> Result<Figures> {
+///
+/// See [`tls`].
+pub(super) fn acls(system: &System, durations: Durations) -> Result<Measurements> {
     let without = Listener::start(system, "SASL_PLAINTEXT", &[])?;
     let with = Listener::start(system, "SASL_PLAINTEXT", &AUTHORIZER)?;
     create_acls(&mut with.admin()?)?;
     let speed = |listener: &Listener, time: Duration| {
-        let begun = Instant::now();
-        let batches = load::produce_at_will(&[listener.route()], TOPIC, PACED, 2, time)?;
-        Ok::<_, barnabas_testkit::error::Failure>(as_f64(batches) / begun.elapsed().as_secs_f64())
+        let started_at = Instant::now();
+        let batches = load::produce_unthrottled(&[listener.route()], TOPIC, PACED, 2, time)?;
+        Ok::<_, barnabas_testkit::error::Failure>(
+            as_f64(batches) / started_at.elapsed().as_secs_f64(),
+        )
     };
     for listener in [&without, &with] {
         measure::ready_topic(&mut listener.admin()?, TOPIC)?;
-        speed(listener, times.warm_up)?;
+        speed(listener, durations.warm_up)?;
     }
     let mut shares = Vec::new();
-    let deadline = Instant::now() + ACL_TIMES * times.measure;
+    let deadline = Instant::now() + ACL_DURATION_FACTOR * durations.measure;
     while Instant::now() < deadline {
-        // Who goes first alternates: what a machine gives changes within seconds.
+        // Alternate the order: machine performance drifts within seconds.
         let (with, without) = if shares.len().is_multiple_of(2) {
             let with = speed(&with, ACL_PASS)?;
             (with, speed(&without, ACL_PASS)?)
@@ -92,20 +96,24 @@ pub(super) fn acls(system: &System, times: Times) -> Result<Figures> {
         };
         shares.push(100.0 * with / without);
     }
-    Ok(Figures::from([(name::ACLS_PEAK, middle(&shares))]))
+    Ok(Measurements::from([(name::ACLS_PEAK, median(&shares))]))
 }
 
-fn loads(listener: &Listener, names: [&'static str; 3], times: Times) -> Result<Figures> {
+fn loads(
+    listener: &Listener,
+    names: [&'static str; 3],
+    durations: Durations,
+) -> Result<Measurements> {
     let (server, route) = (&listener.server, listener.route());
     let routes = [route.clone()];
     let mut connection = listener.admin()?;
     measure::ready_topic(&mut connection, TOPIC)?;
-    load::produce_at_will(&routes, TOPIC, LARGE, 2, times.warm_up)?;
-    let produce = || load::produce_at_will(&routes, TOPIC, LARGE, 2, times.measure);
-    let (batches, seconds, cpu) = measure::counted(server, produce)?;
+    load::produce_unthrottled(&routes, TOPIC, LARGE, 2, durations.warm_up)?;
+    let produce = || load::produce_unthrottled(&routes, TOPIC, LARGE, 2, durations.measure);
+    let (batches, seconds, cpu) = measure::timed(server, produce)?;
     let produced = LARGE.bytes(batches);
     let [produce_cpu, produce_peak, consume_cpu] = names;
-    let mut figures = Figures::from([
+    let mut measurements = Measurements::from([
         (produce_cpu, cpu / (produced / GB)),
         (produce_peak, produced / 1e6 / seconds),
     ]);
@@ -114,14 +122,14 @@ fn loads(listener: &Listener, names: [&'static str; 3], times: Times) -> Result<
         records = records.min(connection.end_offset(TOPIC, partition)?);
     }
     let consume = || load::consume(&route, TOPIC, 2, records, BULK);
-    // A JVM compiles what it runs often.
+    // JIT warm-up.
     consume()?;
-    let (bytes, _, cpu) = measure::counted(server, consume)?;
-    figures.insert(consume_cpu, cpu / (as_f64(bytes) / GB));
-    Ok(figures)
+    let (bytes, _, cpu) = measure::timed(server, consume)?;
+    measurements.insert(consume_cpu, cpu / (as_f64(bytes) / GB));
+    Ok(measurements)
 }
 
-/// A broker with one listener for clients, and how they get in.
+/// A broker with one client listener, and credentials for it.
 pub(super) struct Listener {
     pub(super) server: Server,
     admin: Access,
@@ -133,7 +141,8 @@ impl Listener {
     /// Starts the broker.
     ///
     /// # Errors
-    /// When it cannot be started or does not let its user in.
+    ///
+    /// Fails if the broker cannot be started or the user cannot authenticate.
     pub(super) fn start(
         system: &System,
         protocol: &str,
@@ -153,7 +162,7 @@ impl Listener {
             let address = server.bootstrap();
             let mut connection = Connection::open_by(&address, &admin)?;
             connection.add_user(ScramMechanism::Sha512, USER, PASSWORD)?;
-            let deadline = Instant::now() + KNOWN_WITHIN;
+            let deadline = Instant::now() + CREDENTIAL_TIMEOUT;
             while let Err(error) = Connection::open_by(&address, &user) {
                 ensure!(Instant::now() < deadline, "{error}");
                 std::thread::sleep(Duration::from_millis(100));
@@ -166,13 +175,13 @@ impl Listener {
         Connection::open_by(&self.server.bootstrap(), &self.admin)
     }
 
-    /// The way in for its user.
+    /// A route with the benchmark user's credentials.
     pub(super) fn route(&self) -> Route {
-        Route::alone(&self.server.bootstrap(), &self.user)
+        Route::single_broker(&self.server.bootstrap(), &self.user)
     }
 }
 
-/// Gives each of many users rights on topics of their own, and [`USER`] on the topic under load.
+/// Creates ACLs for many users on separate topics, and for [`USER`] on the benchmark topic.
 fn create_acls(admin: &mut Connection) -> Result<()> {
     let [resource_type, resource_pattern_type, operation, permission_type] = ALLOW_ALL;
     let creation = |at: usize| {
@@ -191,11 +200,11 @@ fn create_acls(admin: &mut Connection) -> Result<()> {
             permission_type,
         }
     };
-    for first in (0..ACLS).step_by(ACLS_AT_ONCE) {
-        let creations = (first..first + ACLS_AT_ONCE).map(creation).collect();
+    for first in (0..ACLS).step_by(ACLS_PER_REQUEST) {
+        let creations = (first..first + ACLS_PER_REQUEST).map(creation).collect();
         let response = admin.request(&CreateAclsRequest { creations }, 3)?;
         for result in response.results {
-            ensure!(result.error_code == ErrorCode::NONE, "no ACL: {result:?}");
+            ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
         }
     }
     Ok(())

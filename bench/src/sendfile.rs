@@ -1,5 +1,5 @@
-//! What consuming costs without a broker: a server that does nothing but `sendfile`, read by those
-//! clients that read the brokers.
+//! A lower bound for the cost of consuming: a server that only calls `sendfile`, read by the same
+//! client as the brokers.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -18,39 +18,41 @@ use crate::measurements::{GB, as_f64};
 /// As many files as the topics under load have partitions.
 const FILES: usize = crate::load::PARTITIONS as usize;
 const FILE_BYTES: u64 = 80 << 20;
-/// What a consumer asks of one partition at a time by default (`max.partition.fetch.bytes`).
+/// The default `max.partition.fetch.bytes`.
 const RANGE_BYTES: u64 = 1 << 20;
-/// What our broker has by default (`socket.send.buffer.bytes`): more costs more here.
+/// Barnabas's default `socket.send.buffer.bytes`. Larger buffers cost more CPU here.
 const SEND_BUFFER_BYTES: usize = 256 << 10;
-/// Records come in batches of 64 KiB, and the page cache holds them as they were written.
+/// The size of a 64 KiB batch. Page cache layout depends on the write size.
 const WRITE_BYTES: usize = 65_605;
 const CONNECTIONS: usize = 2;
 
-/// What it sends.
+/// The files to serve.
 pub(super) struct Files {
     paths: Vec<PathBuf>,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Files {
-    /// Writes them.
+    /// Creates the files.
     ///
     /// # Errors
-    /// When the disk does not take them.
+    ///
+    /// Fails if a write fails.
     pub(super) fn new() -> Result<Self> {
-        let folder = TempDir::with_prefix("barnabas-e2e-")?;
+        let dir = TempDir::with_prefix("barnabas-e2e-")?;
         let paths: Vec<PathBuf> =
-            (0..FILES).map(|index| folder.path().join(index.to_string())).collect();
+            (0..FILES).map(|index| dir.path().join(index.to_string())).collect();
         for path in &paths {
             fill(path)?;
         }
-        Ok(Self { paths, _folder: folder })
+        Ok(Self { paths, _dir: dir })
     }
 
-    /// Sends them once to each client's share; seconds of CPU per gigabyte.
+    /// Sends each file once, split between the clients. Returns CPU seconds per gigabyte.
     ///
     /// # Errors
-    /// When a file or a connection fails.
+    ///
+    /// Fails if a file or a connection fails.
     pub(super) fn serve(&self) -> Result<f64> {
         let listener = TcpListener::bind(("127.0.0.1", 0))?;
         let address = listener.local_addr()?.to_string();
@@ -91,7 +93,7 @@ fn fill(path: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Answers each request with the next range of every file, and then closes; the CPU it took.
+/// Responds to each request with the next range of every file. Returns the CPU seconds used.
 fn serve(mut stream: TcpStream, paths: &[&Path]) -> Result<f64> {
     let files: Vec<File> = paths.iter().map(File::open).collect::<std::io::Result<_>>()?;
     stream.set_nodelay(true)?;
@@ -116,7 +118,7 @@ fn send(stream: &TcpStream, file: &File, start: u64) -> Result<()> {
         let left = usize::try_from(start + RANGE_BYTES - position)?;
         match rustix::fs::sendfile(stream, file, Some(&mut position), left) {
             Ok(_) => {}
-            // As a broker waits: woken when a third of the buffer is free, not for every page.
+            // Poll like a broker: wake when a third of the buffer is free, not for every page.
             Err(Errno::AGAIN) => {
                 poll(&mut [PollFd::new(stream, PollFlags::OUT)], None)?;
             }
@@ -126,7 +128,7 @@ fn send(stream: &TcpStream, file: &File, start: u64) -> Result<()> {
     Ok(())
 }
 
-/// Asks until the server closes the connection; how many bytes came.
+/// Requests all ranges and returns the bytes received.
 fn read(address: &str) -> Result<u64> {
     let mut connection = Connection::open(address)?;
     let mut bytes = 0;

@@ -1,4 +1,4 @@
-//! One broker on this host, ours or Apache Kafka's, with the same settings.
+//! A single local broker, Barnabas or Apache Kafka, with identical settings.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -15,11 +15,11 @@ use tempfile::TempDir;
 /// A base64url UUID, as `kafka-storage random-uuid` prints one.
 const CLUSTER_ID: &str = "Tu5XtZ2hQlWq0b1bq1bJ6g";
 
-/// A broker with its own folder, which is removed with it.
+/// A broker with a temporary directory that is removed on drop.
 pub(super) struct Server {
     system: System,
     child: Child,
-    folder: TempDir,
+    dir: TempDir,
     bootstrap: SocketAddr,
     started: Instant,
 }
@@ -28,7 +28,8 @@ impl Server {
     /// Starts a broker and waits until it accepts connections.
     ///
     /// # Errors
-    /// When it cannot be started or ends by itself.
+    ///
+    /// Fails if the broker cannot be started or exits.
     pub(super) fn start(system: &System, settings: &[(&str, &str)]) -> Result<Self> {
         let server = Self::start_without_waiting(system, settings)?;
         server.wait(Duration::from_secs(60))?;
@@ -38,52 +39,52 @@ impl Server {
     /// Starts a broker.
     ///
     /// # Errors
-    /// When its files cannot be written or the program cannot be started.
+    ///
+    /// Fails if its files cannot be written or the binary cannot be started.
     pub(super) fn start_without_waiting(
         system: &System,
         settings: &[(&str, &str)],
     ) -> Result<Self> {
-        let folder = TempDir::with_prefix("barnabas-e2e-")?;
+        let dir = TempDir::with_prefix("barnabas-e2e-")?;
         let (bootstrap, controller) = free_addresses()?;
-        let mut content = properties(bootstrap, controller, folder.path());
+        let mut content = properties(bootstrap, controller, dir.path());
         for (key, value) in settings {
             content.push_str(&format!("{key}={value}\n"));
         }
-        fs::write(properties_file(&folder), content)?;
+        fs::write(properties_file(&dir), content)?;
         match system {
-            System::Apache => format_storage(folder.path())?,
-            // Its HTTP listener is of no interest here, but must not meet another broker's.
+            System::Apache => format_storage(dir.path())?,
+            // The HTTP listener is unused, but its port must not collide with another broker's.
             System::Barnabas(_) => {
                 let (http, _) = free_addresses()?;
-                let mut file = File::options().append(true).open(properties_file(&folder))?;
+                let mut file = File::options().append(true).open(properties_file(&dir))?;
                 writeln!(file, "barnabas.http.listener={http}")?;
             }
         }
-        let mut command = command(system, folder.path())?;
+        let mut command = command(system, dir.path())?;
         let started = Instant::now();
         let child = command.spawn()?;
-        Ok(Self { system: system.clone(), child, folder, bootstrap, started })
+        Ok(Self { system: system.clone(), child, dir, bootstrap, started })
     }
 
-    /// Where clients connect.
     pub(super) fn bootstrap(&self) -> String {
         self.bootstrap.to_string()
     }
 
-    /// When its process was started.
+    /// The process start time.
     pub(super) fn started(&self) -> Instant {
         self.started
     }
 
-    /// The process of the broker.
     pub(super) fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Waits until it accepts connections.
+    /// Waits until the broker accepts connections.
     ///
     /// # Errors
-    /// When it ends, or does not accept any within `limit`.
+    ///
+    /// Fails if the broker exits or `limit` elapses.
     pub(super) fn wait(&self, limit: Duration) -> Result<()> {
         let deadline = Instant::now() + limit;
         while TcpStream::connect(self.bootstrap).is_err() {
@@ -96,27 +97,29 @@ impl Server {
         Ok(())
     }
 
-    /// Kills the broker as a power cut would, but for what the kernel holds.
+    /// Kills the broker with SIGKILL. The page cache survives.
     ///
     /// # Errors
-    /// When its end cannot be waited for.
+    ///
+    /// Fails if the process cannot be killed or reaped.
     pub(super) fn kill(&mut self) -> Result<()> {
         self.child.kill()?;
         self.child.wait()?;
         Ok(())
     }
 
-    /// Starts the broker again on the same folder and address.
+    /// Starts the broker again on the same directory and address.
     ///
     /// # Errors
-    /// When the program cannot be started.
-    pub(super) fn start_again(&mut self) -> Result<()> {
-        self.child = command(&self.system, self.folder.path())?.spawn()?;
+    ///
+    /// Fails if the binary cannot be started.
+    pub(super) fn restart(&mut self) -> Result<()> {
+        self.child = command(&self.system, self.dir.path())?.spawn()?;
         Ok(())
     }
 
     fn failure(&self, what: &str) -> Failure {
-        let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
+        let log = fs::read_to_string(self.dir.path().join("log")).unwrap_or_default();
         let last: Vec<&str> = log.lines().rev().take(20).collect();
         let shown: Vec<&str> = last.into_iter().rev().collect();
         Failure::new(format!("{} {what}:\n{}", self.system.name(), shown.join("\n")))
@@ -125,17 +128,17 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It may have ended already.
-        let _ended = self.child.kill();
-        let _ended = self.child.wait();
+        // The process may have exited already.
+        let _ignored = self.child.kill();
+        let _ignored = self.child.wait();
     }
 }
 
-fn properties_file(folder: &TempDir) -> PathBuf {
-    folder.path().join("server.properties")
+fn properties_file(dir: &TempDir) -> PathBuf {
+    dir.path().join("server.properties")
 }
 
-fn properties(bootstrap: SocketAddr, controller: SocketAddr, folder: &Path) -> String {
+fn properties(bootstrap: SocketAddr, controller: SocketAddr, dir: &Path) -> String {
     format!(
         "process.roles=broker,controller
 node.id=1
@@ -151,13 +154,13 @@ transaction.state.log.min.isr=1
 group.initial.rebalance.delay.ms=0
 group.min.session.timeout.ms=100
 ",
-        folder.join("data").display()
+        dir.join("data").display()
     )
 }
 
-fn command(system: &System, folder: &Path) -> Result<Command> {
-    let log = File::options().create(true).append(true).open(folder.join("log"))?;
-    let mut command = system.broker(folder)?;
+fn command(system: &System, dir: &Path) -> Result<Command> {
+    let log = File::options().create(true).append(true).open(dir.join("log"))?;
+    let mut command = system.broker(dir)?;
     if system.is_ours() {
         command.args(["--cluster-id", CLUSTER_ID]);
     }
@@ -165,10 +168,10 @@ fn command(system: &System, folder: &Path) -> Result<Command> {
     Ok(command)
 }
 
-fn format_storage(folder: &Path) -> Result<()> {
+fn format_storage(dir: &Path) -> Result<()> {
     let mut format = system::java()?;
     format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
-    format.args(["-t", CLUSTER_ID, "-c"]).arg(folder.join("server.properties"));
+    format.args(["-t", CLUSTER_ID, "-c"]).arg(dir.join("server.properties"));
     process::output(&mut format).map(|_| ())
 }
 

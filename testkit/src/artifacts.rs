@@ -1,4 +1,4 @@
-//! Where the sources are, and what is built from them.
+//! Builds the project's binaries for tests and releases.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,21 +10,21 @@ use crate::{cache, process, progress, zig};
 
 /// The target of static binaries.
 const MUSL: &str = "x86_64-unknown-linux-musl";
-/// Relocations take 5 % of a static program for x86-64. Packed, they take nearly nothing.
+/// Packing removes most of the 5% that relocations add to a static x86-64 binary.
 const PACKED_RELOCATIONS: &str = "-Clink-arg=-Wl,-z,pack-relative-relocs";
-/// How a program for macOS is linked.
+/// Linker flags for macOS.
 const MACOS_LINK: [&str; 2] = [
     // The linker of zig 0.15 crashes on the assembly of AWS-LC.
     "-Clinker=rust-lld",
-    // A Mac need not load libraries of which nothing is used.
+    // Avoids loading unused libraries.
     "-Clink-arg=-dead_strip_dylibs",
 ];
 /// The oldest macOS that zig compiles for.
 const MACOS_MIN: &str = "13.0";
-/// The variable that names the operator of a test bed.
+/// The environment variable that overrides the operator binary.
 const OPERATOR: &str = "BARNABAS_OPERATOR";
 
-/// The folder of cargo's output, outside the checkout unless `CARGO_TARGET_DIR` says otherwise.
+/// Cargo's target directory: `CARGO_TARGET_DIR`, or a directory in the cache.
 pub fn target() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| cache::root().join("target"), PathBuf::from)
 }
@@ -39,7 +39,7 @@ fn in_repository(mut cargo: Command) -> Command {
     cargo
 }
 
-/// A kind of processor that there are releases for.
+/// A CPU architecture that releases are built for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Architecture {
     /// x86-64.
@@ -49,7 +49,7 @@ pub enum Architecture {
 }
 
 impl Architecture {
-    /// As images and archives call it.
+    /// The name used in images and archives.
     pub fn name(self) -> &'static str {
         match self {
             Self::Amd64 => "amd64",
@@ -57,7 +57,7 @@ impl Architecture {
         }
     }
 
-    /// As Rust calls it, for static binaries.
+    /// The Rust target triple for static Linux binaries.
     pub fn target(self) -> &'static str {
         match self {
             Self::Amd64 => MUSL,
@@ -65,7 +65,7 @@ impl Architecture {
         }
     }
 
-    /// As Rust calls it, for macOS.
+    /// The Rust target triple for macOS.
     pub fn macos_target(self) -> &'static str {
         match self {
             Self::Amd64 => "x86_64-apple-darwin",
@@ -74,17 +74,16 @@ impl Architecture {
     }
 }
 
-/// `cargo test` of all crates. Without `--tests`, rustdoc would read each crate once more, to look
-/// for tests in its comments: there are none.
+/// `cargo test` for all crates. `--tests` stops rustdoc from scanning each crate for doctests, of
+/// which there are none.
 pub fn tests() -> Command {
     let mut cargo = cargo();
     cargo.args(["ci-test", "--tests", "--no-fail-fast"]);
     cargo
 }
 
-/// The static binaries of the broker and the operator that go into the images of a test bed. Unless
-/// [`wants_release`], they have all assertions in them, and are compiled in a fraction of the time
-/// of a release.
+/// Static broker and operator binaries for test images. Unless [`wants_release`], they have debug
+/// assertions and compile much faster than release builds.
 pub struct Binaries {
     /// `barnabas-broker`.
     pub broker: PathBuf,
@@ -93,18 +92,19 @@ pub struct Binaries {
 }
 
 impl Binaries {
-    /// Builds both, unless `BARNABAS_BROKER` and `BARNABAS_OPERATOR` name some.
+    /// Builds both binaries, unless `BARNABAS_BROKER` and `BARNABAS_OPERATOR` are set.
     ///
     /// # Errors
-    /// When the build fails.
+    ///
+    /// Fails if the build fails.
     pub fn build() -> Result<Self> {
         if wants_release() {
-            let operator = progress::step("build the operator as it is released", || {
+            let operator = progress::step("build the operator (release)", || {
                 release(Architecture::Amd64, "barnabas-operator", "barnabas-operator")
             })?;
             return Ok(Self { broker: released_broker()?, operator });
         }
-        if let (Some(broker), Some(operator)) = (given_broker(), given(OPERATOR)) {
+        if let (Some(broker), Some(operator)) = (broker_from_env(), path_from_env(OPERATOR)) {
             return Ok(Self { broker, operator });
         }
         let [broker, operator] = progress::step("build the broker and the operator", || {
@@ -114,52 +114,54 @@ impl Binaries {
     }
 }
 
-/// Whether `BARNABAS_OPERATOR` is the word `released` in place of a path: [`Binaries`] are then
-/// built as they are released.
+/// Whether `BARNABAS_OPERATOR=released`, which selects release builds for [`Binaries`].
 pub fn wants_release() -> bool {
     std::env::var_os(OPERATOR).is_some_and(|value| value == "released")
 }
 
-/// The broker of [`Binaries`] alone.
+/// Builds only the broker of [`Binaries`].
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn broker() -> Result<PathBuf> {
-    if let Some(broker) = given_broker() {
+    if let Some(broker) = broker_from_env() {
         return Ok(broker);
     }
     let [broker] = progress::step("build the broker", || build(["barnabas-broker"]))?;
     Ok(broker)
 }
 
-/// The command line: the one of `BARNABAS_CLI`, or one that the first call builds.
+/// Returns `BARNABAS_CLI`, or builds the CLI on first use.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn command_line() -> Result<PathBuf> {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    if let Some(program) = given("BARNABAS_CLI").or_else(|| BUILT.get().cloned()) {
+    if let Some(program) = path_from_env("BARNABAS_CLI").or_else(|| BUILT.get().cloned()) {
         return Ok(program);
     }
-    let [program] = progress::step("build the command line", || build(["barnabas"]))?;
+    let [program] = progress::step("build the CLI", || build(["barnabas"]))?;
     Ok(BUILT.get_or_init(|| program).clone())
 }
 
-/// The simulator, with bugs in it of which none is switched on unless asked for.
+/// Builds the simulator with seeded bugs compiled in but disabled by default.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn simulator() -> Result<PathBuf> {
     build(["barnabas-sim"]).map(|[simulator]| simulator)
 }
 
-/// The simulator of `make soak`, which is three times as fast: the one of `BARNABAS_SIMULATOR`, or
-/// a built one.
+/// Returns `BARNABAS_SIMULATOR`, or builds the `make soak` simulator, which is three times as fast.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn optimized_simulator() -> Result<PathBuf> {
-    if let Some(simulator) = given("BARNABAS_SIMULATOR") {
+    if let Some(simulator) = path_from_env("BARNABAS_SIMULATOR") {
         return Ok(simulator);
     }
     let mut cargo = cargo();
@@ -168,35 +170,37 @@ pub fn optimized_simulator() -> Result<PathBuf> {
     Ok(target().join("soak/barnabas-sim"))
 }
 
-/// The static binary of the broker as it is released, for figures of speed and memory: the one of
-/// `BARNABAS_BROKER`, or a built one.
+/// Returns `BARNABAS_BROKER`, or builds the static release broker, for performance measurements.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn released_broker() -> Result<PathBuf> {
-    if let Some(broker) = given_broker() {
+    if let Some(broker) = broker_from_env() {
         return Ok(broker);
     }
-    progress::step("build the broker as it is released", || {
+    progress::step("build the broker (release)", || {
         release(Architecture::Amd64, "barnabas-broker", "barnabas-broker")
     })
 }
 
-/// The static binary of the command line as it is released.
+/// Builds the static release CLI.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn released_command_line() -> Result<PathBuf> {
-    progress::step("build the command line as it is released", || {
+    progress::step("build the CLI (release)", || {
         release(Architecture::Amd64, "barnabas-cli", "barnabas")
     })
 }
 
-/// The static binary of a package as it is released. The package is built alone: what others want
-/// of shared dependencies is left out.
+/// Builds a package's static release binary. The package is built separately to avoid feature
+/// unification.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn release(architecture: Architecture, package: &str, program: &str) -> Result<PathBuf> {
     prepare(architecture)?;
     let triple = architecture.target();
@@ -209,69 +213,74 @@ pub fn release(architecture: Architecture, package: &str, program: &str) -> Resu
         Architecture::Arm64 => (in_repository(zig::cargo_build()?), Vec::new()),
     };
     build.args(["--quiet", "--release", "--locked", "-p", package]);
-    compile_as_released(&mut build, triple, &link)?;
+    compile_release(&mut build, triple, &link)?;
     Ok(target().join(triple).join("release").join(program))
 }
 
-/// The command line for macOS as it is released.
+/// Builds the release CLI for macOS.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn macos_command_line(architecture: Architecture) -> Result<PathBuf> {
     prepare_macos(architecture)?;
     let triple = architecture.macos_target();
     let mut build = in_repository(zig::cargo_build()?);
-    // The program has to be the same on a machine that has Apple's SDK.
+    // The binary must be identical whether or not Apple's SDK is installed.
     build.env_remove("SDKROOT").env("MACOSX_DEPLOYMENT_TARGET", MACOS_MIN);
     build.args(["--quiet", "--release", "--locked", "-p", "barnabas-cli"]);
-    compile_as_released(&mut build, triple, &macos_link()?)?;
+    compile_release(&mut build, triple, &macos_link()?)?;
     Ok(target().join(triple).join("release/barnabas"))
 }
 
 fn macos_link() -> Result<Vec<String>> {
-    // Stubs stand for Apple's libraries. Dependencies are linked in their own folders.
-    let (stubs, of_zig) = (crate::repository().join("testkit/macos"), zig::macos_libraries()?);
-    let folders = [("framework", &stubs), ("native", &stubs), ("native", &of_zig)];
-    let folders = folders.map(|(kind, folder)| format!("-L{kind}={}", folder.display()));
-    Ok(MACOS_LINK.map(str::to_owned).into_iter().chain(folders).collect())
+    // Stubs replace Apple's libraries. Paths are absolute because dependencies link in their own
+    // directories.
+    let (stubs, zig_libraries) =
+        (crate::repository().join("testkit/macos"), zig::macos_libraries()?);
+    let dirs = [("framework", &stubs), ("native", &stubs), ("native", &zig_libraries)];
+    let dirs = dirs.map(|(kind, dir)| format!("-L{kind}={}", dir.display()));
+    Ok(MACOS_LINK.map(str::to_owned).into_iter().chain(dirs).collect())
 }
 
-/// Lets `cargo install` put programs into a folder, from where the other arguments say. What
-/// [`release`] has compiled for x86-64 is used again.
+/// Runs `cargo install` into a directory, with `from` as the source arguments. Reuses the x86-64
+/// output of [`release`].
 ///
 /// # Errors
-/// When the build fails.
-pub fn install(folder: &Path, from: &[&str]) -> Result<()> {
+///
+/// Fails if the build fails.
+pub fn install(dir: &Path, from: &[&str]) -> Result<()> {
     let mut install = cargo();
-    // From a repository, cargo does not read this file, and would compile the allocator anew.
+    // Cargo ignores this file when installing from git, and would rebuild the allocator.
     install.args(["install", "--locked", "--config", ".cargo/config.toml"]);
-    install.arg("--root").arg(folder).args(from);
-    compile_as_released(&mut install, MUSL, &[PACKED_RELOCATIONS.to_owned()])
+    install.arg("--root").arg(dir).args(from);
+    compile_release(&mut install, MUSL, &[PACKED_RELOCATIONS.to_owned()])
 }
 
-fn compile_as_released(cargo: &mut Command, triple: &str, link: &[String]) -> Result<()> {
-    // Panics name their place without symbols, which are an eighth of a program.
+fn compile_release(cargo: &mut Command, triple: &str, link: &[String]) -> Result<()> {
+    // Symbols are an eighth of the binary, and panic locations do not need them.
     cargo.env("CARGO_PROFILE_RELEASE_STRIP", "symbols");
-    let flags = [&without_paths(), link].concat();
+    let flags = [&remap_path_flags(), link].concat();
     cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     process::run(cargo.args(["--target", triple]))
 }
 
-/// Messages of panics name source files. Those of a release do not say where it was built, and the
-/// same sources give the same program in another folder.
-fn without_paths() -> Vec<String> {
+/// Remaps the source paths in panic messages, so that release builds are reproducible in any
+/// directory.
+fn remap_path_flags() -> Vec<String> {
     let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cargo"));
     let cargo = std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home);
-    let folders = [(cargo.unwrap_or_default(), "/cargo"), (target(), "/target")];
-    let named = folders.iter().filter(|(folder, _)| folder.is_absolute());
-    named.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display())).collect()
+    let dirs = [(cargo.unwrap_or_default(), "/cargo"), (target(), "/target")];
+    let named = dirs.iter().filter(|(dir, _)| dir.is_absolute());
+    named.map(|(dir, name)| format!("--remap-path-prefix={}={name}", dir.display())).collect()
 }
 
-/// Builds packages of other sources, and returns the folder of the programs. They have the release
-/// profile but are not optimized, which would take four times as long.
+/// Builds packages from another source tree and returns the output directory. Uses the release
+/// profile without optimization, which would take four times as long.
 ///
 /// # Errors
-/// When the build fails.
+///
+/// Fails if the build fails.
 pub fn build_elsewhere(sources: &Path, packages: &[&str]) -> Result<PathBuf> {
     prepare(Architecture::Amd64)?;
     // Shared by all such builds, so that dependencies are compiled once.
@@ -284,22 +293,22 @@ pub fn build_elsewhere(sources: &Path, packages: &[&str]) -> Result<PathBuf> {
     Ok(target.join(MUSL).join("release"))
 }
 
-fn given_broker() -> Option<PathBuf> {
-    given("BARNABAS_BROKER")
+fn broker_from_env() -> Option<PathBuf> {
+    path_from_env("BARNABAS_BROKER")
 }
 
-fn given(name: &str) -> Option<PathBuf> {
+fn path_from_env(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(PathBuf::from)
 }
 
-/// Builds programs as the tests are built.
+/// Builds binaries with the same configuration as the tests.
 fn build<const N: usize>(names: [&str; N]) -> Result<[PathBuf; N]> {
     prepare(Architecture::Amd64)?;
     let programs = names.map(|name| target().join(MUSL).join("debug").join(name));
     let mut cargo = cargo();
     cargo.arg("ci-build");
     cargo.args(names.iter().flat_map(|name| ["--bin", name]));
-    // The first build takes minutes: it says what it does.
+    // The first build takes minutes, so it shows progress.
     if programs.iter().all(|program| program.exists()) {
         cargo.arg("--quiet");
     }
@@ -307,10 +316,11 @@ fn build<const N: usize>(names: [&str; N]) -> Result<[PathBuf; N]> {
     Ok(programs)
 }
 
-/// Installs what static binaries for an architecture are made with.
+/// Installs the toolchain for an architecture's static binaries.
 ///
 /// # Errors
-/// When something is missing and cannot be installed.
+///
+/// Fails if a missing dependency cannot be installed.
 pub fn prepare(architecture: Architecture) -> Result<()> {
     ensure_target(architecture.target())?;
     match architecture {
@@ -319,10 +329,11 @@ pub fn prepare(architecture: Architecture) -> Result<()> {
     }
 }
 
-/// Installs what the command line for macOS is made with.
+/// Installs the toolchain for the macOS CLI.
 ///
 /// # Errors
-/// When something is missing and cannot be installed.
+///
+/// Fails if a missing dependency cannot be installed.
 pub fn prepare_macos(architecture: Architecture) -> Result<()> {
     ensure_target(architecture.macos_target())?;
     zig::cargo_build().map(drop)
@@ -332,12 +343,12 @@ pub fn prepare_macos(architecture: Architecture) -> Result<()> {
 fn ensure_target(triple: &str) -> Result<()> {
     let mut rustc = Command::new("rustc");
     rustc.current_dir(crate::repository()).args(["--print", "target-libdir", "--target", triple]);
-    let folder = process::output(&mut rustc)?;
-    if Path::new(folder.trim()).exists() {
+    let dir = process::output(&mut rustc)?;
+    if Path::new(dir.trim()).exists() {
         return Ok(());
     }
     let mut rustup = Command::new("rustup");
     rustup.current_dir(crate::repository()).args(["target", "add", triple]);
-    let missing = format!("Rust has no standard library for {triple}, and rustup cannot add it");
+    let missing = format!("failed to add target {triple} with rustup");
     process::output(&mut rustup).context(missing).map(drop)
 }

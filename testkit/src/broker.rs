@@ -12,74 +12,78 @@ use rustix::process::Signal;
 use crate::error::{Context, Failure, Result};
 use crate::{ensure, ports, process};
 
-/// How long a broker may take from its start until it accepts connections: with a hundred thousand
-/// partitions on a slow machine. One that ends is noticed at once.
-const START_MAX: Duration = Duration::from_secs(300);
-/// How long a broker may take to end after SIGTERM.
-const STOP_MAX: Duration = Duration::from_secs(300);
-/// The cluster that it belongs to.
+/// Startup timeout, sized for 100,000 partitions on a slow machine. An exit is detected
+/// immediately.
+const START_TIMEOUT: Duration = Duration::from_secs(300);
+/// Shutdown timeout after SIGTERM.
+const STOP_TIMEOUT: Duration = Duration::from_secs(300);
+/// The broker's cluster ID.
 pub const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
-/// A broker that is also its own controller, with its data in a folder. Ends with its owner.
+/// A combined broker and controller process, killed on drop.
 pub struct Broker {
     binary: PathBuf,
-    folder: PathBuf,
+    dir: PathBuf,
     port: u16,
     http_port: u16,
     arguments: &'static [&'static str],
     process: Option<Child>,
 }
 
-/// A program in a folder that runs a broker after this line of a shell.
+/// Writes a wrapper script that runs the shell command `line` and then the broker.
 ///
 /// # Errors
-/// When there is no broker, or the file cannot be written.
-pub fn after_line(line: &str, binary: &Path, folder: &Path) -> Result<PathBuf> {
+///
+/// Fails if the binary is missing or the script cannot be written.
+pub fn after_line(line: &str, binary: &Path, dir: &Path) -> Result<PathBuf> {
     let binary = binary.canonicalize().context(binary.display())?;
-    let script = folder.join("broker");
+    let script = dir.join("broker");
     process::write_starter(&script, line, [binary.display().to_string()])?;
     Ok(script)
 }
 
 impl Broker {
-    /// Starts `binary` on free ports with its data below `folder`. `properties` are added to
-    /// `server.properties`, one `name=value` each, and win over what is there by default; `node.id`
-    /// is 1 unless one of them says else.
+    /// Starts `binary` on free ports with its data in the given directory. `properties` are
+    /// `name=value` lines that override the defaults in `server.properties`. `node.id` defaults to
+    /// 1.
     ///
     /// # Errors
-    /// When it cannot be started or does not listen in time; the failure holds its log's end.
-    pub fn start(binary: &Path, folder: &Path, properties: &[&str]) -> Result<Self> {
+    ///
+    /// Fails if the broker does not start listening in time. The error includes the log tail.
+    pub fn start(binary: &Path, dir: &Path, properties: &[&str]) -> Result<Self> {
         let [port] = ports::free()?;
-        Self::start_on(port, binary, folder, properties)
+        Self::start_on(port, binary, dir, properties)
     }
 
-    /// The same with all that it can log.
+    /// Like [`Broker::start`], with trace logging.
     ///
     /// # Errors
-    /// As [`Broker::start`].
-    pub fn start_at_trace(binary: &Path, folder: &Path, properties: &[String]) -> Result<Self> {
+    ///
+    /// See [`Broker::start`].
+    pub fn start_at_trace(binary: &Path, dir: &Path, properties: &[String]) -> Result<Self> {
         let [port] = ports::free()?;
         let properties: Vec<&str> = properties.iter().map(String::as_str).collect();
-        let mut broker = Self::prepare(port, binary, folder, &properties)?;
+        let mut broker = Self::prepare(port, binary, dir, &properties)?;
         broker.arguments = &["--log", "trace"];
         broker.restart()?;
         Ok(broker)
     }
 
-    /// The same on a port that clients take for granted.
+    /// Like [`Broker::start`], on a fixed port.
     ///
     /// # Errors
-    /// As [`Broker::start`], and when the port is taken.
-    pub fn start_on(port: u16, binary: &Path, folder: &Path, properties: &[&str]) -> Result<Self> {
-        let mut broker = Self::prepare(port, binary, folder, properties)?;
+    ///
+    /// Fails if the port is in use or the broker does not start.
+    pub fn start_on(port: u16, binary: &Path, dir: &Path, properties: &[&str]) -> Result<Self> {
+        let mut broker = Self::prepare(port, binary, dir, properties)?;
         broker.restart()?;
         Ok(broker)
     }
 
-    fn new(binary: &Path, folder: &Path, [port, http_port]: [u16; 2]) -> Self {
+    fn new(binary: &Path, dir: &Path, [port, http_port]: [u16; 2]) -> Self {
         Self {
             binary: binary.to_owned(),
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             port,
             http_port,
             arguments: &[],
@@ -87,9 +91,9 @@ impl Broker {
         }
     }
 
-    fn prepare(port: u16, binary: &Path, folder: &Path, properties: &[&str]) -> Result<Self> {
+    fn prepare(port: u16, binary: &Path, dir: &Path, properties: &[&str]) -> Result<Self> {
         let [controller_port, http_port] = ports::free()?;
-        fs::create_dir_all(folder).context(folder.display())?;
+        fs::create_dir_all(dir).context(dir.display())?;
         let id = properties.iter().find_map(|line| line.strip_prefix("node.id=")).unwrap_or("1");
         let mut lines = vec![
             "process.roles=broker,controller".to_owned(),
@@ -101,43 +105,44 @@ impl Broker {
             ),
             format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}"),
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned(),
-            format!("log.dirs={}", folder.join("data").display()),
+            format!("log.dirs={}", dir.join("data").display()),
             format!("barnabas.http.listener=127.0.0.1:{http_port}"),
             "offsets.topic.replication.factor=1".to_owned(),
         ];
         let further = properties.iter().filter(|line| !line.starts_with("node.id="));
         lines.extend(further.map(|&line| line.to_owned()));
-        let file = folder.join("server.properties");
+        let file = dir.join("server.properties");
         fs::write(&file, lines.join("\n") + "\n").context(file.display())?;
-        Ok(Self::new(binary, folder, [port, http_port]))
+        Ok(Self::new(binary, dir, [port, http_port]))
     }
 
-    /// Where clients connect to.
+    /// The bootstrap address as `host:port`.
     pub fn bootstrap(&self) -> String {
         self.address().to_string()
     }
 
-    /// Where clients connect to.
+    /// The client listener's address.
     pub fn address(&self) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], self.port))
     }
 
-    /// Where health and metrics are served.
+    /// The address of the health and metrics endpoints.
     pub fn http(&self) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], self.http_port))
     }
 
-    /// What it shows at `/metrics`, behind the head of the answer.
+    /// Returns the raw `/metrics` response, including headers.
     ///
     /// # Errors
-    /// When there are none.
+    ///
+    /// Fails if the request fails or the status is not 200.
     pub fn metrics(&self) -> Result<Vec<u8>> {
         let mut stream = TcpStream::connect(self.http())?;
         stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: broker\r\nConnection: close\r\n\r\n")?;
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer)?;
-        ensure!(answer.starts_with(b"HTTP/1.1 200"), "no metrics: {} bytes", answer.len());
-        Ok(answer)
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response)?;
+        ensure!(response.starts_with(b"HTTP/1.1 200"), "no metrics: {} bytes", response.len());
+        Ok(response)
     }
 
     /// The process id, if it runs.
@@ -145,27 +150,28 @@ impl Broker {
         self.process.as_ref().map(Child::id)
     }
 
-    /// The folder of its data.
+    /// The data directory.
     pub fn data(&self) -> PathBuf {
-        self.folder.join("data")
+        self.dir.join("data")
     }
 
-    /// What it prints.
+    /// The path of the log file.
     pub fn log(&self) -> PathBuf {
-        self.folder.join("broker.log")
+        self.dir.join("broker.log")
     }
 
-    /// Starts it (again) on the data that is there and waits until it accepts connections.
+    /// Starts or restarts the broker on its existing data and waits until it accepts connections.
     ///
     /// # Errors
-    /// As [`Broker::start`].
+    ///
+    /// See [`Broker::start`].
     pub fn restart(&mut self) -> Result<()> {
         self.kill();
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log())?;
         let child = Command::new(&self.binary)
             .arg("run")
             .arg("--config")
-            .arg(self.folder.join("server.properties"))
+            .arg(self.dir.join("server.properties"))
             .args(["--cluster-id", CLUSTER_ID])
             .args(self.arguments)
             .stdin(Stdio::null())
@@ -177,20 +183,24 @@ impl Broker {
         self.wait_until_ready()
     }
 
-    /// SIGTERM: it drains and checkpoints.
+    /// Sends SIGTERM and waits for the broker to drain, checkpoint and exit.
     ///
     /// # Errors
-    /// When it ends with another status than 0, or not in time.
+    ///
+    /// Fails if the exit status is nonzero or the wait times out.
     pub fn terminate(&mut self) -> Result<()> {
         let Some(mut child) = self.process.take() else { return Ok(()) };
         process::signal_process(child.id(), Signal::TERM);
-        let deadline = Instant::now() + STOP_MAX;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         loop {
             if let Some(status) = child.try_wait()? {
                 if status.success() {
                     return Ok(());
                 }
-                return Err(Failure::new(format!("the broker ended with {status}{}", self.tail())));
+                return Err(Failure::new(format!(
+                    "the broker exited with {status}{}",
+                    self.tail()
+                )));
             }
             if Instant::now() > deadline {
                 child.kill()?;
@@ -204,14 +214,14 @@ impl Broker {
     /// SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
-            // It may have ended by itself in the meantime: that is what is wanted.
-            let _ended = child.kill();
-            let _ended = child.wait();
+            // The process may have exited already.
+            let _ignored = child.kill();
+            let _ignored = child.wait();
         }
     }
 
     fn wait_until_ready(&mut self) -> Result<()> {
-        let deadline = Instant::now() + START_MAX;
+        let deadline = Instant::now() + START_TIMEOUT;
         while TcpStream::connect(self.address()).is_err() {
             let ended = match &mut self.process {
                 Some(child) => child.try_wait()?,
@@ -219,7 +229,10 @@ impl Broker {
             };
             if let Some(status) = ended {
                 self.process = None;
-                return Err(Failure::new(format!("the broker ended with {status}{}", self.tail())));
+                return Err(Failure::new(format!(
+                    "the broker exited with {status}{}",
+                    self.tail()
+                )));
             }
             if Instant::now() > deadline {
                 return Err(Failure::new(format!("the broker does not listen{}", self.tail())));

@@ -1,5 +1,4 @@
-//! What is built or fetched once and kept outside the checkout, found by the hash of what it was
-//! made from.
+//! A cache of builds and downloads outside the checkout, keyed by a hash of their inputs.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -17,15 +16,16 @@ pub fn root() -> PathBuf {
         .join("barnabas")
 }
 
-/// Waits until no other run does what this name stands for. Others then wait until the file is
-/// closed. Children do not inherit it.
+/// Acquires the named cross-process lock, which is held until the file is closed. Child processes
+/// do not inherit it.
 ///
 /// # Errors
-/// When there is no place for the file.
+///
+/// Fails if the lock file cannot be created.
 pub fn turn(name: &str) -> Result<File> {
-    let turn = lock_file(&root(), name)?;
-    turn.lock()?;
-    Ok(turn)
+    let file = lock_file(&root(), name)?;
+    file.lock()?;
+    Ok(file)
 }
 
 fn lock_file(root: &Path, name: &str) -> Result<File> {
@@ -34,21 +34,21 @@ fn lock_file(root: &Path, name: &str) -> Result<File> {
     File::create(&path).context(path.display())
 }
 
-/// The folder `NAME-HASH` of the cache. `make` fills it on the first call, in a folder beside it
-/// that is renamed when it is complete, so that an interrupted build leaves nothing behind. Of
-/// several runs that want it at the same time, one makes it.
+/// Returns the cache directory `NAME-HASH`. On a miss, `make` fills a temporary directory that is
+/// then renamed, so an interrupted build leaves no entry. Concurrent callers build it only once.
 ///
 /// # Errors
-/// When `make` fails or the folder cannot be written.
+///
+/// Fails if `make` fails or the directory cannot be written.
 pub fn folder(
     name: &str,
-    made_from: &[&[u8]],
+    inputs: &[&[u8]],
     make: impl FnOnce(&Path) -> Result<()>,
 ) -> Result<PathBuf> {
-    folder_in(&root(), name, &hash(made_from), make)
+    get_or_create_in(&root(), name, &hash(inputs), make)
 }
 
-fn folder_in(
+fn get_or_create_in(
     root: &Path,
     name: &str,
     hash: &str,
@@ -58,10 +58,10 @@ fn folder_in(
     if complete.exists() {
         return Ok(complete);
     }
-    let turn = lock_file(root, name)?;
-    if turn.try_lock().is_err() {
+    let file = lock_file(root, name)?;
+    if file.try_lock().is_err() {
         println!("  wait for another run, which prepares {name}");
-        turn.lock()?;
+        file.lock()?;
     }
     if complete.exists() {
         return Ok(complete);
@@ -76,9 +76,9 @@ fn folder_in(
     Ok(complete)
 }
 
-/// Whether [`folder`] has nothing to make.
-pub fn has(name: &str, made_from: &[&[u8]]) -> bool {
-    root().join(format!("{name}-{}", hash(made_from))).exists()
+/// Whether the entry is cached.
+pub fn has(name: &str, inputs: &[&[u8]]) -> bool {
+    root().join(format!("{name}-{}", hash(inputs))).exists()
 }
 
 /// Sixteen hexadecimal digits for this content.
@@ -99,19 +99,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_several_want_at_the_same_time_is_made_once() {
+    fn concurrent_callers_build_once() {
         let root = tempfile::tempdir().unwrap();
         let made = AtomicUsize::new(0);
-        let make = |folder: &Path| {
+        let make = |dir: &Path| {
             made.fetch_add(1, Ordering::Relaxed);
             std::thread::sleep(Duration::from_millis(50));
-            fs::write(folder.join("part"), "").context("part")
+            fs::write(dir.join("part"), "").context("part")
         };
         std::thread::scope(|scope| {
             for _ in 0..4 {
                 scope.spawn(|| {
-                    let folder = folder_in(root.path(), "thing", "1", make).unwrap();
-                    assert!(folder.join("part").exists());
+                    let dir = get_or_create_in(root.path(), "thing", "1", make).unwrap();
+                    assert!(dir.join("part").exists());
                 });
             }
         });

@@ -1,4 +1,4 @@
-//! checkov, which holds what runs in Kubernetes to the usual rules of hardening.
+//! Runs checkov, which checks Kubernetes manifests against common hardening rules.
 
 use std::fs;
 use std::process::Command;
@@ -9,28 +9,28 @@ use crate::{cache, pip, process, progress};
 
 const REQUIREMENT: &str = "checkov==3.4.5";
 
-/// The check of the objects that `.checkov.yaml` names, or of those in a file that is given with
-/// `-f`. It asks nobody on the internet.
+/// Returns an offline checkov command for the files in `.checkov.yaml`, or one added with `-f`.
 ///
 /// # Errors
-/// When checkov is not in the cache and cannot be fetched.
+///
+/// Fails if checkov is not in the cache and cannot be fetched.
 pub fn check() -> Result<Command> {
     packages::ensure(&[("python3", "python3")])?;
-    // Parts of its packages are compiled for one version of Python.
+    // Some packages are compiled for a specific Python version.
     let python = process::output(Command::new("python3").arg("--version"))?;
-    let made_from = [REQUIREMENT.as_bytes(), python.as_bytes()];
-    let folder = cache::folder("checkov", &made_from, |folder| {
+    let inputs = [REQUIREMENT.as_bytes(), python.as_bytes()];
+    let dir = cache::folder("checkov", &inputs, |dir| {
         progress::step("fetch checkov (once, minutes)", || {
-            let requirements = folder.join("requirements.txt");
+            let requirements = dir.join("requirements.txt");
             fs::write(&requirements, REQUIREMENT).context(requirements.display())?;
-            pip::install(&requirements, folder)
+            pip::install(&requirements, dir)
         })
     })?;
     let mut checkov = Command::new("python3");
     checkov
         .current_dir(crate::repository())
-        .arg(folder.join("bin/checkov"))
-        .env("PYTHONPATH", &folder)
+        .arg(dir.join("bin/checkov"))
+        .env("PYTHONPATH", &dir)
         .env("CKV_SKIP_PACKAGE_UPDATE_CHECK", "true");
     Ok(checkov)
 }

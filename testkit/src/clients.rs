@@ -1,4 +1,4 @@
-//! Makes each client's program ready: its libraries come from its registry, once, into the cache.
+//! Prepares the third-party test clients. Their dependencies are downloaded once and cached.
 
 pub mod security;
 pub mod token;
@@ -11,7 +11,7 @@ use crate::error::{Context, Result};
 use crate::test_cluster::packages;
 use crate::{cache, pip, process, progress};
 
-/// What librdkafka needs for TLS and SCRAM.
+/// librdkafka needs OpenSSL for TLS and SCRAM.
 pub const OPENSSL: (&str, &str) = ("/usr/include/openssl/ssl.h", "libssl-dev");
 
 /// kcat, from Debian.
@@ -23,12 +23,13 @@ pub fn kcat(sources: &Path) -> Result<Command> {
 /// Apache Kafka's own tools and clients, in one JVM.
 ///
 /// # Errors
-/// When Maven cannot fetch them.
+///
+/// Fails if Maven cannot fetch them.
 pub fn java(sources: &Path) -> Result<Command> {
     jvm(sources, "Matrix")
 }
 
-/// The same tools against a broker with security.
+/// Apache Kafka's tools, for a secured broker.
 pub fn java_security(sources: &Path) -> Result<Command> {
     jvm(sources, "Security")
 }
@@ -36,7 +37,8 @@ pub fn java_security(sources: &Path) -> Result<Command> {
 /// A class of `clients/java` or of Apache Kafka, in a JVM that has both.
 ///
 /// # Errors
-/// As [`java`].
+///
+/// See [`java`].
 pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
     let libs = kafka_libs()?;
     let sources = sources.join("java");
@@ -55,10 +57,10 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
     ];
     let mut content = contents(&sources, &names)?;
     content.extend(contents(&sources, &["pom.xml"])?);
-    let classes = cache::folder("java-clients", &[&content], |folder| {
+    let classes = cache::folder("java-clients", &[&content], |dir| {
         progress::step("compile the Java clients", || {
             let mut javac = Command::new("javac");
-            javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(folder);
+            javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(dir);
             process::output(javac.args(names.map(|name| sources.join(name)))).map(|_| ())
         })
     })?;
@@ -70,51 +72,53 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// The jars of Apache Kafka and its tools, in a folder of the cache.
+/// The jars of Apache Kafka and its tools, in a directory of the cache.
 ///
 /// # Errors
-/// When Maven cannot fetch them.
+///
+/// Fails if Maven cannot fetch them.
 pub fn kafka_libs() -> Result<PathBuf> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let pom = crate::repository().join("e2e/clients/java/pom.xml");
     let content = fs::read(&pom).context(pom.display())?;
-    let folder = cache::folder("kafka", &[&content], |folder| {
-        progress::step("fetch Apache Kafka", || fetch(&pom, &folder.join("libs")))
+    let dir = cache::folder("kafka", &[&content], |dir| {
+        progress::step("fetch Apache Kafka", || fetch(&pom, &dir.join("libs")))
     })?;
-    Ok(folder.join("libs"))
+    Ok(dir.join("libs"))
 }
 
 /// Flink with its connector for Kafka, which brings a Kafka client of its own, and a class of
 /// `clients/flink`.
 ///
 /// # Errors
-/// When Maven cannot fetch them.
+///
+/// Fails if Maven cannot fetch them.
 pub fn flink(sources: &Path, class: &str) -> Result<Command> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let sources = sources.join("flink");
     let content = contents(&sources, &["Copy.java", "pom.xml"])?;
-    let folder = cache::folder("flink", &[&content], |folder| {
+    let dir = cache::folder("flink", &[&content], |dir| {
         progress::step("fetch Flink", || {
-            let libs = folder.join("libs");
+            let libs = dir.join("libs");
             fetch(&sources.join("pom.xml"), &libs)?;
             let mut javac = Command::new("javac");
-            javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(folder);
+            javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(dir);
             process::output(javac.arg(sources.join("Copy.java"))).map(|_| ())
         })
     })?;
     let mut command = Command::new("java");
     command.args(["-XX:TieredStopAtLevel=1", "-Xmx1g"]);
-    // What Flink's own scripts open to it.
+    // The packages that Flink's start scripts open.
     let basic = ["io", "lang", "lang.reflect", "net", "nio", "text", "time", "util"];
     let concurrent = ["util.concurrent", "util.concurrent.atomic", "util.concurrent.locks"];
     for package in basic.iter().chain(&concurrent) {
         command.arg(format!("--add-opens=java.base/java.{package}=ALL-UNNAMED"));
     }
-    command.arg("-cp").arg(format!("{0}/libs/*:{0}", folder.display())).arg(class);
+    command.arg("-cp").arg(format!("{0}/libs/*:{0}", dir.display())).arg(class);
     Ok(command)
 }
 
-/// Puts the jars that a `pom.xml` names into a folder.
+/// Downloads the dependencies of a `pom.xml` into `libs`.
 fn fetch(pom: &Path, libs: &Path) -> Result<()> {
     let mut maven = Command::new("mvn");
     maven
@@ -123,7 +127,7 @@ fn fetch(pom: &Path, libs: &Path) -> Result<()> {
         .args(["dependency:copy-dependencies", "-DincludeScope=runtime"])
         .arg(format!("-DoutputDirectory={}", libs.display()));
     // Maven does not lock the files that it keeps in `~/.m2`.
-    let _turn = cache::turn("maven")?;
+    let _lock = cache::turn("maven")?;
     process::output(&mut maven).map(|_| ())
 }
 
@@ -142,16 +146,15 @@ fn python(sources: &Path, script: &str) -> Result<Command> {
     let requirements = sources.join("python/requirements.txt");
     let content = fs::read(&requirements).context(requirements.display())?;
     let version = process::output(Command::new("python3").arg("--version"))?;
-    // Scripts of a virtual environment name the folder where it was made, so it is never moved:
-    // the packages go into a plain folder instead.
-    let folder = cache::folder("python", &[&content, version.as_bytes()], |folder| {
+    // A virtual environment cannot be moved, so install into a plain directory.
+    let dir = cache::folder("python", &[&content, version.as_bytes()], |dir| {
         progress::step("fetch the Python clients", || {
-            pip::install(&requirements, &folder.join("site"))
+            pip::install(&requirements, &dir.join("site"))
         })
     })?;
     let mut command = Command::new("python3");
     command
-        .env("PYTHONPATH", folder.join("site"))
+        .env("PYTHONPATH", dir.join("site"))
         .env("PYTHONDONTWRITEBYTECODE", "1")
         .arg(sources.join("python").join(script));
     Ok(command)
@@ -167,23 +170,24 @@ pub fn kafkajs(sources: &Path) -> Result<Command> {
 /// Node.js with KafkaJS, for a script.
 ///
 /// # Errors
-/// When npm cannot fetch it.
+///
+/// Fails if npm cannot fetch it.
 pub fn node(sources: &Path) -> Result<Command> {
     packages::ensure(&[("node", "nodejs"), ("npm", "npm")])?;
     let sources = sources.join("node");
     let manifest = fs::read(sources.join("package.json"))?;
     let lock = fs::read(sources.join("package-lock.json"))?;
-    let folder = cache::folder("node", &[&manifest, &lock], |folder| {
+    let dir = cache::folder("node", &[&manifest, &lock], |dir| {
         progress::step("fetch KafkaJS", || {
-            fs::write(folder.join("package.json"), &manifest)?;
-            fs::write(folder.join("package-lock.json"), &lock)?;
+            fs::write(dir.join("package.json"), &manifest)?;
+            fs::write(dir.join("package-lock.json"), &lock)?;
             let mut npm = Command::new("npm");
-            npm.current_dir(folder).args(["ci", "--silent", "--no-audit", "--no-fund"]);
+            npm.current_dir(dir).args(["ci", "--silent", "--no-audit", "--no-fund"]);
             process::output(&mut npm).map(|_| ())
         })
     })?;
     let mut command = Command::new("node");
-    command.env("NODE_PATH", folder.join("node_modules"));
+    command.env("NODE_PATH", dir.join("node_modules"));
     Ok(command)
 }
 
@@ -210,14 +214,14 @@ fn go(sources: &Path, client: &str) -> Result<Command> {
         "segmentio_security.go",
     ];
     let content = contents(&sources, &names)?;
-    let folder = cache::folder("go-clients", &[&content], |folder| {
+    let dir = cache::folder("go-clients", &[&content], |dir| {
         progress::step("build the Go clients", || {
             let mut build = Command::new("go");
-            build.current_dir(&sources).args(["build", "-o"]).arg(folder.join("clients")).arg(".");
+            build.current_dir(&sources).args(["build", "-o"]).arg(dir.join("clients")).arg(".");
             process::output(&mut build).map(|_| ())
         })
     })?;
-    let mut command = Command::new(folder.join("clients"));
+    let mut command = Command::new(dir.join("clients"));
     command.arg(client);
     Ok(command)
 }
@@ -228,28 +232,28 @@ pub fn rdkafka(sources: &Path) -> Result<Command> {
     let sources = sources.join("rdkafka");
     let names = ["Cargo.toml", "Cargo.lock", "src/main.rs", "src/security.rs"];
     let content = contents(&sources, &names)?;
-    let folder = cache::folder("rdkafka", &[&content], |folder| {
+    let dir = cache::folder("rdkafka", &[&content], |dir| {
         progress::step("build the rdkafka client", || {
             let mut cargo = Command::new("cargo");
             cargo
                 .args(["build", "--quiet", "--locked", "--manifest-path"])
                 .arg(sources.join("Cargo.toml"))
-                .env("CARGO_TARGET_DIR", folder.join("target"));
+                .env("CARGO_TARGET_DIR", dir.join("target"));
             process::output(&mut cargo)?;
             let binary = "target/debug/barnabas-client-rdkafka";
-            fs::rename(folder.join(binary), folder.join("client"))?;
-            fs::remove_dir_all(folder.join("target"))?;
+            fs::rename(dir.join(binary), dir.join("client"))?;
+            fs::remove_dir_all(dir.join("target"))?;
             Ok(())
         })
     })?;
-    Ok(Command::new(folder.join("client")))
+    Ok(Command::new(dir.join("client")))
 }
 
-/// The files of a program, one after the other: what its cache entry is made from.
-fn contents(folder: &Path, names: &[&str]) -> Result<Vec<u8>> {
+/// Concatenates source files for use as a cache key.
+fn contents(dir: &Path, names: &[&str]) -> Result<Vec<u8>> {
     let mut content = Vec::new();
     for name in names {
-        let path = folder.join(name);
+        let path = dir.join(name);
         content.extend(fs::read(&path).context(path.display())?);
     }
     Ok(content)

@@ -1,5 +1,5 @@
-//! A cluster of broker processes on loopback, ours or Apache Kafka's: the same settings, the same
-//! ways to kill, stop and restart its nodes.
+//! A cluster of Barnabas or Apache Kafka processes on loopback, with identical settings and process
+//! controls.
 
 mod certificates;
 mod node;
@@ -22,82 +22,85 @@ pub use certificates::{Authority, Certificates};
 pub use node::Node;
 pub use state::{Partition, Quorum};
 
-/// How long a cluster may take from its start until it takes topics.
-const START_MAX: Duration = Duration::from_secs(300);
-/// Node ids of controllers that are not brokers begin here.
+/// Cluster startup timeout.
+const START_TIMEOUT: Duration = Duration::from_secs(300);
+/// The first node ID of dedicated controllers.
 const FIRST_CONTROLLER: i32 = 100;
 
-/// Where the controllers are.
+/// Controller placement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Controllers {
-    /// Every broker is one.
+    /// Every broker is also a controller.
     Combined,
-    /// That many processes of their own.
+    /// This many dedicated controllers.
     Separate(usize),
 }
 
-/// What cluster to start.
+/// The configuration of a cluster to start.
 #[derive(Clone, Debug)]
 pub struct Plan<'a> {
-    /// Whose.
+    /// The broker implementation.
     pub system: &'a System,
-    /// How many brokers.
+    /// The number of brokers.
     pub brokers: usize,
-    /// Where the controllers are.
+    /// Controller placement.
     pub controllers: Controllers,
-    /// Settings of every node beside those that make it a cluster.
+    /// Additional properties for every node.
     pub properties: &'a [(&'a str, &'a str)],
 }
 
 impl<'a> Plan<'a> {
-    /// Three brokers that are controllers too, with default settings.
+    /// Three combined nodes with default settings.
     pub fn three(system: &'a System) -> Self {
         Self { system, brokers: 3, controllers: Controllers::Combined, properties: &[] }
     }
 
-    /// The same with settings.
+    /// Sets the additional properties.
     pub fn with(self, properties: &'a [(&'a str, &'a str)]) -> Self {
         Self { properties, ..self }
     }
 }
 
-/// A cluster whose processes and folder end with it.
+/// A running cluster. Dropping it kills the processes and removes their data.
 pub struct Cluster {
     system: System,
     nodes: Vec<Node>,
-    /// How brokers are asked; directly without.
+    /// Carries requests to the brokers. `None` connects directly.
     tunnel: Option<Tunnel>,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Cluster {
-    /// Starts a cluster with a dynamic quorum and waits until all its brokers take requests.
+    /// Starts a cluster with a dynamic quorum and waits until all brokers serve requests.
     ///
     /// # Errors
-    /// When a node cannot be started, or the cluster does not come up; the failure holds the ends
-    /// of the logs.
+    ///
+    /// Fails if the cluster does not start. The error includes the log tails.
     pub fn start(plan: &Plan<'_>) -> Result<Self> {
-        let folder = TempDir::with_prefix("barnabas-cluster-")?;
-        let mut nodes = node::plan(plan, folder.path())?;
+        let dir = TempDir::with_prefix("barnabas-cluster-")?;
+        let mut nodes = node::plan(plan, dir.path())?;
         node::format(&mut nodes)?;
         for node in &mut nodes {
             node.start()?;
         }
-        let cluster = Self { system: plan.system.clone(), nodes, tunnel: None, _folder: folder };
-        cluster.await_brokers(plan.brokers, START_MAX).map_err(|error| cluster.explain(&error))?;
+        let cluster = Self { system: plan.system.clone(), nodes, tunnel: None, _dir: dir };
+        cluster
+            .await_brokers(plan.brokers, START_TIMEOUT)
+            .map_err(|error| cluster.explain(&error))?;
         Ok(cluster)
     }
 
-    /// Asks the brokers over connections of this kind from now on.
+    /// Uses `dialer` for all further broker connections.
     ///
     /// # Errors
-    /// When there is no thread for them.
+    ///
+    /// Fails if the tunnel's runtime cannot be created.
     pub fn ask_through(&mut self, dialer: &Arc<dyn Dialer>) -> Result<()> {
         self.tunnel = Some(Tunnel::new(Arc::clone(dialer))?);
         Ok(())
     }
 
-    /// Whose it is.
+    /// The broker implementation.
     pub fn system(&self) -> &System {
         &self.system
     }
@@ -117,23 +120,25 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.address().is_some()).map(Node::id).collect()
     }
 
-    /// The node of an id.
+    /// Returns the node with this ID.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if the node does not exist.
     pub fn node(&self, id: i32) -> Result<&Node> {
         self.nodes.iter().find(|node| node.id() == id).context(format!("no node {id}"))
     }
 
-    /// The node of an id, to be done something to.
+    /// Returns the node with this ID, mutably.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if the node does not exist.
     pub fn node_mut(&mut self, id: i32) -> Result<&mut Node> {
         self.nodes.iter_mut().find(|node| node.id() == id).context(format!("no node {id}"))
     }
 
-    /// Kills all nodes with SIGKILL, without time between them.
+    /// Kills all nodes simultaneously with SIGKILL.
     pub fn kill_all(&mut self) {
         for node in &self.nodes {
             node.signal(rustix::process::Signal::KILL);
@@ -146,7 +151,8 @@ impl Cluster {
     /// Starts all nodes that do not run.
     ///
     /// # Errors
-    /// When a process cannot be started.
+    ///
+    /// Fails if a process cannot be started.
     pub fn start_all(&mut self) -> Result<()> {
         self.nodes.iter_mut().filter(|node| node.pid().is_none()).try_for_each(Node::start)
     }
@@ -154,51 +160,56 @@ impl Cluster {
     /// Seconds of CPU that the running nodes have used.
     ///
     /// # Errors
-    /// When a process has ended by itself.
+    ///
+    /// Fails if a process has exited.
     pub fn cpu_seconds(&self) -> Result<f64> {
         self.nodes.iter().filter_map(Node::pid).map(usage::cpu_seconds).sum()
     }
 
-    /// MiB of memory that the running nodes have resident.
+    /// Total RSS of the running nodes, in MiB.
     ///
     /// # Errors
-    /// When a process has ended by itself.
+    ///
+    /// Fails if a process has exited.
     pub fn resident_mib(&self) -> Result<f64> {
         self.nodes.iter().filter_map(Node::pid).map(usage::resident_mib).sum()
     }
 
-    /// A failure with the ends of the nodes' logs.
+    /// Appends the nodes' log tails to an error.
     pub fn explain(&self, error: &Failure) -> Failure {
         let logs: Vec<String> = self.nodes.iter().map(Node::tail).collect();
         Failure::new(format!("{error}\n{}", logs.join("\n")))
     }
 }
 
-/// The directory id of a node's metadata directory: known before it is formatted.
+/// The deterministic ID of a node's metadata directory, needed before formatting.
 fn directory_id(node: i32) -> Uuid {
     let mut bytes = [7; 16];
     bytes[12..].copy_from_slice(&node.to_be_bytes());
     Uuid(bytes)
 }
 
-/// Looks until something holds.
+/// Polls `holds` until it returns `Ok(None)`, and returns the elapsed time.
 ///
 /// # Errors
-/// When it does not within `limit`, with what was seen last.
+///
+/// Fails if `limit` elapses. The error includes the last observation.
 pub fn until(
     what: &str,
     limit: Duration,
     mut holds: impl FnMut() -> Result<Option<String>>,
 ) -> Result<Duration> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     loop {
         let seen = match holds() {
-            Ok(None) => return Ok(begun.elapsed()),
+            Ok(None) => return Ok(started_at.elapsed()),
             Ok(Some(seen)) => seen,
             Err(error) => error.to_string(),
         };
-        if begun.elapsed() > limit {
-            return Err(Failure::new(format!("not within {limit:?}: {what}; {seen}")));
+        if started_at.elapsed() > limit {
+            return Err(Failure::new(format!(
+                "timed out after {limit:?} waiting until {what}; {seen}"
+            )));
         }
         std::thread::sleep(Duration::from_millis(10));
     }

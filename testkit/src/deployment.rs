@@ -13,7 +13,7 @@ use crate::test_cluster::Bed;
 pub const OPERATOR_IMAGE: &str = concat!("localhost/barnabas/operator:", env!("CARGO_PKG_VERSION"));
 /// The image that the operator runs.
 pub const BROKER_IMAGE: &str = concat!("localhost/barnabas/broker:", env!("CARGO_PKG_VERSION"));
-/// Where the operator lives.
+/// The operator's namespace.
 pub const SYSTEM: &str = "barnabas-system";
 
 const RELEASE: &str = "barnabas-operator";
@@ -21,17 +21,19 @@ const RELEASE: &str = "barnabas-operator";
 /// Installs or upgrades the operator with values of the form `key=value`.
 ///
 /// # Errors
-/// When helm fails or the operator does not become available.
+///
+/// Fails if helm fails or the operator does not become available.
 pub fn install(kubernetes: &Kubernetes, values: &[&str]) -> Result<()> {
     install_chart(kubernetes, &repository().join("charts/barnabas-operator"), values)
 }
 
-/// The same with a chart of another release.
+/// Like [`install`], with another release's chart.
 ///
 /// # Errors
-/// As [`install`].
+///
+/// See [`install`].
 pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> Result<()> {
-    // The operator, too, runs under the strictest profile.
+    // The operator also runs under the `restricted` Pod Security Standard.
     kubernetes.restricted_namespace(SYSTEM)?;
     let chart = chart.display().to_string();
     let mut arguments = vec![
@@ -58,19 +60,21 @@ pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> 
 /// Removes the operator.
 ///
 /// # Errors
-/// When helm fails.
+///
+/// Fails if helm fails.
 pub fn uninstall(kubernetes: &Kubernetes) -> Result<()> {
     let arguments = ["uninstall", RELEASE, "--namespace", SYSTEM, "--wait", "--ignore-not-found"];
     kubernetes.helm(&arguments).map(|_| ())
 }
 
-/// The images of broker and operator on every node of a bed.
+/// Loads the broker and operator images onto every node of a local cluster.
 ///
 /// # Errors
-/// When containerd refuses one.
-pub fn load_into_bed(bed: &Bed, binaries: &Binaries) -> Result<()> {
+///
+/// Fails if containerd rejects an image.
+pub fn load_into_bed(cluster: &Bed, binaries: &Binaries) -> Result<()> {
     for image in images(binaries) {
-        bed.load(&image)?;
+        cluster.load(&image)?;
     }
     Ok(())
 }

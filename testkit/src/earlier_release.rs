@@ -12,52 +12,54 @@ use crate::{cache, process, progress};
 pub const V0_1_0: &str = "c0544891e4f86477130f96183547974ec6920500";
 /// The commit of release 0.2.0.
 pub const V0_2_0: &str = "52bb32eba238251ec10320d81f4d1fa125578438";
-/// The programs of a release, which are named like their packages.
+/// The binaries of a release, which are named like their packages.
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
-/// The folder with its files as git has them.
+/// The directory of the release's source tree.
 const SOURCES: &str = "sources";
-/// Its folders with manifests that it accepted.
+/// Directories of manifests that the release accepted.
 const MANIFESTS: [&str; 2] = ["crds/tests/good", "manifests/samples"];
 
-/// The programs and sources of an earlier release.
+/// The binaries and sources of an earlier release.
 #[derive(Debug)]
 pub struct EarlierRelease {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl EarlierRelease {
     /// Finds the release of `commit` in the cache, or builds it.
     ///
     /// # Errors
-    /// When git does not have it, or the build fails.
+    ///
+    /// Fails if the commit is missing or the build fails.
     pub fn build(commit: &str) -> Result<Self> {
-        let folder = cache::folder("release", &[commit.as_bytes()], |folder| {
+        let dir = cache::folder("release", &[commit.as_bytes()], |dir| {
             let what = format!("build the release {commit:.7} (once, many minutes)");
-            progress::step(&what, || make(commit, folder))
+            progress::step(&what, || make(commit, dir))
         })?;
-        Ok(Self { folder })
+        Ok(Self { dir })
     }
 
-    /// Its broker and its operator.
+    /// The release's broker and operator.
     pub fn binaries(&self) -> Binaries {
-        let [broker, operator] = PROGRAMS.map(|name| self.folder.join(name));
+        let [broker, operator] = PROGRAMS.map(|name| self.dir.join(name));
         Binaries { broker, operator }
     }
 
-    /// The folder of the operator's Helm chart in this release.
+    /// The directory of the operator's Helm chart in this release.
     pub fn chart(&self) -> PathBuf {
-        self.folder.join(SOURCES).join("charts/barnabas-operator")
+        self.dir.join(SOURCES).join("charts/barnabas-operator")
     }
 
-    /// Files with manifests that it accepted.
+    /// The manifests that the release accepted.
     ///
     /// # Errors
-    /// When somebody has changed the cache.
+    ///
+    /// Fails if the cache entry cannot be read.
     pub fn manifests(&self) -> Result<Vec<PathBuf>> {
         let mut files = Vec::new();
-        for folder in MANIFESTS {
-            let folder = self.folder.join(SOURCES).join(folder);
-            for entry in fs::read_dir(&folder).context(folder.display())? {
+        for dir in MANIFESTS {
+            let dir = self.dir.join(SOURCES).join(dir);
+            for entry in fs::read_dir(&dir).context(dir.display())? {
                 files.push(entry?.path());
             }
         }
@@ -66,20 +68,20 @@ impl EarlierRelease {
     }
 }
 
-fn make(commit: &str, folder: &Path) -> Result<()> {
-    let (sources, archive) = (folder.join(SOURCES), folder.join("sources.tar"));
+fn make(commit: &str, dir: &Path) -> Result<()> {
+    let (sources, archive) = (dir.join(SOURCES), dir.join("sources.tar"));
     let mut git = Command::new("git");
     git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
     process::output(&mut git)
         .context(format!("commit {commit} is missing: run `git fetch --unshallow`"))?;
     let mut files = tar::Archive::new(File::open(&archive)?);
-    // Cargo would take files with the commit's time for those of the release that it built last.
+    // With commit timestamps, cargo would consider the previously built release up to date.
     files.set_preserve_mtime(false);
     files.unpack(&sources)?;
     fs::remove_file(&archive)?;
     let built = artifacts::build_elsewhere(&sources, &PROGRAMS)?;
     for name in PROGRAMS {
-        fs::copy(built.join(name), folder.join(name)).context(name)?;
+        fs::copy(built.join(name), dir.join(name)).context(name)?;
     }
     Ok(())
 }

@@ -1,18 +1,18 @@
-//! What went wrong, said for the person at the terminal: a sentence, and below it its causes.
+//! A human-readable error type that includes its chain of causes.
 
 use std::error::Error;
 use std::fmt;
 
-/// A failure of the test bed or of what it tests.
+/// A failure of the test harness or the system under test.
 pub struct Failure {
     message: String,
 }
 
-/// The result of every step of the test bed.
+/// The result type of the test harness.
 pub type Result<T> = std::result::Result<T, Failure>;
 
 impl Failure {
-    /// A failure described by one sentence.
+    /// Creates a failure with a message.
     pub fn new(message: impl Into<String>) -> Self {
         Self { message: message.into() }
     }
@@ -45,12 +45,13 @@ impl<E: Error> From<E> for Failure {
     }
 }
 
-/// Says what was being done when it failed.
+/// Adds context to an error.
 pub trait Context<T> {
-    /// Puts `what` before the message.
+    /// Prefixes the error message with `what`.
     ///
     /// # Errors
-    /// Hands on the failure, with `what` before its message.
+    ///
+    /// Fails if `self` is an error or `None`.
     fn context(self, what: impl fmt::Display) -> Result<T>;
 }
 

@@ -1,4 +1,4 @@
-//! The Gateway API's own definition of TLSRoutes, from its Go module.
+//! Fetches the TLSRoute CRD from the Gateway API's Go module.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,28 +9,29 @@ use serde_json::Value;
 use crate::error::{Context, Result};
 use crate::{cache, process, progress};
 
-/// The first minor version whose TLSRoutes are of the API version that the operator uses.
+/// The first minor version with the TLSRoute API version that the operator uses.
 const MODULE: &str = "sigs.k8s.io/gateway-api@v1.5.1";
 const DEFINITION: &str = "config/crd/standard/gateway.networking.k8s.io_tlsroutes.yaml";
 const FILE: &str = "tlsroutes.yaml";
 
-/// The file with the definition, fetched if it is not in the cache.
+/// Returns the path of the CRD, downloading it on a cache miss.
 ///
 /// # Errors
-/// When Go is missing or the module cannot be fetched.
+///
+/// Fails if Go is missing or the module cannot be fetched.
 pub fn tls_routes() -> Result<PathBuf> {
-    let folder = cache::folder("gateway-api", &[MODULE.as_bytes()], |folder| {
-        progress::step("fetch the Gateway API (once)", || fetch(&folder.join(FILE)))
+    let dir = cache::folder("gateway-api", &[MODULE.as_bytes()], |dir| {
+        progress::step("fetch the Gateway API (once)", || fetch(&dir.join(FILE)))
     })?;
-    Ok(folder.join(FILE))
+    Ok(dir.join(FILE))
 }
 
 fn fetch(target: &Path) -> Result<()> {
     let mut go = Command::new("go");
     let printed = process::output(go.args(["mod", "download", "-json", MODULE]))?;
     let module: Value = serde_json::from_str(&printed)?;
-    let folder = module["Dir"].as_str().context("Go does not say where the module is")?;
-    let source = Path::new(folder).join(DEFINITION);
+    let dir = module["Dir"].as_str().context("go mod download reported no directory")?;
+    let source = Path::new(dir).join(DEFINITION);
     fs::copy(&source, target).context(source.display())?;
     Ok(())
 }

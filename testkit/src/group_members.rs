@@ -1,4 +1,4 @@
-//! Members of a group with the classic protocol, each with a connection of its own.
+//! Classic-protocol group members, each with its own connection.
 
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
@@ -11,32 +11,34 @@ use crate::kafka::{self, Connection};
 
 /// The ID of the group that the members join.
 pub const GROUP: &str = "large";
-/// The first version in which a member without an id gets one, and is in.
+/// In this version a member without an ID joins in a single round trip.
 const JOIN_VERSION: i16 = 3;
 const SYNC_VERSION: i16 = 2;
 
-/// One of many in a group.
+/// A group member.
 pub struct Member {
     connection: Connection,
     id: String,
 }
 
 impl Member {
-    /// Connects, and does not join yet.
+    /// Connects without joining.
     ///
     /// # Errors
-    /// When nobody listens at the address.
+    ///
+    /// Fails if the connection cannot be opened.
     pub fn open(address: &str) -> Result<Self> {
         Ok(Self { connection: Connection::open(address)?, id: String::new() })
     }
 
-    /// Asks to join, or to join again; the answer comes with the others'. A round that the group
-    /// has not had yet is a new subscription, which makes all members join again.
+    /// Sends JoinGroup without waiting for the response. A new `round` changes the subscription,
+    /// which triggers a rebalance.
     ///
     /// # Errors
-    /// When the connection has ended.
+    ///
+    /// Fails if the connection is closed.
     pub fn join(&mut self, round: u8) -> Result<()> {
-        // No topics, and something of the member's own behind them.
+        // An empty subscription followed by user data.
         let mut metadata = vec![0; 100];
         metadata.push(round);
         let request = JoinGroupRequest {
@@ -55,27 +57,28 @@ impl Member {
     }
 }
 
-/// Lets all join that have asked, and hands each its assignment.
+/// Completes the pending joins and distributes assignments with SyncGroup.
 ///
 /// # Errors
-/// When one is refused.
+///
+/// Fails if a member is rejected.
 pub fn assign(members: &mut [Member]) -> Result<()> {
     let mut joined = Vec::new();
     for member in &mut *members {
-        let answer = member.connection.receive::<JoinGroupRequest>(JOIN_VERSION)?;
-        ensure!(answer.error_code == ErrorCode::NONE, "a member is refused: {answer:?}");
-        member.id.clone_from(&answer.member_id);
-        joined.push(answer);
+        let response = member.connection.receive::<JoinGroupRequest>(JOIN_VERSION)?;
+        ensure!(response.error_code == ErrorCode::NONE, "failed to join the group: {response:?}");
+        member.id.clone_from(&response.member_id);
+        joined.push(response);
     }
     let assignment = Bytes::from_static(&[0; 100]);
-    for (member, answer) in members.iter_mut().zip(&joined) {
-        let all = answer.members.iter().map(|other| SyncGroupRequestAssignment {
+    for (member, response) in members.iter_mut().zip(&joined) {
+        let all = response.members.iter().map(|other| SyncGroupRequestAssignment {
             member_id: other.member_id.clone(),
             assignment: assignment.clone(),
         });
         let request = SyncGroupRequest {
             group_id: GROUP.to_owned(),
-            generation_id: answer.generation_id,
+            generation_id: response.generation_id,
             member_id: member.id.clone(),
             assignments: all.collect(),
             ..SyncGroupRequest::default()
@@ -83,8 +86,8 @@ pub fn assign(members: &mut [Member]) -> Result<()> {
         member.connection.send(&kafka::frame(&request, SYNC_VERSION)?)?;
     }
     for member in members {
-        let answer = member.connection.receive::<SyncGroupRequest>(SYNC_VERSION)?;
-        ensure!(answer.assignment == assignment, "a member gets nothing: {:?}", answer.error_code);
+        let response = member.connection.receive::<SyncGroupRequest>(SYNC_VERSION)?;
+        ensure!(response.assignment == assignment, "no assignment: {:?}", response.error_code);
     }
     Ok(())
 }

@@ -12,18 +12,18 @@ use crate::error::{Context, Result};
 /// The image of every pod's sandbox.
 pub const PAUSE: &str = "localhost/pause:1";
 
-/// An image for looking around from inside the cluster.
+/// An image for debugging inside the cluster.
 pub const BUSYBOX: &str = "localhost/busybox:1";
 
-/// Who runs the product's processes, and the group.
+/// The UID and GID of the broker and operator.
 const USER: u64 = 65532;
 
 /// The port that `apache/kafka` exposes.
-const CLIENTS: u16 = 9092;
+const CLIENT_PORT: u16 = 9092;
 
-/// What compose files for `apache/kafka` and `bitnami/kafka` mount. A new volume gets the owner of
-/// its folder.
-const MOUNTED: [&str; 7] = [
+/// Mount points used by Compose files for `apache/kafka` and `bitnami/kafka`. A new volume inherits
+/// the owner of its mount point.
+const MOUNT_POINTS: [&str; 7] = [
     "bitnami",
     "bitnami/kafka",
     "bitnami/kafka/data",
@@ -35,23 +35,23 @@ const MOUNTED: [&str; 7] = [
 
 /// A file of an image.
 pub struct Entry {
-    /// Where it is in the image, without a leading slash.
+    /// The path in the image, without a leading slash.
     pub path: String,
-    /// Where it is on this machine.
+    /// The source path on the host.
     pub from: PathBuf,
 }
 
-/// What an image is made of.
+/// A container image definition.
 pub struct Image {
     /// Name and tag.
     pub name: String,
-    /// Its only layer.
+    /// The files of the single layer.
     pub entries: Vec<Entry>,
-    /// Folders that the user owns, the outer ones first.
+    /// Directories that the user owns, parents first.
     pub folders: Vec<String>,
     /// The entry point.
     pub entrypoint: Vec<String>,
-    /// Its arguments, unless somebody names others.
+    /// The default arguments.
     pub command: Vec<String>,
     /// The user that processes run as.
     pub user: String,
@@ -60,16 +60,16 @@ pub struct Image {
 }
 
 impl Image {
-    /// The image of a broker, as its `Dockerfile` makes it.
+    /// The broker image, equivalent to its `Dockerfile`.
     pub fn of_broker(name: &str, binary: &Path) -> Self {
         let mut image = Self::of_binary(name, binary, "barnabas-broker");
-        image.folders = MOUNTED.map(str::to_owned).into();
+        image.folders = MOUNT_POINTS.map(str::to_owned).into();
         image.command = vec!["container".to_owned()];
-        image.ports = vec![CLIENTS];
+        image.ports = vec![CLIENT_PORT];
         image
     }
 
-    /// The image of one static binary, as the `Dockerfile` beside its sources makes it.
+    /// An image of one static binary, equivalent to its `Dockerfile`.
     pub fn of_binary(name: &str, binary: &Path, path: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -82,7 +82,7 @@ impl Image {
         }
     }
 
-    /// The sandbox of a pod: it only has to stay.
+    /// The pod sandbox image, which only sleeps.
     pub fn pause() -> Self {
         let mut image = Self::busybox();
         image.name = PAUSE.to_owned();
@@ -100,7 +100,8 @@ impl Image {
     /// Writes the archive. The same content gives the same bytes.
     ///
     /// # Errors
-    /// When a file cannot be read or the archive not written.
+    ///
+    /// Fails if a file cannot be read or the archive not written.
     pub fn write(&self, archive: &Path) -> Result<()> {
         let layer = self.layer()?;
         let layer_hash = hex(&Sha256::digest(&layer));
@@ -122,7 +123,7 @@ impl Image {
         Ok(())
     }
 
-    /// What a runtime has to know of the image with this layer.
+    /// The OCI image configuration for `layer`.
     pub fn config(&self, architecture: &str, created: &str, layer: &[u8]) -> Value {
         let ports = self.ports.iter().map(|port| (format!("{port}/tcp"), json!({})));
         let ports = Value::Object(ports.collect());
@@ -145,30 +146,31 @@ impl Image {
         })
     }
 
-    /// Its files, as a tar archive.
+    /// Builds the layer's tar archive.
     ///
     /// # Errors
-    /// When one cannot be read.
+    ///
+    /// Fails if a file cannot be read.
     pub fn layer(&self) -> Result<Vec<u8>> {
         let mut builder = Builder::new(Vec::new());
-        // Runtimes do not agree who may enter a folder that is not listed: some let in root only.
+        // List every directory: some runtimes make implicit ones accessible only to root.
         let paths = self.entries.iter().map(|entry| &entry.path).chain(&self.folders);
-        let mut folders: Vec<&str> = paths.flat_map(|path| parents(path)).chain(["tmp"]).collect();
-        folders.sort_unstable();
-        folders.dedup();
-        folders.retain(|folder| !self.folders.iter().any(|owned| owned.as_str() == *folder));
-        for folder in folders {
-            let mode = if folder == "tmp" { 0o1777 } else { 0o755 };
+        let mut dirs: Vec<&str> = paths.flat_map(|path| parents(path)).chain(["tmp"]).collect();
+        dirs.sort_unstable();
+        dirs.dedup();
+        dirs.retain(|dir| !self.folders.iter().any(|owned| owned.as_str() == *dir));
+        for dir in dirs {
+            let mode = if dir == "tmp" { 0o1777 } else { 0o755 };
             let mut header = header(mode, 0);
             header.set_entry_type(tar::EntryType::Directory);
-            builder.append_data(&mut header, format!("{folder}/"), std::io::empty())?;
+            builder.append_data(&mut header, format!("{dir}/"), std::io::empty())?;
         }
-        for folder in &self.folders {
+        for dir in &self.folders {
             let mut header = header(0o755, 0);
             header.set_entry_type(tar::EntryType::Directory);
             header.set_uid(USER);
             header.set_gid(USER);
-            builder.append_data(&mut header, format!("{folder}/"), std::io::empty())?;
+            builder.append_data(&mut header, format!("{dir}/"), std::io::empty())?;
         }
         for entry in &self.entries {
             let content = std::fs::read(&entry.from).context(entry.from.display())?;
@@ -178,15 +180,16 @@ impl Image {
     }
 }
 
-/// The folders that a path leads through, the outermost first.
+/// The ancestors of a path, outermost first.
 fn parents(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('/').map(move |(end, _)| &path[..end])
 }
 
-/// Adds a file of nobody and no time to a tar archive.
+/// Appends a file with zero UID, GID and mtime to a tar archive.
 ///
 /// # Errors
-/// When it cannot be written.
+///
+/// Fails if it cannot be written.
 pub fn append<W: std::io::Write>(
     builder: &mut Builder<W>,
     path: &str,
@@ -208,7 +211,7 @@ fn header(mode: u32, size: u64) -> Header {
     header
 }
 
-/// A digest as people and manifests write it.
+/// Encodes a digest as lowercase hex.
 pub fn hex(digest: &[u8]) -> String {
     digest.iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -224,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn every_folder_is_listed_before_what_is_in_it() -> Result<()> {
+    fn directories_precede_their_contents() -> Result<()> {
         let program = tempfile::NamedTempFile::new()?;
         let layer = Image::of_broker("broker:1", program.path()).layer()?;
         let mut seen = vec![PathBuf::new()];
@@ -242,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_can_make_folders_beside_that_of_its_data() -> Result<()> {
+    fn broker_user_owns_parent_of_data_directory() -> Result<()> {
         let program = tempfile::NamedTempFile::new()?;
         let layer = Image::of_broker("broker:1", program.path()).layer()?;
         let mut owners = Vec::new();

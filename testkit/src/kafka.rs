@@ -1,6 +1,5 @@
-//! A small Kafka client on our own wire crate: one connection, requests one at a time or pipelined.
-//! It talks to the address that it is given and never follows Metadata, so it works through a
-//! forwarded port, and costs next to nothing beside the broker that it measures.
+//! A minimal Kafka test client: one connection, with optional pipelining. It never follows
+//! Metadata, so it works through a port-forward, and its overhead is negligible in benchmarks.
 
 mod admin;
 mod authentication;
@@ -25,12 +24,12 @@ use bytes::Bytes;
 use crate::error::{Context, Failure, Result};
 use crate::{ensure, fail};
 
-/// Versions that Apache Kafka 4.3 and we both speak, and that name topics instead of giving ids.
+/// A Produce version that uses topic names and that both Barnabas and Apache Kafka 4.3 support.
 pub const PRODUCE_VERSION: i16 = 11;
-/// A Fetch version that Apache Kafka 4.3 and we both speak, and that names topics.
+/// A Fetch version that uses topic names and that both Barnabas and Apache Kafka 4.3 support.
 pub const FETCH_VERSION: i16 = 12;
 
-/// No response of a test is larger.
+/// The maximum response size in bytes.
 const RESPONSE_MAX: usize = 128 * 1024 * 1024;
 const CLIENT_ID: Option<&str> = Some("barnabas-e2e");
 
@@ -40,26 +39,29 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects.
+    /// Opens a plaintext connection.
     ///
     /// # Errors
-    /// When nobody listens at the address.
+    ///
+    /// Fails if the address is unreachable.
     pub fn open(address: &str) -> Result<Self> {
         Ok(Self { stream: Socket::connect(address)? })
     }
 
-    /// How long an answer may take from now on.
+    /// Sets the timeout for reading responses.
     ///
     /// # Errors
-    /// When the system refuses the limit.
+    ///
+    /// Fails if the socket option cannot be set.
     pub fn answer_within(&self, limit: Duration) -> Result<()> {
         Ok(self.stream.tcp().set_read_timeout(Some(limit))?)
     }
 
-    /// Connects as soon as somebody listens.
+    /// Connects, retrying until the broker listens.
     ///
     /// # Errors
-    /// When nobody does within `limit`.
+    ///
+    /// Fails if `limit` elapses.
     pub fn open_within(address: &str, limit: Duration) -> Result<Self> {
         let deadline = Instant::now() + limit;
         loop {
@@ -74,7 +76,8 @@ impl Connection {
     /// A second handle on the same connection, to read while another thread writes.
     ///
     /// # Errors
-    /// When the system has no more descriptors, or the connection is encrypted.
+    ///
+    /// Fails if the socket cannot be duplicated or uses TLS.
     pub fn share(&self) -> Result<Self> {
         Ok(Self { stream: self.stream.share()? })
     }
@@ -82,49 +85,54 @@ impl Connection {
     /// Sends a request and waits for its response.
     ///
     /// # Errors
-    /// When the connection ends or the response is not one.
+    ///
+    /// Fails if the connection closes or the response is malformed.
     pub fn request<R: Request>(&mut self, request: &R, version: i16) -> Result<R::Response> {
         self.send(&frame(request, version)?)?;
         self.receive::<R>(version)
     }
 
-    /// Sends a frame that was encoded before.
+    /// Sends an encoded frame.
     ///
     /// # Errors
-    /// When the connection ends.
+    ///
+    /// Fails if the connection is closed.
     pub fn send(&mut self, frame: &[u8]) -> Result<()> {
         Ok(self.stream.write_all(frame)?)
     }
 
-    /// Waits for the response to the oldest request that has none yet.
+    /// Waits for the response to the oldest in-flight request.
     ///
     /// # Errors
-    /// When the connection ends or the response is not one.
+    ///
+    /// Fails if the connection closes or the response is malformed.
     pub fn receive<R: Request>(&mut self, version: i16) -> Result<R::Response> {
         let mut decoder = Decoder::new(self.receive_bytes()?);
         ResponseHeader::decode(&mut decoder, R::KEY, version)?;
         Ok(R::Response::decode(&mut decoder, version)?)
     }
 
-    /// Waits for a frame, and returns it without its size.
+    /// Reads a frame and strips its size prefix.
     ///
     /// # Errors
-    /// When the connection ends, or the frame is larger than any response.
+    ///
+    /// Fails if the connection closes or the frame is too large.
     pub fn receive_bytes(&mut self) -> Result<Bytes> {
         let mut size = [0; 4];
         self.stream.read_exact(&mut size).context("the broker closed the connection")?;
         let size = usize::try_from(i32::from_be_bytes(size)).unwrap_or(usize::MAX);
-        ensure!(size <= RESPONSE_MAX, "a response of {size} bytes");
+        ensure!(size <= RESPONSE_MAX, "response too large: {size} bytes");
         let mut body = Vec::with_capacity(size);
         let read = (&mut self.stream).take(size as u64).read_to_end(&mut body)?;
-        ensure!(read == size, "the response ends after {read} of {size} bytes");
+        ensure!(read == size, "response truncated after {read} of {size} bytes");
         Ok(body.into())
     }
 
-    /// Produces a batch, again and again until the partition has a leader.
+    /// Produces a batch, retrying until the partition has a leader.
     ///
     /// # Errors
-    /// When the broker refuses for another reason, or for too long.
+    ///
+    /// Fails if the error is not transient or persists for 60 s.
     pub fn produce(&mut self, topic: &str, partition: i32, batch: Bytes) -> Result<i64> {
         let request = produce_request(topic, partition, batch);
         let deadline = Instant::now() + Duration::from_secs(60);
@@ -140,18 +148,20 @@ impl Connection {
         }
     }
 
-    /// Fetches batches of some partitions, each from an offset.
+    /// Fetches from the given `(partition, offset)` positions.
     ///
     /// # Errors
-    /// When the broker refuses one.
+    ///
+    /// Fails if any partition returns an error.
     pub fn fetch(&mut self, topic: &str, from: &[(i32, i64)]) -> Result<FetchResponse> {
         self.fetch_by(topic, &fetch_request(topic, from))
     }
 
-    /// Fetches from a topic as a request says.
+    /// Like [`Connection::fetch`], with a custom request.
     ///
     /// # Errors
-    /// As [`Connection::fetch`].
+    ///
+    /// See [`Connection::fetch`].
     pub fn fetch_by(&mut self, topic: &str, request: &FetchRequest) -> Result<FetchResponse> {
         let response = self.request(request, FETCH_VERSION)?;
         for partition in response.responses.iter().flat_map(|topic| &topic.partitions) {
@@ -163,10 +173,11 @@ impl Connection {
     }
 }
 
-/// The bytes of a request, its size included.
+/// Encodes a request with its size prefix.
 ///
 /// # Errors
-/// When the version cannot carry the request.
+///
+/// Fails if the request cannot be encoded in this version.
 pub fn frame<R: Request>(request: &R, version: i16) -> Result<Bytes> {
     Ok(encode_request(version, 1, CLIENT_ID, request)?.bytes)
 }
@@ -185,10 +196,11 @@ pub fn produce_request(topic: &str, partition: i32, batch: Bytes) -> ProduceRequ
     }
 }
 
-/// The offset of the batch, or why it was refused.
+/// Returns the base offset of the acknowledged batch.
 ///
 /// # Errors
-/// The code of the first partition that refused.
+///
+/// Fails if a partition returns an error, with the first error code.
 pub fn acknowledged(response: &ProduceResponse) -> std::result::Result<i64, ErrorCode> {
     let mut offset = -1;
     for partition in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
@@ -209,13 +221,13 @@ pub fn batch<'a>(timestamp_ms: i64, values: impl IntoIterator<Item = &'a [u8]>) 
     builder.build().to_bytes()
 }
 
-/// Milliseconds since 1970.
+/// Milliseconds since the Unix epoch.
 pub fn now_ms() -> i64 {
     let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// A request for batches of some partitions of a topic, each from an offset.
+/// A Fetch request for the given `(partition, offset)` positions.
 pub fn fetch_request(topic: &str, from: &[(i32, i64)]) -> FetchRequest {
     let partitions = from
         .iter()
@@ -247,10 +259,11 @@ fn is_transient(code: ErrorCode) -> bool {
     .contains(&code)
 }
 
-/// Reads the values of one partition from an offset up to another.
+/// Reads a partition's record values from `start` until `end` is reached.
 ///
 /// # Errors
-/// When the broker refuses, or the batches are not well-formed.
+///
+/// Fails if a fetch fails or a batch is malformed.
 pub fn read_values(
     connection: &mut Connection,
     topic: &str,
@@ -281,7 +294,7 @@ pub fn read_values(
                 offset = offset.max(batch.header.last_offset() + 1);
             }
         }
-        ensure!(offset > before, "nothing is fetched from {topic}-{partition} at {offset}");
+        ensure!(offset > before, "empty fetch from {topic}-{partition} at {offset}");
     }
     Ok(values)
 }

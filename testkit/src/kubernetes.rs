@@ -1,4 +1,4 @@
-//! A Kubernetes to deploy to, through `kubectl` and `helm` as a person would use it.
+//! Access to a Kubernetes cluster through `kubectl` and `helm`.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -11,11 +11,10 @@ use crate::error::{Context, Failure, Result};
 use crate::test_cluster::{Bed, binaries};
 use crate::{fail, process};
 
-/// The least time between two looks.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
-/// A cluster and the programs to reach it.
+/// A cluster's kubeconfig and client binaries.
 #[derive(Clone, Debug)]
 pub struct Kubernetes {
     kubeconfig: Option<PathBuf>,
@@ -23,23 +22,25 @@ pub struct Kubernetes {
 }
 
 impl Kubernetes {
-    /// The one of a bed.
-    pub fn of(bed: &Bed) -> Self {
-        Self { kubeconfig: Some(bed.kubeconfig()), programs: bed.programs().to_owned() }
+    /// Targets a local test cluster.
+    pub fn of(cluster: &Bed) -> Self {
+        Self { kubeconfig: Some(cluster.kubeconfig()), programs: cluster.programs().to_owned() }
     }
 
-    /// The one that `KUBECONFIG` (or `~/.kube/config`) points to.
+    /// Targets the cluster of `KUBECONFIG` or `~/.kube/config`.
     ///
     /// # Errors
-    /// When kubectl and helm are not there and cannot be built.
+    ///
+    /// Fails if kubectl and helm cannot be installed or built.
     pub fn current() -> Result<Self> {
         Ok(Self { kubeconfig: None, programs: binaries::folder()? })
     }
 
-    /// A client of its API, for what kubectl does not do.
+    /// An API client, for operations that kubectl does not support.
     ///
     /// # Errors
-    /// When the credentials cannot be read.
+    ///
+    /// Fails if the credentials cannot be read.
     pub async fn client(&self) -> Result<kube::Client> {
         let options = kube::config::KubeConfigOptions::default();
         let config = match &self.kubeconfig {
@@ -55,24 +56,27 @@ impl Kubernetes {
     /// The name of the current context.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if no context is set.
     pub fn context(&self) -> Result<String> {
         let context = self.kubectl(&["config", "current-context"])?;
         Ok(context.trim().to_owned())
     }
 
-    /// Runs kubectl and returns what it printed.
+    /// Runs kubectl and returns its stdout.
     ///
     /// # Errors
-    /// When it fails; the failure holds what it said.
+    ///
+    /// Fails if kubectl fails. The error includes its output.
     pub fn kubectl(&self, arguments: &[&str]) -> Result<String> {
         process::output(self.command("kubectl").args(arguments))
     }
 
-    /// Runs helm and returns what it printed.
+    /// Runs helm and returns its stdout.
     ///
     /// # Errors
-    /// When it fails; the failure holds what it said.
+    ///
+    /// Fails if helm fails. The error includes its output.
     pub fn helm(&self, arguments: &[&str]) -> Result<String> {
         process::output(self.command("helm").args(arguments))
     }
@@ -80,26 +84,29 @@ impl Kubernetes {
     /// Applies a manifest in a namespace.
     ///
     /// # Errors
-    /// When the API server refuses it.
+    ///
+    /// Fails if the API server rejects it.
     pub fn apply(&self, namespace: &str, manifest: &str) -> Result<String> {
         let mut apply = self.command("kubectl");
         apply.args(["apply", "-n", namespace, "-f", "-"]);
         process::output_with_input(&mut apply, manifest.as_bytes())
     }
 
-    /// Applies what a file, or the files of a folder, hold.
+    /// Applies a manifest file or directory with server-side apply.
     ///
     /// # Errors
-    /// When the API server refuses it.
+    ///
+    /// Fails if the API server rejects it.
     pub fn apply_path(&self, namespace: &str, path: &Path) -> Result<String> {
         let path = path.display().to_string();
         self.kubectl(&["apply", "--server-side", "-n", namespace, "-f", &path])
     }
 
-    /// Creates a namespace in which only pods of the strictest profile may run.
+    /// Creates a namespace that enforces the `restricted` Pod Security Standard.
     ///
     /// # Errors
-    /// When the API server refuses it.
+    ///
+    /// Fails if the API server rejects it.
     pub fn restricted_namespace(&self, name: &str) -> Result<()> {
         let manifest = serde_json::json!({
             "apiVersion": "v1",
@@ -112,10 +119,11 @@ impl Kubernetes {
         self.apply(name, &manifest.to_string()).map(|_| ())
     }
 
-    /// An object, or nothing if it does not exist.
+    /// Returns an object, or `None` if it does not exist.
     ///
     /// # Errors
-    /// When kubectl fails.
+    ///
+    /// Fails if kubectl fails.
     pub fn get(&self, namespace: &str, object: &str) -> Result<Option<Value>> {
         let arguments = ["get", "-n", namespace, object, "--ignore-not-found", "-o", "json"];
         let printed = self.kubectl(&arguments)?;
@@ -128,7 +136,8 @@ impl Kubernetes {
     /// Waits until an object has a condition, as `kubectl wait --for=condition=` does.
     ///
     /// # Errors
-    /// When it does not get it within `limit`; the failure holds the object's status.
+    ///
+    /// Fails if `limit` elapses. The error includes the object's status.
     pub fn wait(
         &self,
         namespace: &str,
@@ -146,37 +155,40 @@ impl Kubernetes {
         Ok(())
     }
 
-    /// Waits until something holds of the cluster.
+    /// Polls `holds` until it returns true, retrying on errors.
     ///
     /// # Errors
-    /// When it does not within `limit`, or the look fails for so long.
+    ///
+    /// Fails if `limit` elapses.
     pub fn until(
         &self,
         what: &str,
         limit: Duration,
         mut holds: impl FnMut() -> Result<bool>,
     ) -> Result<Duration> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         loop {
-            let looked = Instant::now();
+            let polled_at = Instant::now();
             let held = holds();
             if matches!(held, Ok(true)) {
-                return Ok(begun.elapsed());
+                return Ok(started_at.elapsed());
             }
-            if begun.elapsed() > limit {
+            if started_at.elapsed() > limit {
                 let why = held.err().map(|error| format!(": {error}")).unwrap_or_default();
-                fail!("after {} s still not: {what}{why}", limit.as_secs());
+                fail!("timed out after {} s waiting until {what}{why}", limit.as_secs());
             }
-            // Most looks are processes: what is waited for gets as much of a small machine.
-            std::thread::sleep(looked.elapsed().clamp(PAUSE_MIN, PAUSE_MAX));
+            // Most polls spawn a process. Sleep as long as the poll took, to leave CPU for the
+            // cluster.
+            std::thread::sleep(polled_at.elapsed().clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX));
         }
     }
 
-    /// Waits until something holds of an object, named as in `kafkatopic/orders`. One process
-    /// watches it: one for each look would keep a small machine busy.
+    /// Waits until an object such as `kafkatopic/orders` satisfies `holds`. Uses a watch, because a
+    /// process per poll would overload a small machine.
     ///
     /// # Errors
-    /// When it does not within `limit`; the failure holds what `holds` said last.
+    ///
+    /// Fails if `limit` elapses. The error includes the last error of `holds`.
     pub fn until_object(
         &self,
         namespace: &str,
@@ -185,36 +197,37 @@ impl Kubernetes {
         limit: Duration,
         mut holds: impl FnMut(&Value) -> Result<bool>,
     ) -> Result<Duration> {
-        let (kind, name) = object.split_once('/').context("an object without a kind")?;
-        // kubectl leaves out a change right after the first look when it is given the name.
+        let (kind, name) = object.split_once('/').context("object must be KIND/NAME")?;
+        // When watching by name, kubectl misses a change right after the initial read.
         let selector = format!("--field-selector=metadata.name={name}");
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut why = String::new();
-        while let Some(left) = limit.checked_sub(begun.elapsed()) {
-            let patience = format!("--request-timeout={}s", left.as_secs() + 1);
+        while let Some(left) = limit.checked_sub(started_at.elapsed()) {
+            let timeout = format!("--request-timeout={}s", left.as_secs() + 1);
             let mut kubectl = self.command("kubectl");
             kubectl.args(["get", kind, "-n", namespace, &selector, "-o", "json", "--watch"]);
-            kubectl.arg(patience).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
+            kubectl.arg(timeout).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
             let mut watch = process::Running(kubectl.spawn().context("kubectl")?);
             let printed = watch.0.stdout.take().context("no pipe from kubectl")?;
             let states = serde_json::Deserializer::from_reader(BufReader::new(printed));
             for state in states.into_iter::<Value>().map_while(std::result::Result::ok) {
                 match holds(&state) {
-                    Ok(true) => return Ok(begun.elapsed()),
+                    Ok(true) => return Ok(started_at.elapsed()),
                     Ok(false) => why.clear(),
                     Err(error) => why = format!(": {error}"),
                 }
             }
-            // The API server ends a watch now and then.
-            std::thread::sleep(PAUSE_MIN);
+            // The API server closes watches periodically.
+            std::thread::sleep(POLL_INTERVAL_MIN);
         }
-        fail!("after {} s still not: {what}{why}", limit.as_secs())
+        fail!("timed out after {} s waiting until {what}{why}", limit.as_secs())
     }
 
-    /// Forwards a port of a pod or Service to this host for as long as the result lives.
+    /// Forwards a port of a pod or Service to this host until the result is dropped.
     ///
     /// # Errors
-    /// When kubectl cannot forward it.
+    ///
+    /// Fails if kubectl cannot forward it.
     pub fn forward(&self, namespace: &str, object: &str, port: u16) -> Result<Forward> {
         let mut kubectl = self.command("kubectl");
         kubectl.args(["port-forward", "-n", namespace, object, &format!(":{port}")]);
@@ -225,12 +238,12 @@ impl Kubernetes {
         let mut line = String::new();
         let mut output = BufReader::new(output);
         output.read_line(&mut line)?;
-        // It goes on to print, and would end if nobody read. The thread ends with it.
+        // Keep draining stdout, or kubectl would exit. The thread stops when kubectl does.
         std::thread::spawn(move || std::io::copy(&mut output, &mut std::io::sink()));
         // "Forwarding from 127.0.0.1:43210 -> 9092"
         let address = line.split_whitespace().nth(2).filter(|_| line.starts_with("Forwarding"));
         address
-            .context(format!("kubectl does not forward {object}: {}", line.trim()))?
+            .context(format!("failed to port-forward {object}: {}", line.trim()))?
             .clone_into(&mut forward.address);
         Ok(forward)
     }
@@ -256,7 +269,7 @@ pub struct Forward {
 }
 
 impl Forward {
-    /// Where it is reached on this host.
+    /// The local address.
     pub fn address(&self) -> &str {
         &self.address
     }
@@ -264,16 +277,17 @@ impl Forward {
 
 impl Drop for Forward {
     fn drop(&mut self) {
-        // It may have ended with the pod.
-        let _ended = self.child.kill();
-        let _ended = self.child.wait();
+        // kubectl may have exited with the pod.
+        let _ignored = self.child.kill();
+        let _ignored = self.child.wait();
     }
 }
 
 /// The value of a condition of an object.
 ///
 /// # Errors
-/// When it has no such condition.
+///
+/// Fails if it has no such condition.
 pub fn condition<'a>(object: &'a Value, kind: &str) -> Result<&'a Value> {
     object["status"]["conditions"]
         .as_array()

@@ -32,14 +32,14 @@ pub mod usage;
 pub mod user_secret;
 pub mod zig;
 
-/// The root of the repository: that of the cargo which runs this program, or else the one that it
-/// was built from. Checkouts share cargo's output, so the two may differ.
+/// The repository root, from `CARGO_MANIFEST_DIR` at run time, or else at build time. The two may
+/// differ because checkouts share a target directory.
 pub fn repository() -> &'static std::path::Path {
     static ROOT: std::sync::OnceLock<std::path::PathBuf> = std::sync::OnceLock::new();
     ROOT.get_or_init(|| {
         let running = std::env::var_os("CARGO_MANIFEST_DIR");
-        let folder = running.unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
-        let folder = std::path::PathBuf::from(folder);
-        folder.parent().map(std::path::Path::to_path_buf).unwrap_or(folder)
+        let dir = running.unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
+        let dir = std::path::PathBuf::from(dir);
+        dir.parent().map(std::path::Path::to_path_buf).unwrap_or(dir)
     })
 }

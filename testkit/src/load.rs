@@ -1,6 +1,6 @@
-//! A load that knows what must come of it: an idempotent producer and a consumer of our own with
-//! the patience of a default client, open loop, and a verdict: what was acknowledged is there,
-//! once, in the order of its key, and nothing that was read ever changed.
+//! A verifying open-loop load generator: an idempotent producer and a consumer with the Java
+//! client's default timeouts. Checks that every acknowledged record is stored once, in key order,
+//! and that no consumed record ever changes.
 
 mod client;
 mod connection;
@@ -27,24 +27,23 @@ use crate::error::{Context, Failure, Result};
 use crate::fail;
 use client::Client;
 use consumer::Reader;
-use producer::{Due, Lane};
+use producer::{Due, PartitionProducer};
 
 pub use history::{Ack, History, Verdict};
 pub use remote::{Remote, serve};
 
-/// How long the log may take until all that was acknowledged can be read from it.
-const READ_MAX: Duration = Duration::from_secs(60);
-/// How long the first records may take.
-const FIRST_MAX: Duration = Duration::from_secs(30);
-/// Whatever takes longer counts as this.
+/// Timeout for all acknowledged records to become readable.
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
+const FIRST_ACK_TIMEOUT: Duration = Duration::from_secs(30);
+/// Higher latencies are clamped to this value.
 const LATENCY_MAX_MICROS: u64 = 600_000_000;
 
 /// Exponential backoff with ±20% jitter, as in the Java client (KIP-580).
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
-    /// After the first failure.
+    /// The delay after the first failure.
     pub initial: Duration,
-    /// After many.
+    /// The maximum delay.
     pub max: Duration,
 }
 
@@ -63,7 +62,7 @@ impl Backoff {
     }
 }
 
-/// How long a client waits for what.
+/// Client timeouts and backoffs.
 #[derive(Clone, Copy, Debug)]
 pub struct Patience {
     /// `request.timeout.ms`.
@@ -81,7 +80,7 @@ pub struct Patience {
 }
 
 impl Patience {
-    /// Apache Kafka's Java client by default.
+    /// The Java client's defaults.
     pub const DEFAULT: Self = Self {
         request: Duration::from_secs(30),
         connect: Duration::from_secs(10),
@@ -91,8 +90,8 @@ impl Patience {
         reconnect: Backoff { initial: Duration::from_millis(50), max: Duration::from_secs(1) },
     };
 
-    /// One that gives a broker that says nothing one second: what a stopped broker costs is then
-    /// the cluster's time, not the client's.
+    /// One-second timeouts, so that failover from a hung broker measures the cluster and not the
+    /// client.
     pub const SHORT: Self = Self {
         request: Duration::from_secs(1),
         connect: Duration::from_secs(1),
@@ -101,22 +100,22 @@ impl Patience {
     };
 }
 
-/// What to send where.
+/// Load generator options.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The first brokers to ask.
+    /// The bootstrap servers.
     pub bootstrap: Vec<String>,
     /// The topic, which exists and is empty.
     pub topic: String,
-    /// How many partitions it has.
+    /// The topic's partition count.
     pub partitions: i32,
-    /// Records a second.
+    /// Records per second.
     pub rate: f64,
-    /// Bytes of a value.
+    /// The value size in bytes.
     pub record_bytes: usize,
-    /// How patient the clients are.
+    /// The clients' timeouts.
     pub patience: Patience,
-    /// How they open their connections.
+    /// Opens the clients' connections.
     pub dialer: Arc<dyn Dialer>,
 }
 
@@ -139,14 +138,14 @@ impl Options {
 const LINGER: Duration = Duration::from_millis(5);
 const KEYS_PER_PARTITION: u64 = 4;
 
-/// Each has its own connections: a fetch that waits would hold up what is produced behind it.
+/// Separate clients, because a waiting fetch would block produce requests on a shared connection.
 #[derive(Clone)]
 struct Clients {
     producing: Arc<Client>,
     reading: Arc<Client>,
 }
 
-/// A load that runs.
+/// A running load generator.
 pub struct Load {
     clients: Clients,
     history: Arc<Mutex<History>>,
@@ -155,24 +154,25 @@ pub struct Load {
     thread: JoinHandle<Result<Verdict>>,
 }
 
-/// What came of a load.
+/// The result of a load run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Outcome {
-    /// Was everything kept that was promised?
+    /// The result of the consistency check.
     pub verdict: Verdict,
-    /// From when a record was due until it was acknowledged, ms.
+    /// Median latency from scheduled send to acknowledgement.
     pub p50_ms: f64,
-    /// The 99th percentile of the time from due to acknowledged, ms.
+    /// The 99th percentile of that latency.
     pub p99_ms: f64,
-    /// The longest time from due to acknowledged, ms.
+    /// The maximum of that latency.
     pub max_ms: f64,
 }
 
 impl Outcome {
-    /// Nothing lost, nothing twice, nothing out of order, and every send acknowledged.
+    /// Like [`Self::must_be_safe`], but also requires every send to be acknowledged.
     ///
     /// # Errors
-    /// What is wrong.
+    ///
+    /// Fails if a send failed or a guarantee was violated.
     pub fn must_be_whole(&self) -> Result<()> {
         self.must_be_safe()?;
         let failed = self.verdict.failed;
@@ -182,10 +182,11 @@ impl Outcome {
         Ok(())
     }
 
-    /// Nothing that was acknowledged is lost, twice or out of order.
+    /// Checks that no acknowledged record was lost, duplicated or reordered.
     ///
     /// # Errors
-    /// What is wrong.
+    ///
+    /// Fails if a guarantee was violated.
     pub fn must_be_safe(&self) -> Result<()> {
         if !self.verdict.is_safe() {
             fail!("{:#?}", self.verdict);
@@ -198,7 +199,8 @@ impl Load {
     /// Starts a load and waits until every partition has acknowledged a record.
     ///
     /// # Errors
-    /// When they do not within 30 s.
+    ///
+    /// Fails if that takes more than 30 s.
     pub fn start(options: &Options) -> Result<Self> {
         let history = Arc::new(Mutex::new(History::default()));
         let (stop, stopped) = oneshot::channel();
@@ -211,19 +213,19 @@ impl Load {
         });
         let partitions = (0..options.partitions).collect();
         let load = Self { clients, history, partitions, stop, thread };
-        load.await_resumed(&load.partitions, Instant::now(), FIRST_MAX)?;
+        load.await_resumed(&load.partitions, Instant::now(), FIRST_ACK_TIMEOUT)?;
         Ok(load)
     }
 
-    /// Has one client after the other open its connections in another way, while records go on to
-    /// fall due.
+    /// Reconnects the clients one at a time with `dialer`, without pausing the send schedule.
     ///
     /// # Errors
-    /// When records do not flow again within 30 s.
+    ///
+    /// Fails if records do not flow again within 30 s.
     pub fn reconnect(&self, dialer: &Arc<dyn Dialer>) -> Result<()> {
         for client in [&self.clients.producing, &self.clients.reading] {
             client.reconnect(Arc::clone(dialer));
-            self.await_resumed(&self.partitions, Instant::now(), FIRST_MAX)?;
+            self.await_resumed(&self.partitions, Instant::now(), FIRST_ACK_TIMEOUT)?;
         }
         Ok(())
     }
@@ -233,11 +235,12 @@ impl Load {
         &self.partitions
     }
 
-    /// Waits until each of these partitions has acknowledged a record that was due at `from` or
-    /// later; how long after `from` the last of them did.
+    /// Waits until each partition has acknowledged a record scheduled at or after `from`. Returns
+    /// the time from `from` until the last partition did.
     ///
     /// # Errors
-    /// When they do not within `limit`.
+    ///
+    /// Fails if `limit` elapses or the load stops.
     pub fn await_resumed(
         &self,
         partitions: &[i32],
@@ -249,17 +252,19 @@ impl Load {
                 return Ok(time);
             }
             if self.thread.is_finished() {
-                fail!("the load has ended");
+                fail!("the load generator stopped");
             }
             if from.elapsed() > limit {
-                let wrong = self.history().wrong_so_far().join("; ");
-                fail!("{partitions:?} do not all acknowledge a record within {limit:?}; {wrong}");
+                let violations = self.history().violations().join("; ");
+                fail!(
+                    "{partitions:?} do not all acknowledge a record within {limit:?}; {violations}"
+                );
             }
             std::thread::sleep(Duration::from_millis(5));
         }
     }
 
-    /// The longest time that a record of these partitions that was due in `window` waited.
+    /// The maximum latency of these partitions' records scheduled in `from..to`.
     pub fn longest_wait(&self, partitions: &[i32], from: Instant, to: Instant) -> Duration {
         let history = self.history();
         let acks = history.acks().iter().filter(|ack| partitions.contains(&ack.partition));
@@ -267,14 +272,14 @@ impl Load {
         waits.max().unwrap_or_default()
     }
 
-    /// Sends nothing more, waits until every record is acknowledged or given up, reads everything
-    /// and judges.
+    /// Stops producing, waits for pending sends, then reads back and verifies the topic.
     ///
     /// # Errors
-    /// When it cannot be read.
+    ///
+    /// Fails if the topic cannot be read.
     pub fn finish(self) -> Result<Outcome> {
-        // It may have ended by itself: then its result says why.
-        let _ended = self.stop.send(());
+        // If the thread has already stopped, its result has the cause.
+        let _ignored = self.stop.send(());
         let verdict = self.thread.join().map_err(|_| Failure::new("the load panicked"))??;
         let history = self.history.lock().unpoisoned();
         outcome(verdict, &history)
@@ -310,22 +315,24 @@ async fn run(
 ) -> Result<Verdict> {
     let Clients { producing, reading } = clients;
     for client in [producing, reading] {
-        client.renew();
-        tokio::spawn(Arc::clone(client).keep_view());
+        client.request_metadata();
+        tokio::spawn(Arc::clone(client).refresh_metadata());
     }
     let producer = producing.producer_id().await;
     let (over, is_over) = watch::channel(false);
-    let (mut lanes, mut producers, mut consumers) = (Vec::new(), JoinSet::new(), JoinSet::new());
+    let (mut queues, mut producers, mut consumers) = (Vec::new(), JoinSet::new(), JoinSet::new());
     for partition in 0..options.partitions {
         let (due, records) = mpsc::unbounded_channel();
         let bytes = options.record_bytes;
-        producers.spawn(Lane::new(producing, history, partition, bytes, producer, records).run());
+        producers.spawn(
+            PartitionProducer::new(producing, history, partition, bytes, producer, records).run(),
+        );
         let reader = Reader::new(reading, partition);
         consumers.spawn(reader.follow(Arc::clone(history), is_over.clone()));
-        lanes.push(due);
+        queues.push(due);
     }
-    generate(options, history, &lanes, stopped).await;
-    drop(lanes);
+    generate(options, history, &queues, stopped).await;
+    drop(queues);
     producers.join_all().await;
     over.send(true).context("no consumer is left")?;
     consumers.join_all().await;
@@ -334,20 +341,20 @@ async fn run(
     for partition in 0..options.partitions {
         let end = history.lock().unpoisoned().end_seen(partition);
         let reader = Reader::new(reading, partition);
-        logs.insert(partition, reader.whole(end, READ_MAX).await?);
+        logs.insert(partition, reader.read_all(end, READ_TIMEOUT).await?);
     }
-    Ok(history.lock().unpoisoned().judge(&logs))
+    Ok(history.lock().unpoisoned().verify(&logs))
 }
 
-/// Hands each record to its partition when it is due, whatever became of those before.
+/// Queues each record on schedule, regardless of earlier acknowledgements.
 async fn generate(
     options: &Options,
     history: &Arc<Mutex<History>>,
-    lanes: &[mpsc::UnboundedSender<Due>],
+    queues: &[mpsc::UnboundedSender<Due>],
     mut stopped: oneshot::Receiver<()>,
 ) {
     let start = tokio::time::Instant::now();
-    let partitions = lanes.len() as u64;
+    let partitions = queues.len() as u64;
     let mut next = 0_u64;
     loop {
         tokio::select! {
@@ -370,13 +377,13 @@ async fn generate(
             batch.ids.push(id);
             next += 1;
         }
-        for (lane, due) in lanes
+        for (queue, due) in queues
             .iter()
             .zip(0..)
-            .filter_map(|(lane, partition)| Some((lane, batches.remove(&partition)?)))
+            .filter_map(|(queue, partition)| Some((queue, batches.remove(&partition)?)))
         {
-            // A lane ends only after this.
-            let _open = lane.send(due);
+            // Producers run until their channel closes, so this cannot fail.
+            let _open = queue.send(due);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Packages from PyPI, in folders of the cache.
+//! Installs PyPI packages into the cache.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,11 +7,12 @@ use crate::error::Result;
 use crate::process;
 use crate::test_cluster::packages;
 
-/// Installs what a requirements file names into a folder, its programs into `bin` there.
+/// Installs a requirements file into a directory, with executables in its `bin`.
 ///
 /// # Errors
-/// When pip cannot be installed, or cannot fetch them.
-pub fn install(requirements: &Path, folder: &Path) -> Result<()> {
+///
+/// Fails if pip or a package cannot be installed.
+pub fn install(requirements: &Path, dir: &Path) -> Result<()> {
     packages::ensure(&[("python3", "python3")])?;
     if process::output(Command::new("python3").args(["-m", "pip", "--version"])).is_err() {
         packages::ensure(&[("pip3", "python3-pip")])?;
@@ -19,7 +20,7 @@ pub fn install(requirements: &Path, folder: &Path) -> Result<()> {
     let mut pip = Command::new("python3");
     pip.args(["-m", "pip", "install", "-q", "--disable-pip-version-check"])
         .args(["--root-user-action", "ignore", "--target"])
-        .arg(folder)
+        .arg(dir)
         .arg("-r")
         .arg(requirements);
     process::output(&mut pip).map(|_| ())

@@ -1,4 +1,4 @@
-//! Certificates for tests: an authority, and those for whom it vouches.
+//! A test CA and the certificates that it issues.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
@@ -13,75 +13,78 @@ use rustls::pki_types::CertificateDer;
 
 use crate::error::{Context, Result};
 
-/// An authority, and the folder of its files.
+/// A CA that writes its files to a directory.
 pub struct Authority {
     issuer: CertifiedIssuer<'static, KeyPair>,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
-/// For whom a certificate is.
+/// The subject of a certificate.
 pub struct Subject<'a> {
-    /// The name of the files, without their ending.
+    /// The file name, without extension.
     pub file: &'a str,
     /// The name of the user.
     pub common_name: &'a str,
     /// The group of the user.
     pub organization: Option<&'a str>,
-    /// Names under which it is reached.
+    /// DNS subject alternative names.
     pub names: &'a [&'a str],
-    /// Addresses under which it is reached.
+    /// IP subject alternative names.
     pub addresses: &'a [Ipv4Addr],
 }
 
 impl Authority {
-    /// Makes an authority and writes `ca.crt` and `ca.key`.
+    /// Creates a CA and writes `ca.crt` and `ca.key`.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn create(folder: &Path) -> Result<Self> {
-        fs::create_dir_all(folder)?;
+    ///
+    /// Fails if a file cannot be written.
+    pub fn create(dir: &Path) -> Result<Self> {
+        fs::create_dir_all(dir)?;
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         params.distinguished_name.push(DnType::CommonName, "barnabas test bed");
         let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
-        fs::write(folder.join("ca.crt"), issuer.pem())?;
-        fs::write(folder.join("ca.key"), issuer.key().serialize_pem())?;
-        Ok(Self { issuer, folder: folder.to_owned() })
+        fs::write(dir.join("ca.crt"), issuer.pem())?;
+        fs::write(dir.join("ca.key"), issuer.key().serialize_pem())?;
+        Ok(Self { issuer, dir: dir.to_owned() })
     }
 
-    /// Its own certificate, for those who trust it.
+    /// The CA certificate.
     pub fn certificate(&self) -> CertificateDer<'static> {
         self.issuer.der().clone()
     }
 
-    /// The folder of its files.
+    /// The output directory.
     pub fn folder(&self) -> &Path {
-        &self.folder
+        &self.dir
     }
 
     /// Issues a certificate and writes `FILE.crt`, `FILE.key`, and both as `FILE.pem`.
     ///
     /// # Errors
-    /// When a name is not one, or a file cannot be written.
+    ///
+    /// Fails if a name is invalid or a file cannot be written.
     pub fn issue(&self, subject: &Subject<'_>) -> Result<()> {
         self.sign(subject, &params(subject)?)
     }
 
-    /// The same for a certificate that ends after this time.
+    /// Like [`Authority::issue`], with a certificate that expires after `validity`.
     ///
     /// # Errors
-    /// As [`Authority::issue`].
-    pub fn issue_for(&self, lasts: Duration, subject: &Subject<'_>) -> Result<()> {
+    ///
+    /// See [`Authority::issue`].
+    pub fn issue_for(&self, validity: Duration, subject: &Subject<'_>) -> Result<()> {
         let mut params = params(subject)?;
-        params.not_after = date_time_ymd(1970, 1, 1) + SystemTime::UNIX_EPOCH.elapsed()? + lasts;
+        params.not_after = date_time_ymd(1970, 1, 1) + SystemTime::UNIX_EPOCH.elapsed()? + validity;
         self.sign(subject, &params)
     }
 
     fn sign(&self, subject: &Subject<'_>, params: &CertificateParams) -> Result<()> {
         let key = KeyPair::generate()?;
         let (certificate, key) = (params.signed_by(&key, &self.issuer)?.pem(), key.serialize_pem());
-        let file = |ending: &str| self.folder.join(format!("{}.{ending}", subject.file));
+        let file = |extension: &str| self.dir.join(format!("{}.{extension}", subject.file));
         fs::write(file("pem"), format!("{key}{certificate}"))?;
         fs::write(file("crt"), certificate)?;
         fs::write(file("key"), key)?;

@@ -6,24 +6,24 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use crate::ensure;
 use crate::error::Result;
 
-/// Below the range from which the kernel gives outgoing connections their ports: nobody takes the
-/// port of a process that is down for a moment, and who calls it does not reach itself. From 30,000
-/// on, scenarios that may run at the same time forward the ports of Kubernetes' nodes.
+/// Below the kernel's ephemeral range, so that an outgoing connection can neither take a restarting
+/// process's port nor connect to itself. Concurrent scenarios use ports from 30,000 up as
+/// NodePorts.
 const RANGE: std::ops::Range<u16> = 12_000..30_000;
 
 /// Ports that were free a moment ago.
 ///
 /// # Errors
-/// When nearly all are taken.
+///
+/// Fails if the range is exhausted.
 pub fn free<const N: usize>() -> Result<[u16; N]> {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let length = RANGE.end - RANGE.start;
-    // Processes that ask at the same time begin far from each other, also if their ids are
-    // neighbours.
+    // Spread out the starting points of concurrent processes, even with adjacent PIDs.
     let begin = std::process::id().wrapping_mul(11_129) % u32::from(length);
     let begin = u16::try_from(begin).unwrap_or(0);
     let mut ports = [0; N];
-    // All are held until all are known, so that they differ.
+    // Keep the listeners open so that the ports are distinct.
     let mut held = Vec::new();
     for port in &mut ports {
         for _ in 0..length {

@@ -1,4 +1,4 @@
-//! Other people's programs: run one to its end, or start one that stays.
+//! Runs external commands and manages background processes.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
@@ -13,58 +13,60 @@ use tempfile::NamedTempFile;
 use crate::ensure;
 use crate::error::{Context, Failure, Result};
 
-/// How much of a failed program's output is repeated in the failure.
+/// The amount of a failed command's output to include in the error.
 const TAIL_BYTES: usize = 4096;
-/// How long SIGSTOP may take. A thread that waits for a disk stops when the disk has answered.
-const STOP_MAX: Duration = Duration::from_secs(120);
+/// Timeout for SIGSTOP to take effect. A thread blocked on disk I/O stops only after it completes.
+const STOP_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Runs a program to its end and returns what it printed.
+/// Runs a command and returns its stdout.
 ///
 /// # Errors
-/// When it cannot be started or ends with another status than 0; the failure holds the end of its
-/// output.
+///
+/// Fails if the command cannot start or exits nonzero. The error includes the tail of its output.
 pub fn output(command: &mut Command) -> Result<String> {
-    let shown = shown(command);
-    let output = command.stdin(Stdio::null()).output().context(&shown)?;
+    let command_text = command_text(command);
+    let output = command.stdin(Stdio::null()).output().context(&command_text)?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(text);
     }
     let all = format!("{text}{}", String::from_utf8_lossy(&output.stderr));
-    Err(Failure::new(format!("{shown}: {}\n{}", output.status, tail(&all))))
+    Err(Failure::new(format!("{command_text}: {}\n{}", output.status, tail(&all))))
 }
 
-/// Runs a program to its end, feeding it `input`, and returns what it printed.
+/// Like [`output`], with `input` on stdin.
 ///
 /// # Errors
-/// As [`output`].
+///
+/// See [`output`].
 pub fn output_with_input(command: &mut Command, input: &[u8]) -> Result<String> {
-    let shown = shown(command);
+    let command_text = command_text(command);
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .context(&shown)?;
+        .context(&command_text)?;
     let mut stdin = child.stdin.take().context("no pipe to the program")?;
     let input = input.to_vec();
     let writer = std::thread::spawn(move || stdin.write_all(&input));
-    let output = child.wait_with_output().context(&shown)?;
+    let output = child.wait_with_output().context(&command_text)?;
     let written = writer.join().map_err(|_| Failure::new("the writing thread panicked"))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
-        written.context(&shown)?;
+        written.context(&command_text)?;
         return Ok(text);
     }
     let all = format!("{text}{}", String::from_utf8_lossy(&output.stderr));
-    Err(Failure::new(format!("{shown}: {}\n{}", output.status, tail(&all))))
+    Err(Failure::new(format!("{command_text}: {}\n{}", output.status, tail(&all))))
 }
 
-/// Writes a script that runs a program in its own place, with the arguments that the script gets.
-/// `first` is a line of a shell that comes before, or empty.
+/// Writes a wrapper script that runs the shell line `first`, which may be empty, and then execs
+/// `program` with the script's arguments.
 ///
 /// # Errors
-/// When the file cannot be written.
+///
+/// Fails if the file cannot be written.
 pub fn write_starter(
     script: &Path,
     first: &str,
@@ -72,8 +74,8 @@ pub fn write_starter(
 ) -> Result<()> {
     let words = program.into_iter().map(|word| format!("'{}'", word.replace('\'', r"'\''")));
     let words: Vec<String> = words.collect();
-    // Another process writes the program: no file can be run that a process still has open for
-    // writing, and one that another thread starts right now has all files of this one.
+    // Let `install` write the executable, to avoid ETXTBSY: a child forked concurrently by another
+    // thread would inherit this process's writable descriptor.
     let mut draft = NamedTempFile::new().context(script.display())?;
     let text = format!("#!/bin/sh\n{first}\nexec {} \"$@\"\n", words.join(" "));
     draft.write_all(text.as_bytes()).context(script.display())?;
@@ -82,59 +84,62 @@ pub fn write_starter(
     run(&mut install).context(script.display())
 }
 
-/// Runs a program to its end; what it prints goes to our own output.
+/// Runs a command with inherited stdout and stderr.
 ///
 /// # Errors
-/// When it cannot be started or ends with another status than 0.
+///
+/// Fails if the command cannot start or exits nonzero.
 pub fn run(command: &mut Command) -> Result<()> {
-    let shown = shown(command);
-    let status = command.stdin(Stdio::null()).status().context(&shown)?;
+    let command_text = command_text(command);
+    let status = command.stdin(Stdio::null()).status().context(&command_text)?;
     if status.success() {
         return Ok(());
     }
-    Err(Failure::new(format!("{shown}: {status}")))
+    Err(Failure::new(format!("{command_text}: {status}")))
 }
 
-/// Runs a program to its end and hands each line of its error output to `see`.
+/// Runs a command and passes each line of its stderr to `on_line`.
 ///
 /// # Errors
-/// As [`output`].
-pub fn watch(command: &mut Command, mut see: impl FnMut(&str)) -> Result<()> {
-    let shown = shown(command);
+///
+/// See [`output`].
+pub fn watch(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<()> {
+    let command_text = command_text(command);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-    let mut child = command.spawn().context(&shown)?;
+    let mut child = command.spawn().context(&command_text)?;
     let mut all = String::new();
     let errors = child.stderr.take().context("no pipe from the program")?;
     for line in BufReader::new(errors).lines().map_while(std::io::Result::ok) {
-        see(&line);
+        on_line(&line);
         all.extend([line.as_str(), "\n"]);
     }
     let status = child.wait()?;
     if status.success() {
         return Ok(());
     }
-    Err(Failure::new(format!("{shown}: {status}\n{}", tail(&all))))
+    Err(Failure::new(format!("{command_text}: {status}\n{}", tail(&all))))
 }
 
-/// Is there a program of this name on the path?
+/// Whether [`find`] locates this executable.
 pub fn exists(name: &str) -> bool {
     find(name).is_some()
 }
 
-/// Where the program of this name is.
+/// Searches `PATH` and the `sbin` directories for an executable.
 pub fn find(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let system = ["/usr/sbin", "/sbin", "/usr/local/sbin"];
     std::env::split_paths(&path)
         .chain(system.iter().map(Into::into))
-        .map(|folder| folder.join(name))
+        .map(|dir| dir.join(name))
         .find(|path| path.is_file())
 }
 
-/// Checks for programs that nothing here installs, each with what brings it.
+/// Checks for prerequisites that are not installed automatically, given as `(executable, package)`.
 ///
 /// # Errors
-/// When one is not on the path.
+///
+/// Fails if an executable is missing.
 pub fn require(programs: &[(&str, &str)]) -> Result<()> {
     for (name, what) in programs {
         if !exists(name) {
@@ -144,24 +149,23 @@ pub fn require(programs: &[(&str, &str)]) -> Result<()> {
     Ok(())
 }
 
-/// A process that ends with its owner.
+/// A child process that is killed on drop.
 pub struct Running(pub Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // It may have ended by itself in the meantime: that is what is wanted.
-        let _ended = self.0.kill();
-        let _ended = self.0.wait();
+        // The process may have exited already.
+        let _ignored = self.0.kill();
+        let _ignored = self.0.wait();
     }
 }
 
-/// A process that stays after the command that started it. Its start time guards against a process
-/// id that was given to somebody else.
+/// A process that outlives its parent. The start time guards against PID reuse.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Daemon {
-    /// What it is called in `status`, and the name of its log.
+    /// The name used in `status` and for the log file.
     pub name: String,
-    /// Its process id.
+    /// The process ID.
     pub pid: u32,
     /// Field 22 of `/proc/PID/stat`: clock ticks after boot.
     pub started: u64,
@@ -171,7 +175,8 @@ impl Daemon {
     /// Starts `command` in its own process group with its output in `logs/NAME.log`.
     ///
     /// # Errors
-    /// When the log cannot be opened or the program not started.
+    ///
+    /// Fails if the log cannot be opened or the binary not started.
     pub fn start(name: &str, command: &mut Command, logs: &Path) -> Result<Self> {
         let log = log_file(logs, name)?;
         let child = command
@@ -182,16 +187,16 @@ impl Daemon {
             .spawn()
             .with_program(command)?;
         let pid = child.id();
-        let started = start_time(pid).context(format!("{name} ended at once"))?;
+        let started = start_time(pid).context(format!("{name} exited immediately"))?;
         Ok(Self { name: name.to_owned(), pid, started })
     }
 
-    /// Is this very process still running?
+    /// Whether the process is still running.
     pub fn is_alive(&self) -> bool {
         start_time(self.pid) == Some(self.started) && !is_zombie(self.pid)
     }
 
-    /// Sends a signal, if it is still this very process.
+    /// Sends a signal if the process is still running.
     pub fn signal(&self, signal: rustix::process::Signal) {
         if self.is_alive() {
             signal_process(self.pid, signal);
@@ -205,29 +210,33 @@ trait WithProgram<T> {
 
 impl<T> WithProgram<T> for std::io::Result<T> {
     fn with_program(self, command: &Command) -> Result<T> {
-        self.context(shown(command))
+        self.context(command_text(command))
     }
 }
 
-/// Sends a signal to a process that is known to be ours.
+/// Sends a signal to a process that the harness owns.
 pub fn signal_process(pid: u32, signal: rustix::process::Signal) {
     let pid = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw);
     if let Some(pid) = pid {
-        // It may have ended by itself in the meantime: that is what is wanted.
-        let _ended = rustix::process::kill_process(pid, signal);
+        // The process may have exited already.
+        let _ignored = rustix::process::kill_process(pid, signal);
     }
 }
 
-/// Sends SIGSTOP to a process that is known to be ours, and waits until it has stopped or ended.
-/// The kernel hands the signal to one thread: the others go on until that one gets a processor.
+/// Sends SIGSTOP to a process that the harness owns, and waits until it stops or exits. The kernel
+/// delivers the signal to one thread, and the others run until that thread is scheduled.
 ///
 /// # Errors
-/// When it goes on.
+///
+/// Fails if the process keeps running.
 pub fn stop_process(pid: u32) -> Result<()> {
     signal_process(pid, rustix::process::Signal::STOP);
-    let begun = Instant::now();
+    let started_at = Instant::now();
     while has_live_thread(pid) {
-        ensure!(begun.elapsed() < STOP_MAX, "process {pid} goes on after SIGSTOP");
+        ensure!(
+            started_at.elapsed() < STOP_TIMEOUT,
+            "process {pid} is still running after SIGSTOP"
+        );
         std::thread::sleep(Duration::from_millis(1));
     }
     Ok(())
@@ -262,7 +271,7 @@ fn stat_fields(pid: u32) -> Option<Vec<String>> {
     Some(fields.split_whitespace().map(str::to_owned).collect())
 }
 
-fn shown(command: &Command) -> String {
+fn command_text(command: &Command) -> String {
     let mut words = vec![command.get_program().to_string_lossy().into_owned()];
     words.extend(command.get_args().map(|arg| arg.to_string_lossy().into_owned()));
     let mut line = words.join(" ");
@@ -285,7 +294,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_has_stopped_when_the_call_returns() {
+    fn stop_waits_until_process_is_suspended() {
         let process = Running(Command::new("sleep").arg("600").spawn().unwrap());
         let pid = process.0.id();
         for _ in 0..20 {
@@ -296,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_for_a_process_that_has_ended() {
+    fn stop_succeeds_for_exited_process() {
         let mut process = Running(Command::new("sleep").arg("600").spawn().unwrap());
         process.0.kill().unwrap();
         assert!(stop_process(process.0.id()).is_ok());

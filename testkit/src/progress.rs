@@ -1,13 +1,14 @@
-//! What the person at the terminal sees while something takes long.
+//! Progress output for long operations.
 
 use std::time::Instant;
 
 use crate::error::Result;
 
-/// Prints `what`, does it, and prints how long it took if that was worth a remark.
+/// Prints `what`, runs `work`, and prints the duration if it exceeds a second.
 ///
 /// # Errors
-/// Hands on the failure of `work`.
+///
+/// Fails if `work` fails.
 pub fn step<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     println!("  {what}");
     let started = Instant::now();
@@ -19,7 +20,7 @@ pub fn step<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
     result
 }
 
-/// How far something is that consists of many parts: it says so at each tenth.
+/// Prints progress in steps of 10%.
 #[derive(Debug)]
 pub struct Gauge {
     total: usize,
@@ -28,12 +29,12 @@ pub struct Gauge {
 }
 
 impl Gauge {
-    /// Nothing is done yet.
+    /// Creates a gauge for `total` items.
     pub fn new(total: usize) -> Self {
         Self { total, done: 0, started: Instant::now() }
     }
 
-    /// One more part is done.
+    /// Records one completed item.
     pub fn advance(&mut self) {
         let before = self.tenths();
         self.done += 1;
@@ -53,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gauge_never_says_that_all_is_done() {
+    fn gauge_stops_at_ninety_percent() {
         let mut gauge = Gauge::new(20);
         (0..5).for_each(|_| gauge.advance());
         assert_eq!(gauge.tenths(), 2);

@@ -1,4 +1,4 @@
-//! A Prometheus that scrapes what a test has started, and answers questions about it.
+//! A Prometheus server that scrapes test targets and evaluates queries and alerts.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,36 +18,36 @@ use crate::process::Running;
 use crate::test_cluster::packages;
 use crate::{cache, ports, process, progress};
 
-/// Debian's package, and the programs in it.
+/// Debian's package, and the binaries in it.
 const PACKAGE: &str = "prometheus";
 const PROGRAMS: [&str; 2] = ["prometheus", "promtool"];
-const START_MAX: Duration = Duration::from_secs(60);
-/// Seconds between two scrapes, and between two looks at the alerts.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// The scrape and rule evaluation interval, in seconds.
 const INTERVAL: u32 = 5;
-/// The same for whoever waits for one alert after the other.
+/// A shorter interval for tests that wait for alerts.
 const SHORT_INTERVAL: u32 = 1;
-/// How long it may take until a change is seen here.
-const SEEN_MAX: Duration = Duration::from_secs(120);
-/// Between two questions. Each is a process, and takes its time from those that are watched.
-const PAUSE: Duration = Duration::from_millis(500);
-/// The label by which alerts know the nodes of a cluster.
+/// Timeout for a change to appear in query results.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
+/// Each query spawns a process, which takes CPU from the targets.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The label that identifies a cluster in the alert rules.
 pub const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
 
-/// Somebody who shows metrics at `/metrics`.
+/// A scrape target.
 #[derive(Default)]
 pub struct Target {
     /// Host and port.
     pub address: String,
-    /// What its series get as labels, unless they have them.
+    /// Labels added to series that lack them.
     pub labels: Map<String, Value>,
-    /// How Prometheus changes these labels before, as its `relabel_configs`.
+    /// The job's `relabel_configs`.
     pub relabelings: Vec<Value>,
-    /// Series about other namespaces are left out.
+    /// Series for other namespaces are dropped.
     pub namespace: String,
 }
 
 impl Target {
-    /// A node at an address, with the labels that alerts ask for: its namespace, cluster and pod.
+    /// A node target with the namespace, cluster and pod labels that the alerts require.
     pub fn node(address: String, [namespace, cluster, pod]: [&str; 3]) -> Self {
         let labels = [("namespace", namespace), (CLUSTER_LABEL, cluster), ("pod", pod)];
         let labels = labels.map(|(name, value)| (name.to_owned(), Value::from(value)));
@@ -60,8 +60,8 @@ impl Target {
     }
 
     fn job(&self, name: usize) -> Value {
-        // What is about no namespace has an empty one here.
-        let about_it = json!({
+        // The empty alternative keeps series without a namespace.
+        let namespace_filter = json!({
             "source_labels": ["namespace"],
             "regex": format!("|{}", self.namespace),
             "action": "keep",
@@ -71,77 +71,81 @@ impl Target {
             "honor_labels": true,
             "static_configs": [{"targets": [self.address], "labels": self.labels}],
             "relabel_configs": self.relabelings,
-            "metric_relabel_configs": [about_it],
+            "metric_relabel_configs": [namespace_filter],
         })
     }
 }
 
-/// A time to look back at, in seconds since 1970.
+/// The time range of a query, in seconds since the Unix epoch.
 #[derive(Clone, Copy, Debug)]
 pub struct Period {
-    /// Its first moment.
+    /// The start of the range.
     pub start: f64,
-    /// Its last moment.
+    /// The end of the range.
     pub end: f64,
     /// Seconds between two values.
     pub step: f64,
 }
 
-/// What a query has returned for some labels.
+/// One series of a range query.
 #[derive(Debug, Deserialize)]
 pub struct Series {
-    /// By name. `__name__` is the metric.
+    /// The labels. `__name__` is the metric name.
     #[serde(rename = "metric")]
     pub labels: BTreeMap<String, String>,
-    /// Seconds since 1970, each with a value as Prometheus writes it.
+    /// Unix timestamps and unparsed values.
     values: Vec<(f64, String)>,
 }
 
 impl Series {
-    /// Seconds since 1970, each with a value. What is no number is left out.
+    /// The samples as `(Unix timestamp, value)`, without non-finite values.
     pub fn points(&self) -> impl Iterator<Item = (f64, f64)> {
         let parsed = self.values.iter().map(|(at, text)| (*at, text.parse().unwrap_or(f64::NAN)));
         parsed.filter(|(_, value)| value.is_finite())
     }
 }
 
-/// A server that ends with its owner, with what it has stored.
+/// A running server. Dropping it kills the process and removes its data.
 pub struct Prometheus {
     promtool: PathBuf,
     url: String,
     started: f64,
     interval: u32,
     _server: Running,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Prometheus {
     /// Scrapes these targets and itself, and evaluates the rules of a file.
     ///
     /// # Errors
-    /// When it cannot be fetched, or does not start: a rule may be wrong.
+    ///
+    /// Fails if Prometheus cannot be downloaded or does not start, for example because of an
+    /// invalid rule.
     pub fn start(targets: &[Target], rules: &Path) -> Result<Self> {
         Self::start_every(INTERVAL, targets, rules)
     }
 
-    /// The same with the chart's alerts, for whoever waits for them.
+    /// Starts a server with the chart's alerts and a short interval.
     ///
     /// # Errors
-    /// As [`Prometheus::start`].
+    ///
+    /// See [`Prometheus::start`].
     pub fn of_alerts(targets: &[Target]) -> Result<Self> {
         Self::of_rules(targets, &alerts())
     }
 
-    /// The same with the alerts of another file.
+    /// Like [`Prometheus::of_alerts`], with another rules file.
     ///
     /// # Errors
-    /// As [`Prometheus::start`].
+    ///
+    /// See [`Prometheus::start`].
     pub fn of_rules(targets: &[Target], rules: &Path) -> Result<Self> {
         Self::start_every(SHORT_INTERVAL, targets, rules)
     }
 
     fn start_every(seconds: u32, targets: &[Target], rules: &Path) -> Result<Self> {
-        let folder = TempDir::with_prefix("barnabas-prometheus-")?;
+        let dir = TempDir::with_prefix("barnabas-prometheus-")?;
         let [port] = ports::free()?;
         let address = format!("127.0.0.1:{port}");
         let own = json!({"job_name": "0", "static_configs": [{"targets": [address]}]});
@@ -153,91 +157,95 @@ impl Prometheus {
             "rule_files": [rules],
             "scrape_configs": others.chain([own]).collect::<Vec<_>>(),
         });
-        let file = folder.path().join("prometheus.yaml");
+        let file = dir.path().join("prometheus.yaml");
         fs::write(&file, configuration.to_string()).context(file.display())?;
-        let log = folder.path().join("log");
+        let log = dir.path().join("log");
         let output = File::create(&log)?;
         let mut server = Command::new(find("prometheus")?);
         server
             .arg(format!("--config.file={}", file.display()))
-            .arg(format!("--storage.tsdb.path={}", folder.path().join("data").display()))
+            .arg(format!("--storage.tsdb.path={}", dir.path().join("data").display()))
             .arg(format!("--web.listen-address={address}"))
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)
             .stderr(output);
         let server = Running(server.spawn().context("prometheus")?);
-        until("Prometheus listens", START_MAX, || {
-            let refused = TcpStream::connect(&address).err();
-            Ok(refused.map(|_| fs::read_to_string(&log).unwrap_or_default()))
+        until("Prometheus listens", START_TIMEOUT, || {
+            let error = TcpStream::connect(&address).err();
+            Ok(error.map(|_| fs::read_to_string(&log).unwrap_or_default()))
         })?;
         let (promtool, url) = (find("promtool")?, format!("http://{address}"));
         let (started, interval) = (now(), seconds);
-        Ok(Self { promtool, url, started, interval, _server: server, _folder: folder })
+        Ok(Self { promtool, url, started, interval, _server: server, _dir: dir })
     }
 
-    /// The series that a query returns now, each on a line.
+    /// Runs an instant query and returns one series per line.
     ///
     /// # Errors
-    /// When it is no query, or the server does not answer.
+    ///
+    /// Fails if the query is invalid or the server does not respond.
     pub fn ask(&self, query: &str) -> Result<String> {
         let mut promtool = Command::new(&self.promtool);
-        let answer = process::output(promtool.args(["query", "instant", &self.url, query]))?;
-        Ok(answer.trim().to_owned())
+        let response = process::output(promtool.args(["query", "instant", &self.url, query]))?;
+        Ok(response.trim().to_owned())
     }
 
-    /// Those of these alerts that are raised, each on a line. They fire only when that lasts for
-    /// minutes.
+    /// Returns the pending or firing alerts among `alerts`, one per line.
     ///
     /// # Errors
-    /// As [`Prometheus::ask`].
+    ///
+    /// See [`Prometheus::ask`].
     pub fn raised(&self, alerts: &[&str]) -> Result<String> {
         let names = alerts.join("|");
         self.ask(&format!("count by (alertname) (ALERTS{{alertname=~\"{names}\"}})"))
     }
 
-    /// Waits until a query returns something.
+    /// Waits until a query has a result.
     ///
     /// # Errors
-    /// When it does not in time.
+    ///
+    /// Fails if the wait times out.
     pub fn until_shown(&self, query: &str) -> Result<()> {
-        until(&format!("Prometheus has {query}"), SEEN_MAX, || {
-            thread::sleep(PAUSE);
-            Ok(self.ask(query)?.is_empty().then(|| "there is nothing".to_owned()))
+        until(&format!("Prometheus has {query}"), WAIT_TIMEOUT, || {
+            thread::sleep(POLL_INTERVAL);
+            Ok(self.ask(query)?.is_empty().then(|| "empty result".to_owned()))
         })
         .map(|_| ())
     }
 
-    /// Waits until the expression of an alert has a result. How long that has to last until the
-    /// alert fires, promtool tests.
+    /// Waits until an alert is pending or firing. The promtool tests cover its `for` duration.
     ///
     /// # Errors
-    /// When it has none in time.
+    ///
+    /// Fails if the wait times out.
     pub fn until_raised(&self, alert: &str) -> Result<()> {
         self.until_shown(&format!("ALERTS{{alertname=\"{alert}\"}}"))
     }
 
-    /// Waits until the expression of an alert has no result any more.
+    /// Waits until an alert is resolved.
     ///
     /// # Errors
-    /// When it still has one after that time.
+    ///
+    /// Fails if the wait times out.
     pub fn until_ended(&self, alert: &str) -> Result<()> {
-        until(&format!("{alert} has ended"), SEEN_MAX, || {
-            thread::sleep(PAUSE);
+        until(&format!("{alert} is resolved"), WAIT_TIMEOUT, || {
+            thread::sleep(POLL_INTERVAL);
             let raised = self.raised(&[alert])?;
             Ok((!raised.is_empty()).then_some(raised))
         })
         .map(|_| ())
     }
 
-    /// Its life until now.
+    /// The range from server start until now.
     pub fn life(&self) -> Period {
         Period { start: self.started, end: now(), step: f64::from(self.interval) }
     }
 
-    /// The series that a query has returned in a period.
+    /// Runs a range query.
     ///
     /// # Errors
-    /// As [`Prometheus::ask`].
+    ///
+    /// See [`Prometheus::ask`].
     pub fn look_back(&self, query: &str, period: Period) -> Result<Vec<Series>> {
         let Period { start, end, step } = period;
         let mut promtool = Command::new(&self.promtool);
@@ -254,30 +262,32 @@ pub fn alerts() -> PathBuf {
     crate::repository().join("charts/barnabas-operator/alerts.yaml")
 }
 
-/// Seconds since 1970.
+/// Seconds since the Unix epoch.
 fn now() -> f64 {
     SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64()
 }
 
-/// Where a program of the package is: on the path, or unpacked in the cache. Nothing is installed.
+/// Finds a Prometheus binary on `PATH`, or unpacks it into the cache without installing the
+/// package.
 ///
 /// # Errors
-/// When it is neither here nor in the cache and cannot be fetched.
+///
+/// Fails if the package cannot be downloaded.
 pub fn find(name: &str) -> Result<PathBuf> {
     if process::exists(name) {
         return Ok(name.into());
     }
-    let folder = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], |folder| {
+    let dir = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], |dir| {
         progress::step("fetch Prometheus (once)", || {
-            let package = folder.join("package");
+            let package = dir.join("package");
             packages::unpack(PACKAGE, &package)?;
             for name in PROGRAMS {
                 let program = package.join("usr/bin").join(name);
-                fs::rename(&program, folder.join(name)).context(program.display())?;
+                fs::rename(&program, dir.join(name)).context(program.display())?;
             }
             fs::remove_dir_all(&package)?;
             Ok(())
         })
     })?;
-    Ok(folder.join(name))
+    Ok(dir.join(name))
 }

@@ -1,6 +1,5 @@
-//! The files of a release: images, the chart, one manifest, samples, the command line, what each
-//! program is made of, and checksums. All of it is made here; a person signs and publishes it
-//! (docs/releases.md).
+//! Builds the release artifacts: images, chart, install manifest, samples, CLI, SBOMs and
+//! checksums. Signing and publishing are manual (docs/releases.md).
 
 mod archive;
 mod chart;
@@ -20,15 +19,15 @@ use crate::image::{Image, hex};
 use crate::repository;
 use commit::Commit;
 
-/// The version that the sources have.
+/// The workspace version.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Where the images are unless somebody publishes them.
+/// The default registry, for unpublished images.
 pub const NOWHERE: &str = "localhost/barnabas";
 
-/// The programs for one architecture.
+/// The binaries for one architecture.
 pub struct Programs {
-    /// The processor that the programs are built for.
+    /// The target architecture.
     pub architecture: Architecture,
     /// `barnabas-broker`.
     pub broker: PathBuf,
@@ -36,29 +35,30 @@ pub struct Programs {
     pub operator: PathBuf,
     /// `barnabas`.
     pub command_line: PathBuf,
-    /// `barnabas` for macOS, unless it is left out. All others are static binaries for Linux.
+    /// The macOS CLI, if built. The others are static Linux binaries.
     pub macos_command_line: Option<PathBuf>,
 }
 
-/// Writes the release with these programs into a folder, in the place of what is there.
+/// Writes the release artifacts to a directory, replacing its contents.
 ///
 /// # Errors
-/// When a file cannot be read or written.
-pub fn write(folder: &Path, registry: &str, programs: &[Programs]) -> Result<()> {
-    if folder.exists() {
-        fs::remove_dir_all(folder).context(folder.display())?;
+///
+/// Fails if a file cannot be read or written.
+pub fn write(dir: &Path, registry: &str, programs: &[Programs]) -> Result<()> {
+    if dir.exists() {
+        fs::remove_dir_all(dir).context(dir.display())?;
     }
-    fs::create_dir_all(folder).context(folder.display())?;
+    fs::create_dir_all(dir).context(dir.display())?;
     let save = |name: &str, content: &[u8]| {
-        let file = folder.join(name);
+        let file = dir.join(name);
         fs::write(&file, content).context(file.display())
     };
     let commit = Commit::current()?;
     let [broker, operator] = image_names(registry);
     let brokers =
         programs.iter().map(|it| (it.architecture, Image::of_broker(&broker, &it.broker)));
-    let of_operator = |path: &Path| Image::of_binary(&operator, path, "barnabas-operator");
-    let operators = programs.iter().map(|it| (it.architecture, of_operator(&it.operator)));
+    let operator_image = |path: &Path| Image::of_binary(&operator, path, "barnabas-operator");
+    let operators = programs.iter().map(|it| (it.architecture, operator_image(&it.operator)));
     save(&image_file("broker"), &layout::pack(&commit, &brokers.collect::<Vec<_>>())?)?;
     save(&image_file("operator"), &layout::pack(&commit, &operators.collect::<Vec<_>>())?)?;
     save("images.txt", format!("{broker}\n{operator}\n").as_bytes())?;
@@ -71,23 +71,23 @@ pub fn write(folder: &Path, registry: &str, programs: &[Programs]) -> Result<()>
         archive::of(&[("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])])
     };
     let linux = programs.iter().map(|it| it.architecture.target()).collect::<Vec<_>>();
-    let mut command_line_targets = linux.clone();
+    let mut cli_targets = linux.clone();
     for it in programs {
         save(&command_line_file(it.architecture), &pack(&it.command_line)?)?;
         if let Some(program) = &it.macos_command_line {
-            save(&macos_command_line_file(it.architecture), &pack(program)?)?;
-            command_line_targets.push(it.architecture.macos_target());
+            save(&macos_cli_file(it.architecture), &pack(program)?)?;
+            cli_targets.push(it.architecture.macos_target());
         }
     }
     for (package, targets) in [
         ("barnabas-broker", &linux[..]),
         ("barnabas-operator", &linux[..]),
-        ("barnabas-cli", &command_line_targets[..]),
+        ("barnabas-cli", &cli_targets[..]),
     ] {
         let list = components::list(package, targets)?;
         save(&format!("{package}-{VERSION}.cdx.json"), format!("{list:#}\n").as_bytes())?;
     }
-    save("checksums.txt", checksums(folder)?.as_bytes())
+    save("checksums.txt", checksums(dir)?.as_bytes())
 }
 
 /// The images of broker and operator in a registry.
@@ -115,18 +115,18 @@ pub fn samples_file() -> String {
     format!("barnabas-samples-{VERSION}.yaml")
 }
 
-/// The archive with the command line for Linux.
+/// The archive with the CLI for Linux.
 pub fn command_line_file(architecture: Architecture) -> String {
     format!("barnabas_{VERSION}_linux_{}.tar.gz", architecture.name())
 }
 
-fn macos_command_line_file(architecture: Architecture) -> String {
+fn macos_cli_file(architecture: Architecture) -> String {
     format!("barnabas_{VERSION}_macos_{}.tar.gz", architecture.name())
 }
 
-/// As `sha256sum` prints them, and checks them with `--check`.
-fn checksums(folder: &Path) -> Result<String> {
-    let entries = fs::read_dir(folder)?.collect::<std::io::Result<Vec<_>>>()?;
+/// Checksums in `sha256sum` format.
+fn checksums(dir: &Path) -> Result<String> {
+    let entries = fs::read_dir(dir)?.collect::<std::io::Result<Vec<_>>>()?;
     let mut files: Vec<PathBuf> = entries.iter().map(fs::DirEntry::path).collect();
     files.sort();
     let mut lines = String::new();

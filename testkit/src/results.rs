@@ -1,4 +1,4 @@
-//! What checks came to.
+//! Collects and reports check results.
 
 use std::time::Instant;
 
@@ -12,33 +12,33 @@ const CAUSE_MAX: usize = 300;
 /// How many checks passed and failed, and why.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Tally {
-    /// Those that held.
+    /// The number of passed checks.
     pub passed: usize,
-    /// Those that did not.
+    /// The number of failed checks.
     pub failed: usize,
     /// Tests that did not run because they need another tool.
     pub skipped: usize,
-    /// What the failed ones are called and why they failed, in one line or more each.
+    /// The names and causes of the failures.
     pub causes: Vec<String>,
 }
 
 impl Tally {
-    /// One check that held.
+    /// One passed check.
     pub const ONE: Self = Self { passed: 1, failed: 0, skipped: 0, causes: Vec::new() };
 
-    /// One check that did not, and why.
+    /// One failed check.
     pub fn failure(cause: &str) -> Self {
         Self { failed: 1, ..Self::cause(cause) }
     }
 
-    /// Why a check failed that is counted elsewhere: the beginning of a text, as one line.
+    /// Records a cause, truncated to one line, for a failure that is counted elsewhere.
     pub fn cause(text: &str) -> Self {
         let words: Vec<&str> = text.split_whitespace().collect();
         let line: String = words.join(" ").chars().take(CAUSE_MAX).collect();
         Self { causes: vec![line], ..Self::default() }
     }
 
-    /// Counts others in.
+    /// Merges another tally into this one.
     pub fn add(&mut self, other: Self) {
         self.passed += other.passed;
         self.failed += other.failed;
@@ -46,11 +46,11 @@ impl Tally {
         self.causes.extend(other.causes);
     }
 
-    /// Makes a check, prints what came of it, and counts it. Returns what it found, if it passed.
+    /// Runs a check, then prints and records the result. Returns its value if it passed.
     pub fn check<T>(&mut self, name: &str, check: impl FnOnce() -> Result<T>) -> Option<T> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let outcome = check();
-        let seconds = begun.elapsed().as_secs_f64();
+        let seconds = started_at.elapsed().as_secs_f64();
         match outcome {
             Ok(found) => {
                 println!("  ok    {name} ({seconds:.1} s)");
@@ -65,10 +65,11 @@ impl Tally {
         }
     }
 
-    /// Ends a run: prints how many passed and failed, and last the causes.
+    /// Prints the totals, followed by the causes of failures.
     ///
     /// # Errors
-    /// When a check failed.
+    ///
+    /// Fails if a check failed.
     pub fn conclude(&self) -> Result<()> {
         let Self { passed, failed, skipped, .. } = self;
         match skipped {
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_check_is_named_with_the_beginning_of_its_cause() {
+    fn failed_check_records_name_and_truncated_cause() {
         let mut tally = Tally::default();
         assert_eq!(tally.check("topic", || Ok(7)), Some(7));
         assert!(tally.conclude().is_ok());

@@ -14,23 +14,24 @@ use crate::error::Result;
 use crate::kafka::Access;
 use crate::pki::{Authority, Subject};
 
-/// Who may do everything, from the configuration.
+/// The statically configured admin user.
 pub const ADMIN: &str = "admin";
 
 /// Certificates, and the password of [`ADMIN`].
 pub struct Secured {
-    folder: PathBuf,
+    dir: PathBuf,
     password: String,
     tls: Arc<ClientConfig>,
 }
 
-/// TLS of a client that trusts one authority, and has no certificate.
+/// A TLS client configuration that trusts one CA and has no client certificate.
 ///
 /// # Errors
-/// When that is no certificate of an authority.
-pub fn trusting(authority: CertificateDer<'static>) -> Result<Arc<ClientConfig>> {
+///
+/// Fails if the CA certificate is invalid.
+pub fn trusting(ca: CertificateDer<'static>) -> Result<Arc<ClientConfig>> {
     let mut trusted = RootCertStore::empty();
-    trusted.add(authority)?;
+    trusted.add(ca)?;
     let provider = Arc::new(aws_lc_rs::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
@@ -40,26 +41,27 @@ pub fn trusting(authority: CertificateDer<'static>) -> Result<Arc<ClientConfig>>
 }
 
 impl Secured {
-    /// Makes the certificates in a folder.
+    /// Creates the certificates in a directory.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn create(folder: &Path, password: &str) -> Result<Self> {
-        let authority = Authority::create(folder)?;
-        authority.issue(&Subject {
+    ///
+    /// Fails if a file cannot be written.
+    pub fn create(dir: &Path, password: &str) -> Result<Self> {
+        let ca = Authority::create(dir)?;
+        ca.issue(&Subject {
             file: "broker",
             common_name: "broker",
             organization: None,
             names: &["localhost"],
             addresses: &[Ipv4Addr::LOCALHOST],
         })?;
-        let tls = trusting(authority.certificate())?;
-        Ok(Self { folder: folder.to_owned(), password: password.to_owned(), tls })
+        let tls = trusting(ca.certificate())?;
+        Ok(Self { dir: dir.to_owned(), password: password.to_owned(), tls })
     }
 
-    /// What makes the listener `PLAINTEXT` of a broker one with another protocol.
+    /// Broker properties that switch the `PLAINTEXT` listener to `protocol`.
     pub fn properties(&self, protocol: &str) -> Vec<(String, String)> {
-        let file = |name: &str| self.folder.join(name).display().to_string();
+        let file = |name: &str| self.dir.join(name).display().to_string();
         let password = &self.password;
         let users = format!(
             "org.apache.kafka.common.security.plain.PlainLoginModule required \
@@ -83,16 +85,17 @@ impl Secured {
         configs.map(|(name, value)| (name.to_owned(), value)).to_vec()
     }
 
-    /// The same as lines of `server.properties`.
+    /// [`Self::properties`] as lines of `server.properties`.
     pub fn lines(&self, protocol: &str) -> Vec<String> {
         let properties = self.properties(protocol);
         properties.into_iter().map(|(name, value)| format!("{name}={value}")).collect()
     }
 
-    /// The first message of a TLS handshake.
+    /// An encoded TLS ClientHello.
     ///
     /// # Errors
-    /// When there is no randomness.
+    ///
+    /// Fails if the TLS session cannot be created.
     pub fn hello(&self) -> Result<Vec<u8>> {
         let mut hello = Vec::new();
         let host = ServerName::try_from("localhost")?;
@@ -100,12 +103,12 @@ impl Secured {
         Ok(hello)
     }
 
-    /// The way in for [`ADMIN`], who uses PLAIN.
+    /// Client settings for [`ADMIN`], with SASL/PLAIN.
     pub fn admin(&self, protocol: &str) -> Access {
         self.access(protocol, Mechanism::Plain, ADMIN, &self.password)
     }
 
-    /// The way in for a user, through a listener with this protocol.
+    /// Client settings for a user on a listener with this protocol.
     pub fn access(
         &self,
         protocol: &str,

@@ -1,4 +1,4 @@
-//! The two systems that are run side by side: ours and Apache Kafka.
+//! The broker implementations under test: Barnabas and Apache Kafka.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -6,17 +6,17 @@ use std::process::Command;
 use crate::clients;
 use crate::error::Result;
 
-/// Whose broker.
+/// A broker implementation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum System {
-    /// Ours: the path of the binary.
+    /// Barnabas, with the path of its binary.
     Barnabas(PathBuf),
     /// Apache Kafka 4.3.1.
     Apache,
 }
 
 impl System {
-    /// What it is called in reports.
+    /// The display name.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Barnabas(_) => "Barnabas",
@@ -24,17 +24,18 @@ impl System {
         }
     }
 
-    /// Is it ours?
+    /// Whether this is Barnabas.
     pub fn is_ours(&self) -> bool {
         matches!(self, Self::Barnabas(_))
     }
 
-    /// What runs a broker with `server.properties` of this folder, but for the arguments that
-    /// follow the file's name.
+    /// The command that runs a broker with the `server.properties` in a directory. Callers may
+    /// append arguments.
     ///
     /// # Errors
-    /// When Apache Kafka cannot be fetched.
-    pub fn broker(&self, folder: &Path) -> Result<Command> {
+    ///
+    /// Fails if Apache Kafka cannot be fetched.
+    pub fn broker(&self, dir: &Path) -> Result<Command> {
         let mut command = match self {
             Self::Barnabas(binary) => {
                 let mut command = Command::new(binary);
@@ -44,12 +45,12 @@ impl System {
             Self::Apache => {
                 let mut command = java()?;
                 command.args(["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"]);
-                command.arg(format!("-Dkafka.logs.dir={}", folder.display()));
+                command.arg(format!("-Dkafka.logs.dir={}", dir.display()));
                 command.arg("kafka.Kafka");
                 command
             }
         };
-        command.arg(folder.join("server.properties"));
+        command.arg(dir.join("server.properties"));
         Ok(command)
     }
 }
@@ -57,7 +58,8 @@ impl System {
 /// A JVM with Apache Kafka on its class path.
 ///
 /// # Errors
-/// When it cannot be fetched.
+///
+/// Fails if it cannot be fetched.
 pub fn java() -> Result<Command> {
     let mut java = Command::new("java");
     java.arg("-cp").arg(format!("{}/*", clients::kafka_libs()?.display()));

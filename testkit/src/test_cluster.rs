@@ -1,6 +1,6 @@
-//! A real Kubernetes on this host, without Docker: three nodes in three zones, with DNS, Services
-//! and volumes. Several beds can live side by side; each is a folder, a network namespace and the
-//! processes written down in the folder.
+//! A local Kubernetes cluster without Docker: three nodes in three zones, with DNS, Services and
+//! volumes. Several clusters can coexist. Each has a state directory, a network namespace and a
+//! recorded set of processes.
 
 pub mod address;
 pub mod binaries;
@@ -30,28 +30,29 @@ use address::Slot;
 use node::Node;
 use pki::Authority;
 
-/// Checks that beds can be made.
+/// Checks for the privileges that a test cluster needs.
 ///
 /// # Errors
-/// When this process is not root's.
+///
+/// Fails if the process is not running as root.
 pub fn ensure_root() -> Result<()> {
     ensure!(
         rustix::process::geteuid().is_root(),
-        "the test bed needs root: network namespaces, mounts and control groups"
+        "the test cluster needs root for network namespaces, mounts and cgroups"
     );
     Ok(())
 }
 
-/// The nodes of a bed, each in its own zone.
+/// The number of nodes, each in its own zone.
 pub const NODES: u8 = 3;
 
-/// Where beds live. Short, because the paths of sockets are limited to 108 bytes.
+/// The state directory. Short, because socket paths are limited to 108 bytes.
 const ROOT: &str = "/var/lib/barnabas";
 
-/// The folder and the programs of a bed.
+/// The paths of a cluster's state and binaries.
 #[derive(Clone, Debug)]
 pub struct Layout {
-    /// Its place among the beds of this host.
+    /// The cluster's slot on this host.
     pub slot: Slot,
     programs: PathBuf,
 }
@@ -79,7 +80,7 @@ impl Layout {
         format!("https://{}:6443", self.slot.uplink())
     }
 
-    /// One of the programs of Kubernetes, inside the namespace of the bed.
+    /// A Kubernetes component's command, in the cluster's network namespace.
     fn kubernetes(&self, name: &str) -> Command {
         network::first_inside_of(self.slot, self.programs.join(name))
     }
@@ -95,91 +96,94 @@ impl Layout {
     }
 }
 
-/// What is written down about a bed that is up.
+/// The persisted state of a running cluster.
 #[derive(Debug, Serialize, Deserialize)]
-struct Record {
+struct ClusterState {
     name: String,
     programs: PathBuf,
     daemons: Vec<Daemon>,
 }
 
-/// A bed that is up.
+/// A running local Kubernetes cluster.
 #[derive(Debug)]
 pub struct Bed {
     layout: Layout,
-    record: Record,
+    record: ClusterState,
 }
 
 impl Bed {
-    /// Brings up the bed of this name, or returns it if it is up already.
+    /// Starts the named cluster, or returns it if it is already running.
     ///
     /// # Errors
-    /// When a program is missing and cannot be installed or built, or does not come up.
+    ///
+    /// Fails if a component cannot be installed, built or started.
     pub fn up(name: &str) -> Result<Self> {
         ensure_root()?;
-        if let Some(bed) = Self::find(name)? {
-            if bed.is_alive() {
-                return Ok(bed);
+        if let Some(cluster) = Self::find(name)? {
+            if cluster.is_alive() {
+                return Ok(cluster);
             }
-            bed.down();
+            cluster.down();
         }
         packages::ensure_node()?;
         let programs = binaries::folder()?;
         let layout = Layout { slot: claim_slot()?, programs: programs.clone() };
-        let record = Record { name: name.to_owned(), programs, daemons: Vec::new() };
-        let mut bed = Self { layout, record };
-        if let Err(error) = bed.start() {
-            let logs = bed.layout.logs();
-            let kept = Path::new(ROOT).join(format!("failed-{}", bed.layout.slot));
+        let record = ClusterState { name: name.to_owned(), programs, daemons: Vec::new() };
+        let mut cluster = Self { layout, record };
+        if let Err(error) = cluster.start() {
+            let logs = cluster.layout.logs();
+            let kept = Path::new(ROOT).join(format!("failed-{}", cluster.layout.slot));
             let _replaced = fs::remove_dir_all(&kept);
             let saved = fs::rename(&logs, &kept).is_ok();
-            bed.down();
+            cluster.down();
             let hint = if saved { format!("\nlogs: {}", kept.display()) } else { String::new() };
             fail!("{error}{hint}");
         }
-        Ok(bed)
+        Ok(cluster)
     }
 
-    /// The bed of this name, if there is one.
+    /// Finds a cluster by name.
     ///
     /// # Errors
-    /// When its record cannot be read.
+    ///
+    /// Fails if a state file cannot be read.
     pub fn find(name: &str) -> Result<Option<Self>> {
-        Ok(Self::all()?.into_iter().find(|bed| bed.record.name == name))
+        Ok(Self::all()?.into_iter().find(|cluster| cluster.record.name == name))
     }
 
-    /// All beds of this host.
+    /// All test clusters on this host.
     ///
     /// # Errors
-    /// When a record cannot be read.
+    ///
+    /// Fails if a state file cannot be read.
     pub fn all() -> Result<Vec<Self>> {
-        let mut beds = Vec::new();
+        let mut clusters = Vec::new();
         for slot in (0..address::SLOTS).map(Slot) {
             let path = Path::new(ROOT).join(slot.to_string()).join("bed.json");
             let Ok(content) = fs::read(&path) else { continue };
-            let record: Record = serde_json::from_slice(&content).context(path.display())?;
+            let record: ClusterState = serde_json::from_slice(&content).context(path.display())?;
             let layout = Layout { slot, programs: record.programs.clone() };
-            beds.push(Self { layout, record });
+            clusters.push(Self { layout, record });
         }
-        Ok(beds)
+        Ok(clusters)
     }
 
-    /// The name that the bed was brought up with.
+    /// The cluster's name.
     pub fn name(&self) -> &str {
         &self.record.name
     }
 
-    /// Its place among the beds of this host.
+    /// The cluster's slot on this host.
     pub fn slot(&self) -> Slot {
         self.layout.slot
     }
 
-    /// The processes that were started for the bed; some may have ended.
+    /// The cluster's processes. Some may have exited.
     pub fn daemons(&self) -> &[Daemon] {
         &self.record.daemons
     }
 
-    /// Do all its processes run?
+    /// Whether all processes are running.
     pub fn is_alive(&self) -> bool {
         !self.record.daemons.is_empty() && self.record.daemons.iter().all(Daemon::is_alive)
     }
@@ -189,22 +193,23 @@ impl Bed {
         self.layout.pki().join("admin.kubeconfig")
     }
 
-    /// `kubectl` and `helm` of the same version as the bed are here.
+    /// The directory with the matching `kubectl` and `helm`.
     pub fn programs(&self) -> &Path {
         &self.layout.programs
     }
 
-    /// A folder of the bed, which only its owner may read. It goes with the bed.
+    /// Creates a private directory that is removed with the cluster.
     ///
     /// # Errors
-    /// When it cannot be made.
+    ///
+    /// Fails if the directory cannot be created.
     pub fn folder(&self, name: &str) -> Result<PathBuf> {
-        let folder = self.layout.dir(name)?;
-        fs::set_permissions(&folder, fs::Permissions::from_mode(0o700))?;
-        Ok(folder)
+        let dir = self.layout.dir(name)?;
+        fs::set_permissions(&dir, fs::Permissions::from_mode(0o700))?;
+        Ok(dir)
     }
 
-    /// The folder of its logs.
+    /// The log directory.
     pub fn logs(&self) -> PathBuf {
         self.layout.logs()
     }
@@ -216,9 +221,9 @@ impl Bed {
         command
     }
 
-    /// The processes of this program in pods.
+    /// The processes of `program` in pods.
     pub fn processes(&self, program: &str) -> Vec<u32> {
-        // The kernel keeps 15 bytes of a program's name.
+        // The kernel truncates process names to 15 bytes.
         let name = program.get(..15).unwrap_or(program);
         let is_named = |pid: &u32| {
             fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|comm| comm.trim() == name)
@@ -226,10 +231,11 @@ impl Bed {
         self.layout.nodes().flat_map(Node::processes).filter(is_named).collect()
     }
 
-    /// Kills every process of this program in pods, with SIGKILL.
+    /// Kills every process of `program` in pods, with SIGKILL.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if no pod runs it.
     pub fn kill(&self, program: &str) -> Result<()> {
         let found = self.processes(program);
         ensure!(!found.is_empty(), "no pod runs {program}");
@@ -239,10 +245,11 @@ impl Bed {
         Ok(())
     }
 
-    /// The process of this program in each of these pods.
+    /// The process of `program` in each of these pods.
     ///
     /// # Errors
-    /// When one of the pods does not run it.
+    ///
+    /// Fails if one of the pods does not run it.
     pub fn processes_in_pods(&self, program: &str, uids: &[String]) -> Result<Vec<u32>> {
         let running = self.processes(program);
         let mut found = Vec::new();
@@ -258,11 +265,12 @@ impl Bed {
         Ok(found)
     }
 
-    /// Kills the processes of this program in these pods at once, with SIGKILL. The kubelet starts
+    /// Kills the processes of `program` in these pods at once, with SIGKILL. The kubelet starts
     /// them again.
     ///
     /// # Errors
-    /// When one of the pods does not run it.
+    ///
+    /// Fails if one of the pods does not run it.
     pub fn kill_in_pods(&self, program: &str, uids: &[String]) -> Result<()> {
         for pid in self.processes_in_pods(program, uids)? {
             process::signal_process(pid, Signal::KILL);
@@ -273,7 +281,8 @@ impl Bed {
     /// Loads an image into every node.
     ///
     /// # Errors
-    /// When the archive cannot be written or containerd refuses it.
+    ///
+    /// Fails if the archive cannot be written or containerd rejects it.
     pub fn load(&self, image: &Image) -> Result<()> {
         let archive = self.layout.dir("images")?.join("image.tar");
         image.write(&archive)?;
@@ -281,10 +290,11 @@ impl Bed {
         Ok(fs::remove_file(&archive)?)
     }
 
-    /// Loads an image that is packed already into every node.
+    /// Loads an image archive into every node.
     ///
     /// # Errors
-    /// When containerd refuses it.
+    ///
+    /// Fails if containerd rejects it.
     pub fn load_archive(&self, archive: &Path) -> Result<()> {
         for node in self.layout.nodes() {
             node.load(archive).context(archive.display())?;
@@ -292,10 +302,11 @@ impl Bed {
         Ok(())
     }
 
-    /// Gives an image that every node has a second name. Both are whole, with the registry.
+    /// Tags an image on every node. Both names must be fully qualified.
     ///
     /// # Errors
-    /// When a node does not have it.
+    ///
+    /// Fails if a node lacks the image.
     pub fn tag(&self, image: &str, other: &str) -> Result<()> {
         for node in self.layout.nodes() {
             process::output(node.ctr().args(["images", "tag", "--force", image, other]))?;
@@ -303,9 +314,9 @@ impl Bed {
         Ok(())
     }
 
-    /// Ends every process of the bed, those in its pods too, and removes all that it made.
+    /// Kills the cluster's processes, including pods, and removes its resources.
     pub fn down(mut self) {
-        // A node may have been started again since this bed was found.
+        // Reload the state: a node may have been restarted since it was read.
         if let Ok(Some(stored)) = Self::find(self.name()) {
             self.record = stored.record;
         }
@@ -319,22 +330,22 @@ impl Bed {
             std::thread::sleep(Duration::from_millis(20));
         }
         for node in self.layout.nodes() {
-            node.sweep();
+            node.clean_up();
         }
         unmount_below(&self.layout.root());
         network::remove(self.layout.slot);
         if let Err(error) = fs::remove_dir_all(self.layout.root()) {
-            println!("{} is not removed: {error}", self.layout.root().display());
+            println!("failed to remove {}: {error}", self.layout.root().display());
         }
     }
 
     fn start(&mut self) -> Result<()> {
         let layout = self.layout.clone();
         self.save()?;
-        let authority = Authority::create(&layout.pki())?;
-        authority.service_accounts()?;
-        control_plane::certificates(&layout, &authority)?;
-        network::build(layout.slot, NODES).context("the network of the bed")?;
+        let ca = Authority::create(&layout.pki())?;
+        ca.service_accounts()?;
+        control_plane::certificates(&layout, &ca)?;
+        network::build(layout.slot, NODES).context("failed to set up the cluster network")?;
         step("start etcd and the API server", || self.add(control_plane::start_api(&layout)?))?;
         step("start three nodes in three zones", || {
             let mut daemons = control_plane::start_controllers(&layout)?;
@@ -346,7 +357,7 @@ impl Bed {
             self.load(&Image::pause())?;
             self.load(&Image::busybox())?;
             for node in layout.nodes() {
-                node.admit(&authority)?;
+                node.issue_credentials(&ca)?;
                 self.add(vec![node.start_kubelet()?])?;
             }
             Ok(())
@@ -374,20 +385,20 @@ impl Bed {
             if listed.split_whitespace().filter(|status| *status == "True").count() == 3 {
                 return Ok(());
             }
-            ensure!(Instant::now() < deadline, "the nodes do not get Ready: '{listed}'");
-            self.start_ended_kubelets()?;
+            ensure!(Instant::now() < deadline, "timed out waiting for Ready nodes: '{listed}'");
+            self.restart_exited_kubelets()?;
             std::thread::sleep(Duration::from_millis(100));
         }
     }
 
-    /// All kubelets of a host make the same socket for device plugins, and of two that start at
-    /// the same moment, one ends.
-    fn start_ended_kubelets(&mut self) -> Result<()> {
+    /// All kubelets on a host create the same device plugin socket, so one may exit when two start
+    /// simultaneously.
+    fn restart_exited_kubelets(&mut self) -> Result<()> {
         let layout = self.layout.clone();
         for node in layout.nodes() {
             let name = node.kubelet_name();
-            let is_ended = |daemon: &Daemon| daemon.name == name && !daemon.is_alive();
-            if self.record.daemons.iter().any(is_ended) {
+            let has_exited = |daemon: &Daemon| daemon.name == name && !daemon.is_alive();
+            if self.record.daemons.iter().any(has_exited) {
                 self.record.daemons.retain(|daemon| daemon.name != name);
                 self.add(vec![node.start_kubelet()?])?;
             }
@@ -403,11 +414,12 @@ impl Bed {
         Daemon::start("provisioner", &mut command, &self.layout.logs())
     }
 
-    /// A copy of this program: a build of another checkout may replace the file while the bed is
-    /// up.
+    /// Returns a private copy of this executable, because a build in another checkout may replace
+    /// the original.
     ///
     /// # Errors
-    /// When it cannot be copied.
+    ///
+    /// Fails if it cannot be copied.
     pub fn own_program(&self) -> Result<PathBuf> {
         let own = self.layout.dir("programs")?.join("barnabas-e2e");
         if !own.exists() {
@@ -427,7 +439,7 @@ impl Bed {
     }
 }
 
-/// Making the folder is what claims the slot: only one can.
+/// Claims a free slot by atomically creating its directory.
 fn claim_slot() -> Result<Slot> {
     fs::create_dir_all(ROOT)?;
     for slot in (0..address::SLOTS).map(Slot) {
@@ -437,10 +449,10 @@ fn claim_slot() -> Result<Slot> {
             Err(error) => return Err(Failure::from(error)).context(ROOT),
         }
     }
-    fail!("all {} places for test beds under {ROOT} are taken", address::SLOTS)
+    fail!("all {} test cluster slots under {ROOT} are in use", address::SLOTS)
 }
 
-/// The DNS server runs beside the API server, so its Service has no pods to select.
+/// The DNS server runs as a host process, so its Service has no pods to select.
 fn dns_service(slot: Slot) -> serde_json::Value {
     serde_json::json!({
         "apiVersion": "v1",
@@ -474,21 +486,21 @@ fn dns_endpoints(slot: Slot) -> serde_json::Value {
     })
 }
 
-/// Unmounts everything below a folder, the innermost first.
-fn unmount_below(folder: &Path) {
+/// Unmounts everything below a directory, the innermost first.
+fn unmount_below(dir: &Path) {
     for _ in 0..3 {
         let mounts = fs::read_to_string("/proc/mounts").unwrap_or_default();
         let below: Vec<&str> = mounts
             .lines()
             .filter_map(|line| line.split_whitespace().nth(1))
-            .filter(|path| Path::new(path).starts_with(folder))
+            .filter(|path| Path::new(path).starts_with(dir))
             .collect();
         if below.is_empty() {
             return;
         }
         for path in below.iter().rev() {
-            // What is still busy is tried again, and at last detached.
-            let _busy = process::output(Command::new("umount").args(["-l", path]));
+            // Lazy unmounts detach busy mounts. Failures are retried.
+            let _ignored = process::output(Command::new("umount").args(["-l", path]));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a process uses, from `/proc`.
+//! CPU and memory usage of processes, from `/proc`.
 
 use std::fmt::{self, Display, Formatter};
 use std::fs;
@@ -11,17 +11,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{Context, Result};
 
-/// Fields of `/proc/PID/stat` with the CPU time of a process.
+/// The number of `/proc/PID/stat` fields for a process's CPU time: `utime` and `stime`.
 const OWN: usize = 2;
-/// The same with those behind them, of its children that have ended.
+/// Also includes `cutime` and `cstime`, for reaped children.
 const WITH_CHILDREN: usize = 4;
 
-/// What some work took.
+/// Elapsed wall-clock and CPU time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spent {
-    /// On the clock.
+    /// Wall-clock time.
     pub wall: Duration,
-    /// Of all cores, by this process and its children.
+    /// CPU time of this process and its children.
     pub cpu: Duration,
 }
 
@@ -31,27 +31,27 @@ impl Display for Spent {
     }
 }
 
-/// Measures what work takes. A child counts when it has ended and somebody has waited for it, as in
-/// `time` of a shell. The processes of a test bed do not: nobody waits for them.
+/// Measures wall-clock and CPU time. Like the shell's `time`, it includes only reaped children,
+/// which excludes test cluster daemons.
 pub struct Stopwatch {
-    begun: Instant,
+    started_at: Instant,
     cpu: Duration,
 }
 
 impl Stopwatch {
-    /// Begins to measure.
+    /// Starts measuring.
     pub fn start() -> Self {
-        Self { begun: Instant::now(), cpu: cpu_with_children() }
+        Self { started_at: Instant::now(), cpu: cpu_with_children() }
     }
 
-    /// What was spent since.
+    /// The time since the start.
     pub fn spent(&self) -> Spent {
         let cpu = cpu_with_children().saturating_sub(self.cpu);
-        Spent { wall: self.begun.elapsed(), cpu }
+        Spent { wall: self.started_at.elapsed(), cpu }
     }
 }
 
-/// A time as people read it.
+/// Formats a duration for display.
 pub fn shown(time: Duration) -> String {
     let seconds = time.as_secs();
     if seconds < 60 {
@@ -60,16 +60,17 @@ pub fn shown(time: Duration) -> String {
     format!("{} min {:02} s", seconds / 60, seconds % 60)
 }
 
-/// Nothing without `/proc`: checks need that and say so, a measurement does not stop them.
+/// Returns zero without `/proc`, so that timing never fails a run.
 fn cpu_with_children() -> Duration {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
     cpu_of(&stat, WITH_CHILDREN).map_or(Duration::ZERO, Duration::from_secs_f64)
 }
 
-/// Seconds of CPU that a process has used, its threads and the kernel on its behalf included.
+/// A process's user and system CPU seconds, over all threads.
 ///
 /// # Errors
-/// When the process is gone.
+///
+/// Fails if the process is gone.
 pub fn cpu_seconds(pid: u32) -> Result<f64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("the broker is gone")?;
     cpu_of(&stat, OWN)
@@ -78,7 +79,8 @@ pub fn cpu_seconds(pid: u32) -> Result<f64> {
 /// Seconds of CPU that the calling thread has used.
 ///
 /// # Errors
-/// When there is no `/proc`.
+///
+/// Fails if there is no `/proc`.
 pub fn thread_cpu_seconds() -> Result<f64> {
     cpu_of(&fs::read_to_string("/proc/thread-self/stat")?, OWN)
 }
@@ -95,10 +97,11 @@ fn cpu_of(stat: &str, times: usize) -> Result<f64> {
     Ok(ticks.iter().sum::<f64>() / f64::from(u32::try_from(per_second).unwrap_or(100)))
 }
 
-/// MiB of memory that a process has resident.
+/// The RSS of a process, in MiB.
 ///
 /// # Errors
-/// When the process is gone.
+///
+/// Fails if the process is gone.
 pub fn resident_mib(pid: u32) -> Result<f64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).context("the broker is gone")?;
     let kib = status
@@ -118,7 +121,7 @@ pub struct Peak {
 }
 
 impl Peak {
-    /// Starts to watch.
+    /// Starts sampling.
     pub fn watch(pid: u32) -> Self {
         let largest_kib = Arc::new(AtomicU64::new(0));
         let stop = Arc::new(AtomicBool::new(false));
@@ -150,8 +153,8 @@ impl Peak {
     fn end(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            // It only reads a file: there is nothing to hear from it.
-            let _ended = thread.join();
+            // The sampler thread has no result.
+            let _ignored = thread.join();
         }
     }
 }
@@ -167,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_of_children_is_distinguished_from_ones_own() -> Result<()> {
+    fn separates_child_cpu_time() -> Result<()> {
         let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 250 50 500 100 20 0";
         let (own, all) = (cpu_of(stat, OWN)?, cpu_of(stat, WITH_CHILDREN)?);
         assert!(own > 0.0 && (all / own - 3.0).abs() < 1e-9, "{own} and {all}");
@@ -175,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_spent_reads_as_a_sentence() {
+    fn formats_elapsed_time() {
         let spent = Spent { wall: Duration::from_secs(61), cpu: Duration::from_millis(2_500) };
         assert_eq!(spent.to_string(), "1 min 01 s, with 2.5 s of CPU time");
     }

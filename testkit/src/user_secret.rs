@@ -1,5 +1,4 @@
-//! The Secret of a KafkaUser as files, as a pod that mounts it has them, and connections that are
-//! made with nothing else.
+//! A KafkaUser's Secret as mounted files, and client settings derived only from them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,10 +19,10 @@ use serde_json::Value;
 use crate::error::{Context, Result};
 use crate::kafka::Access;
 
-/// The keys of a Secret that are properties of librdkafka with one line.
+/// Secret keys that are single-line librdkafka properties.
 const PROPERTIES: [&str; 5] =
     ["bootstrap.servers", "security.protocol", "sasl.mechanisms", "sasl.username", "sasl.password"];
-/// The keys with PEM, and the properties of librdkafka for such files.
+/// Secret keys with PEM content, and the librdkafka properties for their paths.
 const FILES: [(&str, &str); 3] = [
     ("ca.crt", "ssl.ca.location"),
     ("user.crt", "ssl.certificate.location"),
@@ -33,49 +32,52 @@ const FILES: [(&str, &str); 3] = [
 /// The files of a Secret.
 #[derive(Clone, Debug)]
 pub struct UserFiles {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl UserFiles {
-    /// Files that are in a folder already.
-    pub fn of(folder: &Path) -> Self {
-        Self { folder: folder.to_owned() }
+    /// Uses the existing files in a directory.
+    pub fn of(dir: &Path) -> Self {
+        Self { dir: dir.to_owned() }
     }
 
-    /// Writes a Secret, as kubectl prints it, to a folder.
+    /// Writes a Secret, as kubectl prints it, to a directory.
     ///
     /// # Errors
-    /// When it is none, or a file cannot be written.
-    pub fn write(secret: &Value, folder: &Path) -> Result<Self> {
+    ///
+    /// Fails if the Secret is malformed or a file cannot be written.
+    pub fn write(secret: &Value, dir: &Path) -> Result<Self> {
         for (key, value) in secret["data"].as_object().context("a Secret without data")? {
             let value = STANDARD.decode(value.as_str().context(key)?).context(key)?;
-            fs::write(folder.join(key), value).context(key)?;
+            fs::write(dir.join(key), value).context(key)?;
         }
-        Ok(Self::of(folder))
+        Ok(Self::of(dir))
     }
 
-    /// Where they are.
+    /// The directory of the files.
     pub fn folder(&self) -> &Path {
-        &self.folder
+        &self.dir
     }
 
-    /// Where a key of the Secret is.
+    /// The file path of a Secret key.
     pub fn path(&self, key: &str) -> PathBuf {
-        self.folder.join(key)
+        self.dir.join(key)
     }
 
-    /// A text of the Secret.
+    /// The value of a Secret key.
     ///
     /// # Errors
-    /// When it does not have this key.
+    ///
+    /// Fails if the key is missing.
     pub fn text(&self, key: &str) -> Result<String> {
         fs::read_to_string(self.path(key)).context(key)
     }
 
-    /// Writes what kcat takes as its configuration, and returns where.
+    /// Writes a kcat configuration file and returns its path.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub fn kcat(&self) -> Result<PathBuf> {
         let properties =
             PROPERTIES.into_iter().filter_map(|name| Some((name, self.text(name).ok()?)));
@@ -92,10 +94,11 @@ impl UserFiles {
         Ok(path)
     }
 
-    /// Opens connections as this user.
+    /// A dialer that authenticates as this user.
     ///
     /// # Errors
-    /// When the Secret lacks something.
+    ///
+    /// Fails if a required key is missing.
     pub fn dialer(&self) -> Result<Arc<dyn Dialer>> {
         let settings = TlsSettings::read(|name| match name {
             "ssl.truststore.location" => Some(self.path("ca.crt").display().to_string()),
@@ -112,10 +115,11 @@ impl UserFiles {
         Ok(SaslDialer::over(encrypted, Some(&Credentials::Fixed(self.login()?))))
     }
 
-    /// The same for the client of this crate, and a user with a certificate or a password.
+    /// Settings for this crate's test client, with the user's certificate or password.
     ///
     /// # Errors
-    /// When the Secret lacks something.
+    ///
+    /// Fails if a required key is missing.
     pub fn access(&self) -> Result<Access> {
         let mut trusted = RootCertStore::empty();
         for certificate in CertificateDer::pem_file_iter(self.path("ca.crt"))? {
@@ -155,17 +159,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kcat_is_given_all_that_a_secret_has() {
-        let folder = tempfile::tempdir().unwrap();
+    fn writes_kcat_config_from_secret() {
+        let dir = tempfile::tempdir().unwrap();
         let data = [("bootstrap.servers", "b:9093"), ("sasl.password", "secret"), ("ca.crt", "C")];
         let data = data.map(|(key, text)| (key.to_owned(), json!(STANDARD.encode(text))));
         let secret = json!({"data": Value::Object(data.into_iter().collect())});
-        let files = UserFiles::write(&secret, folder.path()).unwrap();
+        let files = UserFiles::write(&secret, dir.path()).unwrap();
         let text = fs::read_to_string(files.kcat().unwrap()).unwrap();
-        let authorities = files.path("ca.crt");
+        let ca_file = files.path("ca.crt");
         let expected = format!(
             "bootstrap.servers=b:9093\nsasl.password=secret\nssl.ca.location={}\n",
-            authorities.display()
+            ca_file.display()
         );
         assert_eq!(text, expected);
     }

@@ -1,5 +1,5 @@
-//! Zig as the C compiler for other architectures: it brings their C library with it, which Debian's
-//! cross compilers lack for musl. For macOS it has the headers and a stub of that library.
+//! Zig as the C cross-compiler. Unlike Debian's cross-compilers, it bundles musl. For macOS it
+//! provides libc headers and a stub.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,37 +8,39 @@ use std::process::Command;
 use crate::error::{Context, Result};
 use crate::{cache, pip, progress};
 
-/// Both with their hashes, for x86-64.
+/// Hash-pinned pip requirements for x86-64.
 const REQUIREMENTS: &str = "cargo-zigbuild==0.24.0 \
     --hash=sha256:484412e39e4c6039474535ce97ee75a22bab22d58233056f8ec8a8f9034bb957\n\
     ziglang==0.15.2 \
     --hash=sha256:806316453d1ede7174ed3fefb8e5348154629089c3bb5fe812dfd0e172fac130\n";
 
-/// `cargo build` with zig in the place of the C compiler and the linker.
+/// `cargo build` with zig as the C compiler and linker.
 ///
 /// # Errors
-/// When zig is not in the cache and cannot be fetched.
+///
+/// Fails if zig is not in the cache and cannot be fetched.
 pub fn cargo_build() -> Result<Command> {
-    let folder = fetch()?;
-    let mut build = Command::new(folder.join("bin/cargo-zigbuild"));
-    build.arg("zigbuild").env("CARGO_ZIGBUILD_ZIG_PATH", folder.join("ziglang/zig"));
+    let dir = fetch()?;
+    let mut build = Command::new(dir.join("bin/cargo-zigbuild"));
+    build.arg("zigbuild").env("CARGO_ZIGBUILD_ZIG_PATH", dir.join("ziglang/zig"));
     Ok(build)
 }
 
-/// The folder with the stub of the C library of macOS.
+/// The directory with the stub of the C library of macOS.
 ///
 /// # Errors
-/// As [`cargo_build`].
+///
+/// See [`cargo_build`].
 pub fn macos_libraries() -> Result<PathBuf> {
     Ok(fetch()?.join("ziglang/lib/libc/darwin"))
 }
 
 fn fetch() -> Result<PathBuf> {
-    cache::folder("zig", &[REQUIREMENTS.as_bytes()], |folder| {
+    cache::folder("zig", &[REQUIREMENTS.as_bytes()], |dir| {
         progress::step("fetch zig, the C compiler for other architectures (once)", || {
-            let requirements = folder.join("requirements.txt");
+            let requirements = dir.join("requirements.txt");
             fs::write(&requirements, REQUIREMENTS).context(requirements.display())?;
-            pip::install(&requirements, folder)
+            pip::install(&requirements, dir)
         })
     })
 }

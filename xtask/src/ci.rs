@@ -15,18 +15,19 @@ use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::process;
 use barnabas_testkit::usage::Stopwatch;
 
-use background::Beside;
+use background::BackgroundStages;
 use plan::{GATE, Phase, SHARDS};
 use report::Report;
 
-/// Stages that compile Go programs.
+/// Stages that compile Go binaries.
 const WITH_GO: [&str; 3] = ["tests", "external", "clients"];
 
 /// Runs the named stages one after the other, or the gate if none is named, and prints a summary.
 /// With `file`, the summary is written there as JSON, and a failed stage is not an error.
 ///
 /// # Errors
-/// When a name is unknown, or a check failed.
+///
+/// Fails if a name is unknown, or a check failed.
 pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
     let known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
     let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
@@ -44,7 +45,8 @@ pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
 /// Runs the named shards, or all if none is named, and prints a summary.
 ///
 /// # Errors
-/// When a name is unknown, or a check failed.
+///
+/// Fails if a name is unknown, or a check failed.
 pub(crate) fn qualify(names: &[String]) -> Result<()> {
     let known: Vec<&str> = SHARDS.iter().map(|shard| shard.name).collect();
     let chosen = select("shard", &known, names)?;
@@ -57,7 +59,10 @@ pub(crate) fn qualify(names: &[String]) -> Result<()> {
 /// Returns `names` in the order of `known`, or an error that lists the known ones.
 fn select<'a>(kind: &str, known: &[&'a str], names: &[String]) -> Result<Vec<&'a str>> {
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(Failure::new(format!("no {kind} {name}: there are {}", known.join(", "))));
+        return Err(Failure::new(format!(
+            "unknown {kind} {name}; expected one of {}",
+            known.join(", ")
+        )));
     }
     Ok(known.iter().copied().filter(|known| names.iter().any(|name| name == known)).collect())
 }
@@ -78,12 +83,12 @@ fn run(phases: &[Phase<'_>]) -> Result<Report> {
 fn run_phase(phase: &Phase<'_>, report: &mut Report) {
     let start = |&(names, niceness): &(&[&str], u8)| {
         println!("\nStarted in the background: {}", names.join(", "));
-        Beside::start(names, niceness)
+        BackgroundStages::start(names, niceness)
     };
     let started: Vec<_> = phase.background.iter().map(start).collect();
     run_stages(phase.foreground, report);
     for ((names, _), process) in phase.background.iter().zip(started) {
-        match process.and_then(Beside::finish) {
+        match process.and_then(BackgroundStages::finish) {
             Ok(finished) => report.append(finished),
             Err(error) => {
                 println!("{error}; running in the foreground:");
@@ -113,6 +118,6 @@ mod tests {
         let names = ["b".to_owned(), "a".to_owned()];
         assert_eq!(select("shard", &["a", "b", "c"], &names).unwrap(), ["a", "b"]);
         let error = select("shard", &["a", "c"], &names).unwrap_err();
-        assert_eq!(error.to_string(), "no shard b: there are a, c");
+        assert_eq!(error.to_string(), "unknown shard b; expected one of a, c");
     }
 }

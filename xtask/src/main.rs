@@ -35,136 +35,138 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// A real three-node Kubernetes on this host.
+    /// Manage three-node Kubernetes test clusters on this host.
     #[command(subcommand, visible_alias = "bed")]
-    TestCluster(BedCommand),
-    /// Broker, operator, a cluster and a topic; a text file goes through it.
+    TestCluster(TestClusterCommand),
+    /// Deploy the operator and a sample cluster, then verify a produce and consume round trip.
     Up {
-        /// Where to start them.
+        /// The Kubernetes cluster to deploy to.
         #[arg(long, value_enum, default_value = "local")]
         target: up::Target,
     },
-    /// Ends what `up` started.
+    /// Remove the resources that `up` created.
     Down {
-        /// Where `up` started it.
+        /// The Kubernetes cluster that `up` deployed to.
         #[arg(long, value_enum, default_value = "local")]
         target: up::Target,
     },
-    /// The files of a release, from the commit that is checked out, and a trial of them.
+    /// Build and verify the release artifacts of the current commit.
     Release {
-        /// Where the images will be published: chart and manifest name them there.
+        /// The image registry that the chart and manifest refer to.
         #[arg(long, value_name = "HOST/PATH", default_value = barnabas_testkit::release::NOWHERE)]
         registry: String,
-        /// For 64-bit ARM, too, with a C compiler that is fetched.
+        /// Also build for arm64. Downloads a cross-compiler.
         #[arg(long)]
         arm64: bool,
-        /// The command line for macOS, too, with the same compiler.
+        /// Also build the CLI for macOS. Downloads a cross-compiler.
         #[arg(long)]
         macos: bool,
-        /// Leave out the trial, which needs root.
+        /// Skip verification, which needs root.
         #[arg(long)]
         files_only: bool,
     },
-    /// The gate that every change must pass, or single stages.
+    /// Run the CI gate or individual stages.
     Test {
-        /// The stages to run, of the gate or of any shard; the gate if none is named.
+        /// Stages from the gate or any shard. Defaults to the whole gate.
         stages: Vec<String>,
-        /// Where the summary is written instead of being printed.
+        /// Write the summary to this file instead of printing it.
         #[arg(long, value_name = "FILE", hide = true)]
         report: Option<PathBuf>,
     },
-    /// The checks that are too slow for the gate, in independent shards.
+    /// Run the slower checks, in independent shards.
     Qualify {
         /// The shards to run; all if none is named.
         #[arg(value_delimiter = ',')]
         shards: Vec<String>,
     },
-    /// Scenarios on real pods.
+    /// Run end-to-end scenarios on Kubernetes.
     Scenarios {
-        /// The scenarios to run; all but the long ones if none is named.
+        /// The scenarios to run. Defaults to all except the long-running ones.
         names: Vec<String>,
-        /// Leave the test bed up.
+        /// Keep the test cluster running afterwards.
         #[arg(long)]
         keep: bool,
     },
-    /// Upgrades from earlier releases under load, on test beds of their own.
+    /// Test upgrades from earlier releases under load, on separate test clusters.
     Upgrade,
-    /// Unmodified clients of the field against one broker.
+    /// Test unmodified third-party clients against one broker.
     Clients(ClientsArguments),
-    /// The command line `barnabas`, against our brokers and those of Apache Kafka.
+    /// Test the `barnabas` CLI against Barnabas and Apache Kafka.
     #[command(visible_alias = "commands")]
     Cli {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
-        /// The command line.
+        /// The CLI binary to test.
         #[arg(long, value_name = "BINARY")]
         program: PathBuf,
     },
-    /// Hostile peers beside an honest client.
+    /// Test that hostile peers do not disrupt a well-behaved client.
     #[command(visible_alias = "hostile")]
     Robustness {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-    /// The page of `barnabas-broker dev` in Chromium, which has to be installed.
+    /// Test the `barnabas-broker dev` page in Chromium, which must be installed.
     #[command(visible_alias = "page")]
     DevPage {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-    /// A directory of Apache Kafka's goes to a broker of ours and back.
+    /// Test migrating a log directory from Apache Kafka to Barnabas and back.
     #[command(visible_alias = "takeover")]
     Migration {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-    /// Faults on three brokers on loopback, under a load that knows what must come of it.
+    /// Inject faults into three local brokers under a verified load.
     #[command(visible_alias = "cluster")]
     Faults(FaultArguments),
-    /// Apache Kafka's own tools against three brokers on loopback.
+    /// Run Apache Kafka's tools against three local brokers.
     Tools(ClusterArguments),
-    /// Kafka Streams and others against brokers on loopback, killed while they run.
+    /// Test Kafka Streams and other frameworks on local brokers, with injected crashes.
     Frameworks(ClusterArguments),
-    /// A load on a cluster that runs already: each line of the standard input asks for the longest
-    /// wait since the last one, its end for the verdict as JSON.
+    /// Run a verified load against an existing cluster.
+    ///
+    /// Each line on stdin prints the maximum latency since the previous line. Closing stdin prints
+    /// the result as JSON.
     Load(LoadArguments),
-    /// What partitions cost: many of them on brokers that may open few files.
+    /// Measure brokers with many partitions and a low open-file limit.
     Partitions {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
-        /// Three brokers with three replicas of each partition, instead of one broker.
+        /// Use three brokers with replication factor 3 instead of one broker.
         #[arg(long)]
         replicated: bool,
-        /// How many: 100,000 unless told otherwise, or 10,000 with three replicas.
+        /// The partition count. Defaults to 100,000, or 10,000 with --replicated.
         #[arg(long)]
         count: Option<i32>,
-        /// Files that each broker may open.
+        /// The open-file limit of each broker.
         #[arg(long, default_value_t = 4_096)]
         files: u32,
     },
-    /// What connections, groups, members and configs cost on one broker.
+    /// Measure how one broker scales with connections, groups, members and configs.
     #[command(visible_alias = "growth")]
     Scalability {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-    /// Who may do what: every API asked by users with and without rights, as Apache Kafka is.
+    /// Compare ACL enforcement for every API with Apache Kafka.
     #[command(visible_alias = "rights")]
     Authorization {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
-        /// Print what Apache Kafka answers, also where both say the same.
+        /// Print Apache Kafka's responses even where Barnabas matches them.
         #[arg(long)]
         print: bool,
     },
-    /// A client's own test suite against a fresh broker.
+    /// Run a client's own test suite against a fresh broker.
     Suite {
         /// The client whose tests run.
         suite: Suite,
@@ -175,7 +177,7 @@ enum Command {
         #[arg(long, value_name = "PART", value_delimiter = ',')]
         only: Vec<String>,
     },
-    /// Our broker and another one side by side: Apache Kafka 4.3.1, or an earlier binary of ours.
+    /// Benchmark Barnabas against Apache Kafka 4.3.1 or another Barnabas binary.
     Bench(BenchArguments),
 }
 
@@ -184,25 +186,25 @@ struct BenchArguments {
     /// Fewer and shorter runs.
     #[arg(long)]
     quick: bool,
-    /// Three brokers with three replicas of each partition, instead of one broker.
+    /// Use three brokers with replication factor 3 instead of one broker.
     #[arg(long)]
     cluster: bool,
-    /// Consuming alone.
+    /// Run only the consume benchmarks.
     #[arg(long, conflicts_with = "cluster")]
     consume: bool,
-    /// TLS, SASL and ACLs alone.
+    /// Run only the TLS, SASL and ACL benchmarks.
     #[arg(long, conflicts_with_all = ["cluster", "consume"])]
     secured: bool,
-    /// Transactions, rebalances and share groups alone.
+    /// Run only the transaction and group benchmarks.
     #[arg(long, conflicts_with_all = ["cluster", "consume", "secured"])]
     coordinated: bool,
-    /// The workloads of the OpenMessaging Benchmark alone.
+    /// Run only the OpenMessaging Benchmark workloads.
     #[arg(long, conflicts_with_all = ["cluster", "consume", "secured", "coordinated"])]
     openmessaging: bool,
-    /// Apache Kafka against itself: what the machine alone does to the ratios.
+    /// Compare Apache Kafka with itself to measure the machine's noise.
     #[arg(long)]
     control: bool,
-    /// Another broker binary of ours in the place of Apache Kafka: what became better or worse.
+    /// Compare with this Barnabas binary instead of Apache Kafka.
     #[arg(long, value_name = "BINARY", conflicts_with = "control")]
     against: Option<PathBuf>,
 }
@@ -213,7 +215,7 @@ struct ClientsTarget {
     /// The broker binary to test: each client gets a fresh broker.
     #[arg(long, value_name = "BINARY")]
     broker: Option<PathBuf>,
-    /// The address of a broker that runs already.
+    /// The address of a running broker.
     #[arg(long, value_name = "HOST:PORT")]
     bootstrap: Option<String>,
 }
@@ -229,13 +231,13 @@ struct ClientsArguments {
 
 #[derive(Args)]
 struct ClusterArguments {
-    /// The broker binary to test; without it, Apache Kafka, for comparison.
+    /// The broker binary to test. Defaults to Apache Kafka, for comparison.
     #[arg(long, value_name = "BINARY")]
     broker: Option<PathBuf>,
-    /// Few repetitions.
+    /// Run fewer repetitions.
     #[arg(long)]
     short: bool,
-    /// What to run; all if none is named.
+    /// The checks to run. Defaults to all.
     names: Vec<String>,
 }
 
@@ -243,69 +245,69 @@ struct ClusterArguments {
 struct FaultArguments {
     #[command(flatten)]
     cluster: ClusterArguments,
-    /// Where the figures are written as JSON.
+    /// Write the measurements to this JSON file.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
 }
 
 #[derive(Args)]
 struct LoadArguments {
-    /// The first brokers to ask.
+    /// The bootstrap servers.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     bootstrap: Vec<String>,
-    /// The topic, which is empty.
+    /// An existing, empty topic.
     #[arg(long)]
     topic: String,
-    /// How many partitions it has.
+    /// The topic's partition count.
     #[arg(long)]
     partitions: i32,
-    /// Records a second.
+    /// Records per second.
     #[arg(long, default_value_t = 1_000.0)]
     rate: f64,
-    /// Give a broker that says nothing one second instead of thirty.
+    /// Use a request timeout of 1 s instead of 30 s.
     #[arg(long)]
     impatient: bool,
-    /// Connect as a KafkaUser: the folder with the files of its Secret.
-    #[arg(long, value_name = "FOLDER")]
+    /// Authenticate with the KafkaUser Secret files in this directory.
+    #[arg(long, value_name = "DIR")]
     secret: Option<PathBuf>,
 }
 
 #[derive(Subcommand)]
-enum BedCommand {
-    /// Starts it, or finds it running.
+enum TestClusterCommand {
+    /// Start a test cluster unless it is already running.
     Up {
-        /// Its name: several can live side by side.
+        /// The test cluster's name. Several clusters can run concurrently.
         #[arg(long, default_value = "bed")]
         name: String,
     },
-    /// Ends it and removes all that it made.
+    /// Stop a test cluster and remove its resources.
     Down {
-        /// Its name.
+        /// The test cluster's name.
         #[arg(long, default_value = "bed")]
         name: String,
     },
-    /// Lists the beds of this host and their processes.
+    /// List this host's test clusters and their processes.
     Status,
-    /// Kills a node as a power cut would: its kubelet, its containerd, its pods. The disks stay.
+    /// Kill a node's kubelet, containerd and pods. Volumes are kept.
     KillNode {
-        /// The bed.
+        /// The test cluster's name.
         #[arg(long, default_value = "bed")]
         name: String,
         /// The node: node1, node2 or node3.
         node: String,
     },
-    /// Starts a node that was killed.
+    /// Restart a killed node.
     StartNode {
-        /// The bed.
+        /// The test cluster's name.
         #[arg(long, default_value = "bed")]
         name: String,
         /// The node: node1, node2 or node3.
         node: String,
     },
-    /// Serves the volumes of a bed (started by `bed up`).
+    /// Run the volume provisioner (started by `test-cluster up`).
     #[command(hide = true)]
     Provisioner {
-        /// Where the volumes are.
+        /// The parent directory of the volumes.
         #[arg(long)]
         folder: PathBuf,
     },
@@ -323,7 +325,7 @@ fn main() -> ExitCode {
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::TestCluster(command) => bed(command),
+        Command::TestCluster(command) => test_cluster(command),
         Command::Clients(arguments) => clients(&arguments),
         Command::Cli { broker, program } => cli::run(&program, &broker).conclude(),
         Command::Robustness { broker } => barnabas_e2e::robustness::run(&broker)?.conclude(),
@@ -344,7 +346,7 @@ fn run(command: Command) -> Result<()> {
         Command::Up { target } => up::up(target),
         Command::Down { target } => up::down(target),
         Command::Release { registry, arm64, macos, files_only } => {
-            make_release(&registry, arm64, macos, files_only)
+            build_release(&registry, arm64, macos, files_only)
         }
         Command::Test { stages, report } => ci::test(&stages, report.as_deref()),
         Command::Qualify { shards } => ci::qualify(&shards),
@@ -354,18 +356,18 @@ fn run(command: Command) -> Result<()> {
     }
 }
 
-fn make_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> Result<()> {
+fn build_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> Result<()> {
     if !files_only {
-        // Before minutes of building.
-        verify::check().context("the files are tried, too, unless there is FILES_ONLY=1")?;
+        // Fail before the long build.
+        verify::check().context("cannot verify the release (FILES_ONLY=1 skips verification)")?;
     }
     let both = [Architecture::Amd64, Architecture::Arm64];
-    let folder = release::make(registry, if arm64 { &both[..] } else { &both[..1] }, macos)?;
+    let dir = release::make(registry, if arm64 { &both[..] } else { &both[..1] }, macos)?;
     if !files_only {
-        let what = format!("try the release in {}", folder.display());
-        step(&what, || verify::run(&folder))?;
+        let what = format!("verify the release in {}", dir.display());
+        step(&what, || verify::run(&dir))?;
     }
-    println!("\nThe release is in {}. To publish it, see docs/releases.md.", folder.display());
+    println!("\nThe release is in {}. To publish it, see docs/releases.md.", dir.display());
     Ok(())
 }
 
@@ -423,17 +425,17 @@ fn load(arguments: &LoadArguments) -> Result<()> {
     if arguments.impatient {
         options.patience = load::Patience::SHORT;
     }
-    if let Some(folder) = &arguments.secret {
-        options.dialer = UserFiles::of(folder).dialer()?;
+    if let Some(dir) = &arguments.secret {
+        options.dialer = UserFiles::of(dir).dialer()?;
     }
     load::serve(&options)
 }
 
 fn scenarios(names: &[String], keep: bool) -> Result<()> {
-    let bed = Bed::up(&scenario::bed_name())?;
-    let outcome = scenario::run(&bed, names);
+    let local = Bed::up(&scenario::bed_name())?;
+    let outcome = scenario::run(&local, names);
     if !keep {
-        bed.down();
+        local.down();
     }
     outcome?.conclude()
 }
@@ -446,37 +448,37 @@ fn clients(arguments: &ClientsArguments) -> Result<()> {
     barnabas_e2e::client_matrix::run(&target, arguments.only.as_deref().as_slice())?.conclude()
 }
 
-fn found(name: &str) -> Result<Bed> {
-    Bed::find(name)?.context(format!("there is no bed {name}"))
+fn find_cluster(name: &str) -> Result<Bed> {
+    Bed::find(name)?.context(format!("test cluster {name} not found"))
 }
 
-fn bed(command: BedCommand) -> Result<()> {
+fn test_cluster(command: TestClusterCommand) -> Result<()> {
     match command {
-        BedCommand::Up { name } => {
-            let bed = Bed::up(&name)?;
-            println!("export KUBECONFIG={}", bed.kubeconfig().display());
-            println!("export PATH={}:$PATH", bed.programs().display());
+        TestClusterCommand::Up { name } => {
+            let local = Bed::up(&name)?;
+            println!("export KUBECONFIG={}", local.kubeconfig().display());
+            println!("export PATH={}:$PATH", local.programs().display());
         }
-        BedCommand::Down { name } => match Bed::find(&name)? {
-            Some(bed) => {
-                bed.down();
+        TestClusterCommand::Down { name } => match Bed::find(&name)? {
+            Some(local) => {
+                local.down();
                 println!("{name} is down");
             }
-            None => println!("there is no bed {name}"),
+            None => println!("test cluster {name} not found"),
         },
-        BedCommand::KillNode { name, node } => found(&name)?.kill_node(&node)?,
-        BedCommand::StartNode { name, node } => found(&name)?.start_node(&node)?,
-        BedCommand::Status => {
-            for bed in Bed::all()? {
-                let state = if bed.is_alive() { "running" } else { "broken" };
-                println!("{} {state} {}", bed.name(), bed.kubeconfig().display());
-                for daemon in bed.daemons() {
+        TestClusterCommand::KillNode { name, node } => find_cluster(&name)?.kill_node(&node)?,
+        TestClusterCommand::StartNode { name, node } => find_cluster(&name)?.start_node(&node)?,
+        TestClusterCommand::Status => {
+            for local in Bed::all()? {
+                let state = if local.is_alive() { "running" } else { "broken" };
+                println!("{} {state} {}", local.name(), local.kubeconfig().display());
+                for daemon in local.daemons() {
                     let state = if daemon.is_alive() { "running" } else { "ended" };
                     println!("  {:<26} {:>8} {state}", daemon.name, daemon.pid);
                 }
             }
         }
-        BedCommand::Provisioner { folder } => {
+        TestClusterCommand::Provisioner { folder } => {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(async {
                 let client = kube::Client::try_default().await?;

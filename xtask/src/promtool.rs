@@ -1,22 +1,23 @@
-//! promtool, which holds the alerts of the chart to what they promise.
+//! Tests the chart's alert rules with promtool.
 
 use std::process::Command;
 
 use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus;
 
-/// Evaluates the alerts over made-up series: each fires for its fault and ends after it, and none
-/// fires while the operator restarts nodes.
+/// Returns the command that evaluates the alerts on synthetic series. Each must fire for its fault
+/// and then resolve, and none may fire during a rolling restart.
 ///
 /// # Errors
-/// When promtool is neither here nor in the cache and cannot be fetched.
+///
+/// Fails if promtool is missing and cannot be downloaded.
 pub(crate) fn check() -> Result<Command> {
     let mut promtool = Command::new(prometheus::find("promtool")?);
     promtool.current_dir(barnabas_testkit::repository().join("xtask/tests/alerts")).args([
         "test",
         "rules",
         "faults.yaml",
-        "mended.yaml",
+        "recovered.yaml",
         "roll.yaml",
     ]);
     Ok(promtool)

@@ -13,14 +13,14 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::progress::step;
 use barnabas_testkit::release::{Programs, VERSION, commit, write};
 
-const NO_MACOS: &str =
-    "the command line for macOS cannot be built (MACOS=0 makes a release without it)";
+const NO_MACOS: &str = "failed to build the macOS CLI (MACOS=0 skips it)";
 
-/// Builds the programs of the commit that is checked out, and writes the release beside them.
+/// Builds the current commit and returns the directory of the release artifacts.
 ///
 /// # Errors
-/// When no image can have such a name, files differ from the commit, something is missing that
-/// cannot be installed, or a build fails.
+///
+/// Fails if the registry is invalid, the working tree is dirty, a tool cannot be installed, or a
+/// build fails.
 pub(crate) fn make(
     registry: &str,
     architectures: &[Architecture],
@@ -28,27 +28,27 @@ pub(crate) fn make(
 ) -> Result<PathBuf> {
     ensure!(
         is_registry(registry),
-        "{registry:?} is no registry: expected a host and a path, as ghcr.io/acme/barnabas"
+        "invalid registry {registry:?}: expected HOST/PATH, such as ghcr.io/acme/barnabas"
     );
     commit::ensure_clean()?;
-    // Before minutes of building.
+    // Fail before the long build.
     architectures.iter().try_for_each(|it| prepare(*it))?;
     if has_macos {
         architectures.iter().try_for_each(|it| artifacts::prepare_macos(*it)).context(NO_MACOS)?;
     }
     let build =
-        |it: &Architecture| build_programs(*it, has_macos).context(format!("for {}", it.name()));
-    let programs = architectures.iter().map(build);
-    let programs = programs.collect::<Result<Vec<_>>>()?;
-    let folder = artifacts::target().join("dist").join(VERSION);
-    step("write the files of the release", || write(&folder, registry, &programs))?;
-    Ok(folder)
+        |it: &Architecture| build_binaries(*it, has_macos).context(format!("for {}", it.name()));
+    let binaries = architectures.iter().map(build);
+    let binaries = binaries.collect::<Result<Vec<_>>>()?;
+    let dir = artifacts::target().join("dist").join(VERSION);
+    step("write the release artifacts", || write(&dir, registry, &binaries))?;
+    Ok(dir)
 }
 
-fn build_programs(architecture: Architecture, has_macos: bool) -> Result<Programs> {
-    let build = |package: &str, program: &str| {
-        step(&format!("build {program} for {}", architecture.name()), || {
-            artifacts::release(architecture, package, program)
+fn build_binaries(architecture: Architecture, has_macos: bool) -> Result<Programs> {
+    let build = |package: &str, binary: &str| {
+        step(&format!("build {binary} for {}", architecture.name()), || {
+            artifacts::release(architecture, package, binary)
         })
     };
     Ok(Programs {
@@ -60,26 +60,27 @@ fn build_programs(architecture: Architecture, has_macos: bool) -> Result<Program
     })
 }
 
-/// Installs what programs for an architecture are built with. Only one of the two can be left out.
+/// Installs an architecture's toolchain. Only arm64 is optional.
 fn prepare(architecture: Architecture) -> Result<()> {
     let prepared = artifacts::prepare(architecture);
     match architecture {
         Architecture::Amd64 => prepared,
-        Architecture::Arm64 => prepared
-            .context("programs for arm64 cannot be built (ARM64=0 makes a release without them)"),
+        Architecture::Arm64 => {
+            prepared.context("failed to prepare the arm64 build (ARM64=0 skips it)")
+        }
     }
 }
 
 fn build_for_macos(architecture: Architecture) -> Result<PathBuf> {
     step(&format!("build barnabas for macOS on {}", architecture.name()), || {
-        let program = artifacts::macos_command_line(architecture).context(NO_MACOS)?;
-        let content = fs::read(&program).context(program.display())?;
-        mach_o::check(&content, architecture).context(program.display())?;
-        Ok(program)
+        let binary = artifacts::macos_command_line(architecture).context(NO_MACOS)?;
+        let content = fs::read(&binary).context(binary.display())?;
+        mach_o::check(&content, architecture).context(binary.display())?;
+        Ok(binary)
     })
 }
 
-/// Whether images can be below it. Names of images have no capitals.
+/// Whether `text` is a valid lowercase `HOST/PATH` image prefix.
 fn is_registry(text: &str) -> bool {
     let is_part = |part: &str| {
         let is_known = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
@@ -98,15 +99,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_release_is_for_arm_and_macos_too_unless_somebody_says_no() -> Result<()> {
+    fn release_includes_arm64_and_macos_by_default() -> Result<()> {
         for (variable, option) in [("ARM64", "--arm64"), ("MACOS", "--macos")] {
             for (value, is_wanted) in [(None, true), (Some(1), true), (Some(0), false)] {
-                let said = value.map(|value| format!("{variable}={value}"));
+                let assignment = value.map(|value| format!("{variable}={value}"));
                 let mut make = Command::new("make");
-                // Another make may have started the tests, and hands down its flags and variables.
+                // A parent make would pass down its flags and variables.
                 make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove(variable);
-                let printed = process::output(make.args(["--dry-run", "release"]).args(&said))?;
-                assert_eq!(printed.contains(option), is_wanted, "{said:?}: {printed}");
+                let printed =
+                    process::output(make.args(["--dry-run", "release"]).args(&assignment))?;
+                assert_eq!(printed.contains(option), is_wanted, "{assignment:?}: {printed}");
             }
         }
         Ok(())

@@ -16,106 +16,107 @@ use barnabas_testkit::usage::{self, Stopwatch};
 use barnabas_testkit::user_secret::UserFiles;
 use barnabas_testkit::{cache, ensure, fail, process, repository};
 
-/// Where the samples live.
+/// The samples' namespace.
 const NAMESPACE: &str = "kafka";
 /// The KafkaUser of the samples.
 const USER: &str = "orders-app";
-/// What follows it changes the samples.
-const CHANGES: &str = "Try next:";
-/// Seconds that the commands before it may take.
-const TRIED_MAX: &str = "120";
-/// How long the samples may take to be there.
-const READY_MAX: Duration = Duration::from_secs(120);
-/// How long the user may wait for them: a cluster that earlier samples left without security is
-/// restarted several times.
-const SECURED_MAX: Duration = Duration::from_secs(420);
+/// The heading of the suggested commands that modify the samples.
+const CHANGES_HEADING: &str = "Try next:";
+/// Timeout in seconds for the suggested commands above that heading.
+const COMMANDS_TIMEOUT_S: &str = "120";
+const READY_TIMEOUT: Duration = Duration::from_secs(120);
+/// The KafkaUser needs longer: enabling security on a cluster from earlier samples takes several
+/// restarts.
+const USER_READY_TIMEOUT: Duration = Duration::from_secs(420);
 
-/// Which Kubernetes.
+/// The Kubernetes cluster to deploy to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Target {
     /// A test cluster on this host.
     #[value(alias = "bed")]
     Local,
-    /// The one of `KUBECONFIG`; images are loaded into kind and minikube.
+    /// The current `KUBECONFIG` context. Images are loaded automatically for kind and minikube.
     Current,
 }
 
-/// Brings up a Kubernetes with broker, operator and a topic, and sends a file through it.
+/// Deploys the operator and the samples, and sends a file through the topic.
 ///
 /// # Errors
-/// When any of it does not come up.
+///
+/// Fails if a deployment step or the round trip fails.
 pub(crate) fn up(target: Target) -> Result<()> {
     let started = std::env::var("MAKE_STARTED_S").ok();
     let before = elapsed_since(started.as_deref(), SystemTime::now());
     let stopwatch = Stopwatch::start();
-    let proposed = start(target, &bed_name())?;
+    let suggested = start(target, &cluster_name())?;
     let total = usage::shown(before + stopwatch.spent().wall);
-    println!("\nBarnabas is up after {total}.\n\n{proposed}");
+    println!("\nBarnabas is up after {total}.\n\n{suggested}");
     Ok(())
 }
 
-/// Time since `make` started, given in Unix seconds; zero if this program runs without `make`.
+/// Time since `make` started, given in Unix seconds; zero if this binary runs without `make`.
 fn elapsed_since(started_s: Option<&str>, now: SystemTime) -> Duration {
     let started = started_s.and_then(|text| text.parse().ok()).map(Duration::from_secs);
     let now = now.duration_since(UNIX_EPOCH).unwrap_or_default();
     started.map_or(Duration::ZERO, |started| now.saturating_sub(started))
 }
 
-/// What `up` does, on a bed of this name if it is to be one. Returns what people can do next.
+/// Implements `up`, with `name` for a local test cluster. Returns the suggested next steps.
 fn start(target: Target, name: &str) -> Result<String> {
-    // Before minutes of building.
+    // Fail before the long build.
     process::require(&[("cargo", "Rust")])?;
     binaries::check()?;
     if target == Target::Local {
         test_cluster::ensure_root()?;
     }
     let binaries = Binaries::build()?;
-    let (bed, kubernetes) = match target {
+    let (local, kubernetes) = match target {
         Target::Local => {
-            // For what is proposed in the end.
+            // The suggested commands use kcat.
             packages::ensure(&[("kcat", "kcat")])?;
-            let bed = Bed::up(name)?;
-            let kubernetes = Kubernetes::of(&bed);
-            (Some(bed), kubernetes)
+            let local = Bed::up(name)?;
+            let kubernetes = Kubernetes::of(&local);
+            (Some(local), kubernetes)
         }
         Target::Current => (None, Kubernetes::current()?),
     };
-    step("load the images", || match &bed {
-        Some(bed) => load_into_bed(bed, &binaries),
+    step("load the images", || match &local {
+        Some(local) => load_into_bed(local, &binaries),
         None => load_into_current(&kubernetes, &binaries),
     })?;
     step("install the operator", || install(&kubernetes, &[]))?;
     step("apply the sample cluster, topic and user", || {
         kubernetes.restricted_namespace(NAMESPACE)?;
         kubernetes.apply_path(NAMESPACE, &repository().join("manifests/samples"))?;
-        kubernetes.wait(NAMESPACE, "kafkacluster/events", "Ready", READY_MAX)?;
-        kubernetes.wait(NAMESPACE, "kafkatopic/orders", "Ready", READY_MAX)?;
-        kubernetes.wait(NAMESPACE, &format!("kafkauser/{USER}"), "Ready", SECURED_MAX)
+        kubernetes.wait(NAMESPACE, "kafkacluster/events", "Ready", READY_TIMEOUT)?;
+        kubernetes.wait(NAMESPACE, "kafkatopic/orders", "Ready", READY_TIMEOUT)?;
+        kubernetes.wait(NAMESPACE, &format!("kafkauser/{USER}"), "Ready", USER_READY_TIMEOUT)
     })?;
     let temporary = tempfile::tempdir()?;
-    let folder = match &bed {
-        Some(bed) => bed.folder(USER)?,
+    let dir = match &local {
+        Some(local) => local.folder(USER)?,
         None => temporary.path().to_owned(),
     };
     let secret = kubernetes.get(NAMESPACE, &format!("secret/{USER}"))?;
-    let user = UserFiles::write(&secret.context("the user has no Secret")?, &folder)?;
+    let user = UserFiles::write(&secret.context("the user has no Secret")?, &dir)?;
     let sent = step("send a text file with the user's Secret and read it back", || {
         round_trip(&kubernetes, &user, "orders")
     })?;
     println!("    {sent} bytes came back identical");
-    proposals(bed.as_ref(), &user)
+    next_steps(local.as_ref(), &user)
 }
 
-/// Ends what `up` has started.
+/// Removes the resources that `up` created.
 ///
 /// # Errors
-/// When the cluster cannot be reached.
+///
+/// Fails if the cluster cannot be reached.
 pub(crate) fn down(target: Target) -> Result<()> {
     match target {
-        Target::Local => end(&bed_name())?,
+        Target::Local => end(&cluster_name())?,
         Target::Current => {
             let kubernetes = Kubernetes::current()?;
-            end_samples(&kubernetes)?;
+            delete_samples(&kubernetes)?;
             uninstall(&kubernetes)?;
             println!("operator, samples and their volumes are removed from the current cluster");
         }
@@ -123,53 +124,63 @@ pub(crate) fn down(target: Target) -> Result<()> {
     Ok(())
 }
 
-/// Ends the bed of this name.
+/// Removes the named test cluster.
 fn end(name: &str) -> Result<()> {
     match Bed::find(name)? {
-        Some(bed) => {
-            bed.down();
-            println!("the test bed is down; what was built stays in {}", cache::root().display());
+        Some(local) => {
+            local.down();
+            println!(
+                "the test cluster is down; build output remains in {}",
+                cache::root().display()
+            );
         }
-        None => println!("nothing is up"),
+        None => println!("no test cluster is running"),
     }
     Ok(())
 }
 
-/// Does what `up` and `down` do on a bed of this name. In between it types the proposed commands
-/// that change nothing but records.
+/// Tests `up` and `down` on the named test cluster. In between, runs the suggested commands that do
+/// not modify the samples.
 ///
 /// # Errors
-/// When any of it fails.
-pub(crate) fn rehearse(name: &str) -> Result<()> {
-    let outcome = start(Target::Local, name).and_then(|proposed| try_out(&proposed));
+///
+/// Fails if any step fails.
+pub(crate) fn smoke_test(name: &str) -> Result<()> {
+    let outcome = start(Target::Local, name).and_then(|suggested| run_suggested(&suggested));
     let ended = end(name);
     outcome?;
     ended
 }
 
-fn try_out(proposed: &str) -> Result<()> {
-    let (harmless, _) = proposed.split_once(CHANGES).context("no changes are proposed")?;
+fn run_suggested(suggested: &str) -> Result<()> {
+    let (harmless, _) = suggested
+        .split_once(CHANGES_HEADING)
+        .context("no heading for changes in the suggested commands")?;
     let commands = harmless.lines().filter_map(|line| line.strip_prefix("  "));
     let script = commands.collect::<Vec<_>>().join("\n");
-    let printed = process::output(Command::new("timeout").args([TRIED_MAX, "sh", "-ec", &script]))?;
-    ensure!(printed.lines().any(|line| line == "hello"), "the commands print\n{printed}");
+    let printed =
+        process::output(Command::new("timeout").args([COMMANDS_TIMEOUT_S, "sh", "-ec", &script]))?;
+    ensure!(
+        printed.lines().any(|line| line == "hello"),
+        "unexpected output of the suggested commands:\n{printed}"
+    );
     Ok(())
 }
 
-/// The pods go before their namespace does: Kubernetes looks only half a pod's grace period later
-/// whether a namespace is empty.
-fn end_samples(kubernetes: &Kubernetes) -> Result<()> {
-    let of_samples = ["--all", "--timeout=60s", "-n", NAMESPACE];
-    for quickly in [&["delete", "kafkaclusters"][..], &["wait", "pods", "--for=delete"]] {
+/// Deletes the pods before the namespace. Otherwise Kubernetes waits half a pod grace period before
+/// rechecking whether the namespace is empty.
+fn delete_samples(kubernetes: &Kubernetes) -> Result<()> {
+    let scope = ["--all", "--timeout=60s", "-n", NAMESPACE];
+    for command in [&["delete", "kafkaclusters"][..], &["wait", "pods", "--for=delete"]] {
         // Errors are ignored: the deletion of the namespace reports those that matter.
-        let _ended = kubernetes.kubectl(&[quickly, &of_samples].concat());
+        let _ignored = kubernetes.kubectl(&[command, &scope].concat());
     }
-    let whole = ["delete", "namespace", NAMESPACE, "--ignore-not-found"];
-    kubernetes.kubectl(&whole).map(|_| ())
+    let delete_namespace = ["delete", "namespace", NAMESPACE, "--ignore-not-found"];
+    kubernetes.kubectl(&delete_namespace).map(|_| ())
 }
 
-/// Sends a file as a client that has nothing but the Secret of a user. kubectl carries its
-/// connections: this host may be outside of the network of pods.
+/// Sends a file using only the user's Secret. Connects through a port-forward, since this host may
+/// be outside the pod network.
 fn round_trip(kubernetes: &Kubernetes, user: &UserFiles, topic: &str) -> Result<usize> {
     let servers = user.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
@@ -181,10 +192,11 @@ fn round_trip(kubernetes: &Kubernetes, user: &UserFiles, topic: &str) -> Result<
     file_round_trip(&mut Connection::open_to(forward.address(), host, &access)?, topic)
 }
 
-/// More than 10 MB of text, one record a line, through partition 0 of a topic and back.
+/// Round-trips over 10 MB of text through partition 0, one record per line.
 ///
 /// # Errors
-/// When the broker refuses it, or something else comes back.
+///
+/// Fails if a request fails or the consumed data differs.
 fn file_round_trip(connection: &mut Connection, topic: &str) -> Result<usize> {
     let text = sample_text();
     let start = connection.end_offset(topic, 0)?;
@@ -194,14 +206,17 @@ fn file_round_trip(connection: &mut Connection, topic: &str) -> Result<usize> {
         connection.produce(topic, 0, batch)?;
     }
     let end = connection.end_offset(topic, 0)?;
-    ensure!(end - start == i64::try_from(lines.len())?, "{start} to {end} is not every line");
+    ensure!(
+        end - start == i64::try_from(lines.len())?,
+        "offsets {start} to {end} do not match the line count"
+    );
     let read = kafka::read_values(connection, topic, 0, start, end)?;
-    ensure!(read == lines, "what is read back differs from what was sent");
+    ensure!(read == lines, "the consumed records differ from the produced records");
     Ok(text.len())
 }
 
-/// The name of the bed of `make up`.
-fn bed_name() -> String {
+/// The name of this checkout's `make up` cluster.
+fn cluster_name() -> String {
     format!("up-{}", cache::hash(&[repository().display().to_string().as_bytes()]))
 }
 
@@ -213,9 +228,9 @@ fn load_into_current(kubernetes: &Kubernetes, binaries: &Binaries) -> Result<()>
     if !is_local && nodes_have_images(kubernetes)? {
         return Ok(());
     }
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     for image in images(binaries) {
-        let archive = folder.path().join("image.tar");
+        let archive = dir.path().join("image.tar");
         image.write(&archive)?;
         let mut load = if let Some(name) = context.strip_prefix("kind-") {
             let mut kind = Command::new("kind");
@@ -237,7 +252,7 @@ fn load_into_current(kubernetes: &Kubernetes, binaries: &Binaries) -> Result<()>
     Ok(())
 }
 
-/// Whether every node says that it has both images.
+/// Whether every node reports both images.
 fn nodes_have_images(kubernetes: &Kubernetes) -> Result<bool> {
     let path = "jsonpath={range .items[*]}{.status.images[*].names}{\"\\n\"}{end}";
     let listed = kubernetes.kubectl(&["get", "nodes", "-o", path])?;
@@ -256,10 +271,10 @@ fn sample_text() -> String {
     text
 }
 
-/// What people can do next. Commands are indented.
-fn proposals(bed: Option<&Bed>, user: &UserFiles) -> Result<String> {
-    let first = match bed {
-        Some(bed) => proposals_for_bed(bed, user)?,
+/// The suggested next steps. Commands are indented.
+fn next_steps(local: Option<&Bed>, user: &UserFiles) -> Result<String> {
+    let first = match local {
+        Some(local) => local_next_steps(local, user)?,
         None => format!(
             "\
 Look around:
@@ -275,11 +290,11 @@ Produce and consume as the KafkaUser {USER}, in a pod with its Secret and Kafka'
     --consumer.config /user/client.properties --topic orders --from-beginning"
         ),
     };
-    let target = if bed.is_some() { "" } else { " TARGET=current" };
+    let target = if local.is_some() { "" } else { " TARGET=current" };
     Ok(format!(
         "{first}
 
-{CHANGES}
+{CHANGES_HEADING}
   kubectl -n {NAMESPACE} patch kafkatopic orders --type merge -p '{{\"spec\":{{\"partitions\":6}}}}'
   kubectl -n {NAMESPACE} delete pod events-brokers-1
   kubectl -n {NAMESPACE} patch kafkacluster events --type merge \\
@@ -290,21 +305,21 @@ Stop: make down{target}"
     ))
 }
 
-fn proposals_for_bed(bed: &Bed, user: &UserFiles) -> Result<String> {
+fn local_next_steps(local: &Bed, user: &UserFiles) -> Result<String> {
     Ok(format!(
         "\
 Look around:
   export KUBECONFIG={kubeconfig} PATH={programs}:$PATH
   kubectl get kafkaclusters,kafkatopics,kafkausers,pods -n {NAMESPACE}
 
-Produce and consume as the KafkaUser {USER}, with Debian's kcat inside of the bed's network:
+Produce and consume as the KafkaUser {USER}, with Debian's kcat in the cluster's network:
   kcat='ip netns exec {namespace} kcat -F {configuration}'
   $kcat -L
   echo hello | $kcat -P -t orders
   $kcat -C -t orders -o -5 -e",
-        kubeconfig = bed.kubeconfig().display(),
-        programs = bed.programs().display(),
-        namespace = bed.slot().namespace(),
+        kubeconfig = local.kubeconfig().display(),
+        programs = local.programs().display(),
+        namespace = local.slot().namespace(),
         configuration = user.kcat()?.display(),
     ))
 }
@@ -314,7 +329,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_build_before_this_program_counts() {
+    fn elapsed_time_includes_initial_build() {
         let now = UNIX_EPOCH + Duration::from_secs(1_000);
         assert_eq!(elapsed_since(Some("768"), now), Duration::from_secs(232));
         for unknown in [None, Some(""), Some("2000")] {

@@ -1,4 +1,4 @@
-//! The alerts of the chart: each says what to do. `make qualify` also has them fire.
+//! Checks that each chart alert has a runbook. `make qualify` also tests that the alerts fire.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! The budgets and the architecture of the repository (ARCHITECTURE.md, "Budgets"), checked on the
 //! files that git tracks: sizes, dependency direction, the strict lints of the pure crates.
 
-#![expect(clippy::unwrap_used, clippy::expect_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, clippy::expect_used, reason = "test code")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -21,8 +21,8 @@ const FILE_LINES_MEDIAN_MAX: usize = 180;
 const FUNCTION_LINES_MAX: usize = 70;
 const COLUMNS_MAX: usize = 100;
 
-/// Each crate with the workspace crates that it depends on, directly: the drawing in
-/// `ARCHITECTURE.md`, and what only tests build (`bugs`, `fuzz`, `sim`).
+/// Each crate's direct workspace dependencies: the diagram in `ARCHITECTURE.md`, plus the test-only
+/// crates (`bugs`, `fuzz`, `sim`).
 const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-bugs", &[]),
     ("barnabas-http", &[]),
@@ -211,7 +211,7 @@ fn source_files_are_short() {
 }
 
 #[test]
-fn lines_fit_the_page() {
+fn lines_fit_column_limit() {
     let mut over = Vec::new();
     for file in rust_files() {
         for (number, line) in read(&file).lines().enumerate() {
@@ -224,7 +224,7 @@ fn lines_fit_the_page() {
     assert!(over.is_empty(), "lines over {COLUMNS_MAX} columns:\n{}", over.join("\n"));
 }
 
-/// A single long word (an address, a string of hexadecimal digits) cannot be folded.
+/// A single long word, such as a URL or hex string, cannot be wrapped.
 fn unbreakable(line: &str) -> bool {
     line.split_whitespace().any(|word| word.chars().count() > COLUMNS_MAX / 2)
 }
@@ -269,8 +269,8 @@ impl<'ast> Visit<'ast> for LongFunctions<'_> {
 }
 
 #[test]
-fn crates_depend_on_each_other_as_drawn() {
-    let drawn: BTreeMap<String, BTreeSet<&str>> = DEPENDS_ON
+fn crate_dependencies_match_architecture() {
+    let expected: BTreeMap<String, BTreeSet<&str>> = DEPENDS_ON
         .iter()
         .map(|(name, below)| ((*name).to_owned(), below.iter().copied().collect()))
         .collect();
@@ -285,7 +285,7 @@ fn crates_depend_on_each_other_as_drawn() {
             (package["name"].as_str().unwrap().to_owned(), below)
         })
         .collect();
-    assert_eq!(present, drawn, "a change of the architecture: draw it in ARCHITECTURE.md, too");
+    assert_eq!(present, expected, "crate dependencies changed: also update ARCHITECTURE.md");
 }
 
 #[test]
@@ -312,7 +312,7 @@ fn pure_crates_have_the_strict_lints() {
 }
 
 #[test]
-fn the_shell_has_the_lints_of_the_simulator() {
+fn io_and_node_layers_have_determinism_lints() {
     let reference = read(Path::new("broker/crates/node/clippy.toml"));
     for method in ["tokio::spawn", "spawn_blocking", "thread::spawn", "rand::random"] {
         assert!(reference.contains(method), "the lints of the shell do not ban {method}");
@@ -381,12 +381,12 @@ fn clippy_config(package: &Value) -> String {
 }
 
 #[test]
-fn every_crate_takes_the_workspace_lints() {
+fn every_crate_inherits_workspace_lints() {
     for package in workspace_packages() {
         let manifest = fs::read_to_string(package["manifest_path"].as_str().unwrap()).unwrap();
         assert!(
             manifest.contains("[lints]\nworkspace = true"),
-            "{} does not take the lints of the workspace",
+            "{} does not inherit the workspace lints",
             package["name"]
         );
     }
@@ -406,7 +406,7 @@ fn nothing_is_left_unfinished() {
     assert!(found.is_empty(), "unfinished work:\n{}", found.join("\n"));
 }
 
-/// `make test` does not run the tests that rustdoc finds in comments.
+/// `make test` does not run doctests.
 #[test]
 fn examples_in_comments_are_text() {
     let mut found = Vec::new();
@@ -426,14 +426,14 @@ fn examples_in_comments_are_text() {
     assert!(found.is_empty(), "mark them as ```text, or write a test:\n{}", found.join("\n"));
 }
 
-/// Cargo looks for any others where the crate was compiled: perhaps in another checkout, since all
-/// share its output.
+/// Cargo tracks external includes by their compile-time path, which may be in another checkout
+/// because the target directory is shared.
 #[test]
 fn crates_include_only_files_of_their_own() {
     let mut found = Vec::new();
     for file in rust_files() {
         let path = root().join(&file);
-        let package = path.ancestors().find(|folder| folder.join("Cargo.toml").exists()).unwrap();
+        let package = path.ancestors().find(|dir| dir.join("Cargo.toml").exists()).unwrap();
         let package = package.canonicalize().unwrap();
         for text in read(&file).split("include_").skip(1) {
             let Some(name) = text.split('"').nth(1) else { continue };
@@ -466,7 +466,7 @@ fn read(file: &Path) -> String {
 }
 
 #[test]
-fn links_of_the_documentation_lead_somewhere() {
+fn documentation_links_resolve() {
     let output = Command::new("git")
         .args(["ls-files", "--cached", "--others", "--exclude-standard", "*.md"])
         .current_dir(root())
@@ -475,11 +475,11 @@ fn links_of_the_documentation_lead_somewhere() {
     let listed = String::from_utf8(output.stdout).unwrap();
     let mut broken = Vec::new();
     for file in listed.lines() {
-        let folder = Path::new(file).parent().unwrap();
+        let dir = Path::new(file).parent().unwrap();
         for target in read(Path::new(file)).split("](").skip(1) {
             let target = target.split([')', '#']).next().unwrap();
             let local = !target.is_empty() && !target.contains("://");
-            if local && !root().join(folder).join(target).exists() {
+            if local && !root().join(dir).join(target).exists() {
                 broken.push(format!("{file}: {target}"));
             }
         }

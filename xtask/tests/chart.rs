@@ -1,7 +1,7 @@
-//! The chart: helm refuses values that its schema does not know, so it has to know all. And where
-//! the operator runs by default, and what people may do then.
+//! Checks the chart's values schema, dashboards, default scheduling and RBAC. The schema must be
+//! complete, because Helm rejects unknown values.
 
-#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, reason = "test code")]
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 #[test]
-fn the_schema_has_the_values_of_the_chart_and_no_others() {
+fn schema_matches_chart_values() {
     let chart = barnabas_testkit::repository().join("charts/barnabas-operator");
     let read = |name| std::fs::read(chart.join(name)).unwrap();
     let values: Value = serde_yaml::from_slice(&read("values.yaml")).unwrap();
     let schema: Value = serde_json::from_slice(&read("values.schema.json")).unwrap();
     let mut known = BTreeMap::new();
     types(&schema, "", &mut known);
-    // The usual condition of a chart that has this one in it, which hands it down.
+    // A parent chart passes down its conventional `enabled` condition.
     assert!(known.remove(".enabled").is_some());
     let mut present = BTreeMap::new();
     defaults(&values, &schema, "", &mut present);
@@ -25,9 +25,9 @@ fn the_schema_has_the_values_of_the_chart_and_no_others() {
 
 /// Grafana adds the columns `Time` and `Value` to the labels of a query.
 #[test]
-fn tables_of_dashboards_say_what_their_numbers_are() {
-    let folder = barnabas_testkit::repository().join("charts/barnabas-operator/dashboards");
-    for file in std::fs::read_dir(folder).unwrap() {
+fn dashboard_tables_label_value_columns() {
+    let dir = barnabas_testkit::repository().join("charts/barnabas-operator/dashboards");
+    for file in std::fs::read_dir(dir).unwrap() {
         let text = std::fs::read(file.unwrap().path()).unwrap();
         let dashboard: Value = serde_json::from_slice(&text).unwrap();
         let panels = dashboard["panels"].as_array().unwrap();
@@ -40,7 +40,7 @@ fn tables_of_dashboards_say_what_their_numbers_are() {
     }
 }
 
-/// What the chart installs with its defaults.
+/// The objects that the chart installs by default.
 fn objects() -> Vec<Value> {
     let file = barnabas_testkit::repository().join("manifests/operator.yaml");
     let text = std::fs::read_to_string(file).unwrap();
@@ -55,7 +55,7 @@ fn operator() -> Value {
     deployment["spec"]["template"]["spec"].clone()
 }
 
-/// checkov does not see to it: brokers may be without.
+/// The checkov rule is disabled because brokers may have no limit.
 #[test]
 fn the_memory_of_the_operator_is_limited() {
     let operator = operator();
@@ -66,7 +66,7 @@ fn the_memory_of_the_operator_is_limited() {
 
 /// The scheduler does not look at the platform of an image.
 #[test]
-fn the_operator_prefers_nodes_that_its_image_is_for() {
+fn operator_prefers_nodes_of_its_architecture() {
     let operator = operator();
     let affinity = &operator["affinity"]["nodeAffinity"];
     let preferred = &affinity["preferredDuringSchedulingIgnoredDuringExecution"];
@@ -74,7 +74,7 @@ fn the_operator_prefers_nodes_that_its_image_is_for() {
     assert_eq!(preferred[0]["preference"]["matchExpressions"], json!([expected]));
 }
 
-/// A KafkaTenant decides over other teams, and the Secret of a KafkaUser has its password.
+/// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
 fn kubernetes_roles_let_teams_manage_topics_and_users_and_nothing_else() {
     let all = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
@@ -82,7 +82,7 @@ fn kubernetes_roles_let_teams_manage_topics_and_users_and_nothing_else() {
     for verb in ["create", "update", "patch", "delete"] {
         assert!(added("view", verb).is_empty(), "{verb}");
         assert_eq!(added("edit", verb), ["kafkatopics", "kafkausers"], "{verb}");
-        // By itself, for Kubernetes gives it what `edit` has.
+        // `admin` needs no rules of its own, since it aggregates `edit`.
         assert!(added("admin", verb).is_empty(), "{verb}");
     }
 }
@@ -102,12 +102,12 @@ fn types(schema: &Value, path: &str, found: &mut BTreeMap<String, String>) {
     for (name, value) in schema["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}.{name}");
         types(value, &path, found);
-        // An enumeration is one of texts.
+        // Enums have no `type` and are strings.
         found.insert(path, value["type"].as_str().unwrap_or("string").to_owned());
     }
 }
 
-/// The type of each default, down to where the schema leaves the names to the user.
+/// Collects the type of each default value, without descending into free-form maps.
 fn defaults(values: &Value, schema: &Value, path: &str, found: &mut BTreeMap<String, String>) {
     if !schema["properties"].is_object() {
         return;

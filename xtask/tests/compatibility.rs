@@ -1,6 +1,6 @@
-//! The page of what runs against Barnabas says what the tests do, with the versions that they use.
+//! Checks that docs/compatibility.md matches the tests and the versions that they use.
 
-#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, reason = "test code")]
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ const LIBRDKAFKA: &str = "e2e/clients/librdkafka/Cargo.lock";
 const GO: &str = "e2e/clients/go/go.mod";
 const PYTHON: &str = "e2e/clients/python/requirements.txt";
 
-/// How rows of the page begin, the files that have their versions, and what is before these there.
+/// Entries are `(row prefix, (file with the version, text before the version))`.
 const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Java client of Apache Kafka", POM),
     ("librdkafka", (LIBRDKAFKA, "name = \"rdkafka-sys\"\nversion = \"")),
@@ -60,13 +60,13 @@ fn rows() -> Vec<Row> {
     rows.collect()
 }
 
-/// The version that a file has behind some text.
+/// Extracts the version that follows `before` in a file.
 fn version(file: &str, before: &str) -> String {
     let text = read(file);
     let (_, rest) = text.split_once(before).unwrap_or_else(|| panic!("{file} has no {before}"));
     let is_other = |letter: char| !letter.is_ascii_digit() && !".+".contains(letter);
     let version = rest.split(is_other).next().unwrap();
-    // `4.10.0+2.12.1` is a crate with the library that it carries.
+    // In `4.10.0+2.12.1`, the suffix is the bundled library's version.
     version.rsplit('+').next().unwrap().to_owned()
 }
 
@@ -100,7 +100,7 @@ fn every_check_has_a_row() {
 }
 
 #[test]
-fn every_row_has_a_state_that_its_checks_bear_out() {
+fn row_states_match_their_checks() {
     for Row { name, state, checks, .. } in rows() {
         let is_tested = state == "tested" || state.starts_with("tested, ");
         let is_known = state == "untried" || state.starts_with("known to fail: ");
@@ -110,7 +110,7 @@ fn every_row_has_a_state_that_its_checks_bear_out() {
 }
 
 #[test]
-fn tests_that_are_left_out_are_counted() {
+fn skipped_test_counts_match() {
     let rows = rows();
     for suite in ["librdkafka", "rdkafka"] {
         let list = format!("e2e/clients/{suite}/left-out.txt");

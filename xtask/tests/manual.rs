@@ -1,7 +1,7 @@
-//! Every command of the README and of `docs/` is typed by a test, or left out for a reason. Here
-//! nothing is typed: the pages are compared with the table of who does it.
+//! Checks that every command block in the README and `docs/` is assigned to a test or skipped with
+//! a reason. No commands run here.
 
-#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, reason = "test code")]
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,37 +9,37 @@ use std::path::{Path, PathBuf};
 
 use barnabas_e2e::docs::{Fate, blocks, fates, pages, rows};
 
-/// What blocks can be. One without a word is what a program prints.
+/// Allowed code fence languages. Untagged blocks contain output.
 const LANGUAGES: [&str; 4] = ["", "properties", "sh", "yaml"];
 
 /// The README and all pages of `docs/`, by their names.
 fn texts() -> Vec<(String, String)> {
     let root = barnabas_testkit::repository();
     let mut found = vec![root.join("README.md")];
-    for folder in ["docs", "docs/internals"] {
-        found.extend(files(&root.join(folder), "md"));
+    for dir in ["docs", "docs/internals"] {
+        found.extend(files(&root.join(dir), "md"));
     }
     let name = |path: &Path| path.strip_prefix(root).unwrap().display().to_string();
     found.iter().map(|path| (name(path), fs::read_to_string(path).unwrap())).collect()
 }
 
-fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     entries.filter(|path| path.extension().is_some_and(|it| it == extension)).collect()
 }
 
-/// The sources below a folder, each without its line breaks and indentation.
-fn sources(folder: &Path) -> Vec<String> {
+/// The sources below a directory, each without its line breaks and indentation.
+fn sources(dir: &Path) -> Vec<String> {
     let read = |path: PathBuf| fs::read_to_string(path).unwrap();
     let joined = |text: String| text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let mut found: Vec<String> = files(folder, "rs").into_iter().map(read).map(joined).collect();
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let mut found: Vec<String> = files(dir, "rs").into_iter().map(read).map(joined).collect();
+    let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     found.extend(entries.filter(|path| path.is_dir()).flat_map(|path| sources(&path)));
     found
 }
 
 #[test]
-fn every_block_of_commands_has_a_reader_or_a_reason() {
+fn every_command_block_is_tested_or_skipped() {
     let texts = texts();
     let wrong: Vec<String> = texts
         .iter()
@@ -49,11 +49,11 @@ fn every_block_of_commands_has_a_reader_or_a_reason() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let gone: Vec<&str> =
         pages().filter(|page| !texts.iter().any(|(name, _)| name == page)).collect();
-    assert!(gone.is_empty(), "the table has pages that are gone: {gone:?}");
+    assert!(gone.is_empty(), "the table lists missing pages: {gone:?}");
 }
 
 #[test]
-fn every_reader_opens_its_pages() {
+fn every_test_opens_its_assigned_pages() {
     let sources = sources(&barnabas_testkit::repository().join("e2e/src"));
     for page in pages() {
         let readers: BTreeSet<String> = rows(page)
@@ -64,14 +64,14 @@ fn every_reader_opens_its_pages() {
             })
             .collect();
         for opens in readers {
-            assert!(sources.iter().any(|text| text.contains(&opens)), "nobody has {opens}");
+            assert!(sources.iter().any(|text| text.contains(&opens)), "no test calls {opens}");
         }
     }
 }
 
-/// Commands in a block with another word would be overlooked.
+/// Commands in a block with another language would go untested.
 #[test]
-fn blocks_say_what_they_are() {
+fn code_blocks_use_known_languages() {
     for (name, text) in texts() {
         for block in blocks(&text) {
             let language = block.language.as_str();
@@ -80,10 +80,9 @@ fn blocks_say_what_they_are() {
     }
 }
 
-/// Nobody types what stands in a line of text. So it has names of commands and small examples, and
-/// what people copy as a whole is in a block.
+/// Inline code is not tested, so pipelines belong in code blocks.
 #[test]
-fn commands_that_work_together_stand_in_blocks() {
+fn pipelines_are_in_code_blocks() {
     for (name, text) in texts() {
         let wrong: Vec<String> =
             quoted(&text).into_iter().filter(|code| code.contains(" | ")).collect();
@@ -91,7 +90,7 @@ fn commands_that_work_together_stand_in_blocks() {
     }
 }
 
-/// What stands between backticks outside of blocks, each without its line breaks.
+/// The inline code spans, with line breaks removed.
 fn quoted(text: &str) -> Vec<String> {
     let mut is_block = false;
     let lines = text.lines().map(str::trim).filter(|line| {
@@ -113,9 +112,9 @@ fn quoted_commands_are_found_across_lines() {
     assert_eq!(quoted(text), ["b | c", "g"]);
 }
 
-/// The scenarios put the tools of this version into the place of the image.
+/// The scenarios substitute this version's tools for the image.
 #[test]
-fn the_pod_with_kafkas_tools_has_the_version_that_is_tested() {
+fn client_pod_uses_tested_kafka_version() {
     let read = |name: &str| fs::read_to_string(barnabas_testkit::repository().join(name)).unwrap();
     let versions = read("e2e/clients/java/pom.xml");
     let (_, version) = versions.split_once("<kafka.version>").unwrap();

@@ -1,11 +1,10 @@
-//! The modules of each crate depend on each other one way, as the crates do (`budgets.rs`).
+//! Checks that each crate's modules have no dependency cycles. `budgets.rs` covers crates.
 //!
-//! Compared are modules with the same parent, each with everything below it. A module depends on
-//! another one when it names something of it: by `use`, by a path in the code, or inside a macro.
-//! What a parent only passes on (`pub use`) belongs to the module it comes from. What the root of a
-//! crate defines itself belongs to the root, which counts as one more module. Tests are left out.
+//! Sibling modules are compared, each including its descendants. A dependency is a `use`, a path in
+//! code, or a path in a macro. Re-exports belong to their source module. Items defined in the crate
+//! root form one additional module. Tests are excluded.
 
-#![expect(clippy::unwrap_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, reason = "test code")]
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write;
@@ -18,11 +17,11 @@ use syn::{Attribute, UseTree, Visibility};
 
 mod support;
 
-/// The module of what a crate's root defines itself.
+/// The pseudo-module for items defined in the crate root.
 const ROOT: &str = "(root)";
 
 #[test]
-fn modules_depend_on_each_other_one_way() {
+fn modules_have_no_cycles() {
     let mut report = String::new();
     for (name, root) in crate_roots() {
         for (_, cycle) in Crate::read(&root).cycles() {
@@ -33,7 +32,7 @@ fn modules_depend_on_each_other_one_way() {
 }
 
 #[test]
-fn a_cycle_is_found_however_it_is_written() {
+fn detects_cycles_in_all_reference_forms() {
     let (none, both) = ("", "a -> b -> a, because of a.rs:1, b.rs:1");
     assert_eq!(cycles("use crate::{b::B, c};", "use crate::Deep; use std::a::A;"), none);
     assert_eq!(cycles("use crate::{b::B, c};", "fn b() { crate::a::a() }"), both);
@@ -54,7 +53,7 @@ fn a_cycle_is_found_however_it_is_written() {
     );
 }
 
-/// The cycles of a crate with the modules `a` and `b`, beside others without a cycle.
+/// The cycles of a fixture crate with the given sources for modules `a` and `b`.
 fn cycles(a: &str, b: &str) -> String {
     let dir = tempfile::tempdir().unwrap();
     let write = |file: &str, text: &str| fs::write(dir.path().join(file), text).unwrap();
@@ -70,7 +69,7 @@ fn cycles(a: &str, b: &str) -> String {
     all.cycles().into_iter().map(|(_, cycle)| cycle).collect::<Vec<_>>().join("\n")
 }
 
-/// Every library and program of the workspace, with the file that it begins with.
+/// Every library and binary of the workspace, with its root file.
 fn crate_roots() -> Vec<(String, PathBuf)> {
     let packages = support::workspace_packages();
     let targets = packages.iter().flat_map(|package| package["targets"].as_array().unwrap());
@@ -81,24 +80,24 @@ fn crate_roots() -> Vec<(String, PathBuf)> {
     shipped.map(|target| (text(&target["name"]), text(&target["src_path"]).into())).collect()
 }
 
-/// A module, as the names that lead to it from the root.
+/// A module path from the crate root.
 type Module = Vec<String>;
 
-/// Something that a module names, and where.
-struct Mention {
+/// A referenced path and its source location.
+struct Reference {
     path: Vec<String>,
-    place: String,
+    location: String,
 }
 
 /// The names in one module.
 #[derive(Default)]
 struct Names {
-    /// What `use` brings into the module, by the name that it has there.
+    /// Imported paths by local name.
     imports: BTreeMap<String, Vec<String>>,
-    mentions: Vec<Mention>,
+    references: Vec<Reference>,
 }
 
-/// Which module names which, among modules with the same parent, and where it does first.
+/// Dependencies between sibling modules, with the location of the first reference.
 type Uses = BTreeMap<String, BTreeMap<String, String>>;
 
 struct Crate {
@@ -121,15 +120,18 @@ impl Crate {
             modules = reader.modules;
             for module in reader.declared {
                 let path = dir.join(module.join("/"));
-                let beside = path.with_extension("rs");
-                files.push((module, if beside.exists() { beside } else { path.join("mod.rs") }));
+                let flat_file = path.with_extension("rs");
+                files.push((
+                    module,
+                    if flat_file.exists() { flat_file } else { path.join("mod.rs") },
+                ));
             }
         }
         Self { modules }
     }
 
-    /// The module that `path`, as written in `scope`, leads `user` to. None if that is another
-    /// crate, or a name that a `use` explains.
+    /// Resolves `path`, written in `scope`, to the module that `user` depends on. Returns `None`
+    /// for other crates and for names already covered by a `use`.
     fn owner(&self, user: &Module, scope: &Module, path: &[String]) -> Option<Module> {
         let mut module = scope.clone();
         for (at, name) in path.iter().enumerate() {
@@ -158,12 +160,12 @@ impl Crate {
         Some(module)
     }
 
-    /// By parent: what its modules use of each other.
+    /// Sibling dependencies, grouped by parent.
     fn uses(&self) -> BTreeMap<&[String], Uses> {
         let mut uses: BTreeMap<&[String], Uses> = BTreeMap::new();
         for (user, names) in &self.modules {
-            for mention in &names.mentions {
-                let Some(used) = self.owner(user, user, &mention.path) else { continue };
+            for reference in &names.references {
+                let Some(used) = self.owner(user, user, &reference.path) else { continue };
                 let common = user.iter().zip(&used).take_while(|(a, b)| a == b).count();
                 let (from, to) = match (user.get(common), used.get(common)) {
                     (Some(from), Some(to)) => (from.as_str(), to.as_str()),
@@ -173,7 +175,7 @@ impl Crate {
                 };
                 let siblings = uses.entry(&user[..common]).or_default();
                 let used = siblings.entry(from.to_owned()).or_default();
-                used.entry(to.to_owned()).or_insert_with(|| mention.place.clone());
+                used.entry(to.to_owned()).or_insert_with(|| reference.location.clone());
             }
         }
         uses
@@ -186,16 +188,17 @@ impl Crate {
         for (parent, uses) in self.uses() {
             let mut seen = BTreeSet::new();
             for module in uses.keys() {
-                let Some(way) = way_back(&uses, module) else { continue };
-                if !seen.insert(way.iter().copied().collect::<BTreeSet<_>>()) {
+                let Some(chain) = shortest_cycle(&uses, module) else { continue };
+                if !seen.insert(chain.iter().copied().collect::<BTreeSet<_>>()) {
                     continue;
                 }
-                let steps = way.iter().zip(way.iter().cycle().skip(1));
-                let places: Vec<&str> = steps.map(|(&from, &to)| uses[from][to].as_str()).collect();
-                let names = way.iter().chain([&way[0]]);
+                let steps = chain.iter().zip(chain.iter().cycle().skip(1));
+                let locations: Vec<&str> =
+                    steps.map(|(&from, &to)| uses[from][to].as_str()).collect();
+                let names = chain.iter().chain([&chain[0]]);
                 let names: Vec<String> =
                     names.map(|name| [parent, &[(*name).to_owned()]].concat().join("::")).collect();
-                let cycle = format!("{}, because of {}", names.join(" -> "), places.join(", "));
+                let cycle = format!("{}, because of {}", names.join(" -> "), locations.join(", "));
                 cycles.push((parent, cycle));
             }
         }
@@ -203,19 +206,19 @@ impl Crate {
     }
 }
 
-/// The shortest way from a module back to itself, with the module first.
-fn way_back<'a>(uses: &'a Uses, module: &'a str) -> Option<Vec<&'a str>> {
+/// The shortest cycle through `module`, starting with it.
+fn shortest_cycle<'a>(uses: &'a Uses, module: &'a str) -> Option<Vec<&'a str>> {
     let mut before = BTreeMap::new();
     let mut next = VecDeque::from([module]);
     while let Some(from) = next.pop_front() {
         for to in uses.get(from).into_iter().flat_map(BTreeMap::keys) {
             if to == module {
-                let mut way = vec![from];
-                while let Some(&earlier) = before.get(way[way.len() - 1]) {
-                    way.push(earlier);
+                let mut chain = vec![from];
+                while let Some(&earlier) = before.get(chain[chain.len() - 1]) {
+                    chain.push(earlier);
                 }
-                way.reverse();
-                return Some(way);
+                chain.reverse();
+                return Some(chain);
             }
             if !before.contains_key(to.as_str()) {
                 before.insert(to.as_str(), from);
@@ -241,9 +244,9 @@ impl Reader {
         self.modules.entry(self.module.clone()).or_default()
     }
 
-    fn mention(&mut self, path: Vec<String>, span: Span) {
-        let place = format!("{}:{}", self.file, span.start().line);
-        self.names().mentions.push(Mention { path, place });
+    fn reference(&mut self, path: Vec<String>, span: Span) {
+        let location = format!("{}:{}", self.file, span.start().line);
+        self.names().references.push(Reference { path, location });
     }
 
     fn use_tree(&mut self, tree: &UseTree, before: &[String], is_facade: bool) {
@@ -257,7 +260,7 @@ impl Reader {
                 return self.use_tree(&path.tree, &path_so_far, is_facade);
             }
             UseTree::Glob(glob) => {
-                return self.mention(before.to_vec(), glob.star_token.spans[0]);
+                return self.reference(before.to_vec(), glob.star_token.spans[0]);
             }
             UseTree::Name(name) => (&name.ident, &name.ident),
             UseTree::Rename(rename) => (&rename.ident, &rename.rename),
@@ -265,11 +268,11 @@ impl Reader {
         let path = [before, &[ident.to_string()]].concat();
         self.names().imports.insert(local.to_string(), path.clone());
         if !is_facade {
-            self.mention(path, ident.span());
+            self.reference(path, ident.span());
         }
     }
 
-    /// Notes the paths inside a macro or an attribute.
+    /// Records the paths inside a macro or an attribute.
     fn tokens(&mut self, tokens: TokenStream) {
         let mut path: Vec<String> = Vec::new();
         let mut colons = 0;
@@ -281,7 +284,7 @@ impl Reader {
                     }
                     path.push(ident.to_string());
                     if path.len() > 1 {
-                        self.mention(path.clone(), ident.span());
+                        self.reference(path.clone(), ident.span());
                     }
                     colons = 0;
                 }
@@ -340,7 +343,7 @@ impl<'ast> Visit<'ast> for Reader {
     fn visit_path(&mut self, path: &'ast syn::Path) {
         if path.segments.len() > 1 {
             let names = path.segments.iter().map(|it| it.ident.to_string()).collect();
-            self.mention(names, path.segments[0].ident.span());
+            self.reference(names, path.segments[0].ident.span());
         }
         syn::visit::visit_path(self, path);
     }

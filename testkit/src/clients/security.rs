@@ -1,4 +1,4 @@
-//! A broker with a listener for each way to be somebody, and the settings of clients for each way.
+//! Broker listeners and client settings for each authentication method.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -9,37 +9,37 @@ use crate::error::{Context, Result};
 use crate::pki::{Authority, Subject};
 use crate::{ensure, ports};
 
-/// Who may do everything; a client authenticates as this user by PLAIN.
+/// A super user that authenticates with PLAIN.
 const ADMIN: &str = "admin";
 /// The user of the broker itself.
 const NODE: &str = "node";
-/// What all passwords begin with: the log must not have it.
+/// The prefix of all passwords, which must never appear in the log.
 const SECRET: &str = "only-clients-know";
 const MODULES: &str = "org.apache.kafka.common.security";
-/// What `authorizer.class.name` says where there are ACLs.
+/// The `authorizer.class.name` that enables ACLs.
 pub const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-/// How a `sasl.jaas.config` for SCRAM begins. A user may follow, and a semicolon ends it.
+/// The prefix of a SCRAM `sasl.jaas.config`. Append optional credentials and a semicolon.
 pub const SCRAM_LOGIN: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
-/// A way for a client to connect. Its name is that of the settings file, and of the user.
+/// A client authentication method.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
     /// TLS, without a certificate: the user is ANONYMOUS.
     Tls,
     /// TLS with a certificate.
     Mtls,
-    /// A name and a password, as they are.
+    /// SASL/PLAIN.
     Plain,
-    /// A name and a password that is not sent.
+    /// SASL/SCRAM-SHA-256.
     ScramSha256,
-    /// The same with another hash.
+    /// SASL/SCRAM-SHA-512.
     ScramSha512,
-    /// A signed token.
+    /// SASL/OAUTHBEARER with a signed JWT.
     OauthBearer,
 }
 
 impl Way {
-    /// All of them.
+    /// All methods.
     pub const ALL: [Self; 6] = [
         Self::Tls,
         Self::Mtls,
@@ -49,7 +49,7 @@ impl Way {
         Self::OauthBearer,
     ];
 
-    /// What it is called.
+    /// The method's name, also used for its settings file and its user.
     pub fn name(self) -> &'static str {
         match self {
             Self::Tls => "tls",
@@ -61,7 +61,7 @@ impl Way {
         }
     }
 
-    /// Whether there is something that could be wrong, and has to be refused.
+    /// Whether the method uses a password or token.
     fn has_secret(self) -> bool {
         !matches!(self, Self::Tls | Self::Mtls)
     }
@@ -69,7 +69,7 @@ impl Way {
 
 /// Certificates, keys and ports of one broker.
 pub struct Security {
-    authority: Authority,
+    ca: Authority,
     /// The port for clients without security.
     pub plaintext: u16,
     /// The port for clients with TLS alone.
@@ -81,24 +81,25 @@ pub struct Security {
 }
 
 impl Security {
-    /// Chooses ports, and writes certificates, keys and tokens into a folder.
+    /// Chooses ports, and writes certificates, keys and tokens into a directory.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn create(folder: &Path) -> Result<Self> {
-        let authority = Authority::create(folder)?;
-        authority.issue(&subject(NODE, &[Ipv4Addr::LOCALHOST]))?;
-        authority.issue(&subject(Way::Mtls.name(), &[]))?;
+    ///
+    /// Fails if a file cannot be written.
+    pub fn create(dir: &Path) -> Result<Self> {
+        let ca = Authority::create(dir)?;
+        ca.issue(&subject(NODE, &[Ipv4Addr::LOCALHOST]))?;
+        ca.issue(&subject(Way::Mtls.name(), &[]))?;
         let (issuer, other) = (Issuer::new()?, Issuer::new()?);
         let user = Way::OauthBearer.name();
-        fs::write(folder.join("keys.json"), issuer.keys())?;
-        fs::write(folder.join("token"), issuer.token(user)?)?;
-        fs::write(folder.join("token.wrong"), other.token(user)?)?;
+        fs::write(dir.join("keys.json"), issuer.keys())?;
+        fs::write(dir.join("token"), issuer.token(user)?)?;
+        fs::write(dir.join("token.wrong"), other.token(user)?)?;
         let [plaintext, tls, mtls, sasl, controller] = ports::free()?;
-        Ok(Self { authority, plaintext, tls, mtls, sasl, controller })
+        Ok(Self { ca, plaintext, tls, mtls, sasl, controller })
     }
 
-    /// What the broker needs, one `name=value` each.
+    /// The broker properties, as `name=value` lines.
     pub fn properties(&self) -> Vec<String> {
         let Self { plaintext, tls, mtls, sasl, controller, .. } = self;
         let clients = format!(
@@ -135,33 +136,35 @@ impl Security {
     /// Writes the settings of the administrator.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub fn admin_file(&self) -> Result<PathBuf> {
         self.write(ADMIN, &self.password(Way::Plain, ADMIN, ""))
     }
 
-    /// Writes the settings of clients for some ways; also those that have to be refused, as files
-    /// that end with `.wrong.properties`.
+    /// Writes client settings for each method, and `.wrong.properties` variants with invalid
+    /// credentials.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn files(&self, ways: &[Way]) -> Result<Vec<PathBuf>> {
+    ///
+    /// Fails if a file cannot be written.
+    pub fn files(&self, methods: &[Way]) -> Result<Vec<PathBuf>> {
         let mut files = Vec::new();
-        for way in ways {
-            files.push(self.write(way.name(), &self.settings(*way, ""))?);
-            if way.has_secret() {
-                let name = format!("{}.wrong", way.name());
-                files.push(self.write(&name, &self.settings(*way, ".wrong"))?);
+        for method in methods {
+            files.push(self.write(method.name(), &self.settings(*method, ""))?);
+            if method.has_secret() {
+                let name = format!("{}.wrong", method.name());
+                files.push(self.write(&name, &self.settings(*method, ".wrong"))?);
             }
         }
         Ok(files)
     }
 
-    /// Writes the settings of somebody who has a certificate for the user of [`Way::Mtls`], from an
-    /// authority that the broker does not know.
+    /// Writes client settings with a certificate for the [`Way::Mtls`] user from an untrusted CA.
     ///
     /// # Errors
-    /// When a file cannot be written.
+    ///
+    /// Fails if a file cannot be written.
     pub fn impostor_file(&self) -> Result<PathBuf> {
         let user = Way::Mtls.name();
         let unknown = Authority::create(&self.folder().join("unknown"))?;
@@ -170,26 +173,29 @@ impl Security {
         self.write(&format!("{user}.wrong"), &settings)
     }
 
-    /// The settings of a client, with the names of librdkafka. `flaw` spoils its secret.
-    pub fn settings(&self, way: Way, flaw: &str) -> String {
-        let folder = self.folder().display();
-        let name = way.name();
-        match way {
+    /// Client settings in librdkafka's format. A non-empty `secret_suffix` invalidates the
+    /// credentials.
+    pub fn settings(&self, method: Way, secret_suffix: &str) -> String {
+        let dir = self.folder().display();
+        let name = method.name();
+        match method {
             Way::Tls => self.connection(self.tls, "ssl"),
             Way::Mtls => self.connection(self.mtls, "ssl") + &certificate_in(self.folder()),
-            Way::Plain | Way::ScramSha256 | Way::ScramSha512 => self.password(way, name, flaw),
+            Way::Plain | Way::ScramSha256 | Way::ScramSha512 => {
+                self.password(method, name, secret_suffix)
+            }
             Way::OauthBearer => {
                 self.connection(self.sasl, "sasl_ssl")
                     + &format!(
-                        "sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.config={folder}/token{flaw}\n"
+                        "sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.config={dir}/token{secret_suffix}\n"
                     )
             }
         }
     }
 
-    /// Where certificates and keys are.
+    /// The directory of the certificates and keys.
     pub fn folder(&self) -> &Path {
-        self.authority.folder()
+        self.ca.folder()
     }
 
     /// The file with the key and the certificate of a broker.
@@ -197,17 +203,17 @@ impl Security {
         format!("{}/{NODE}.pem", self.folder().display())
     }
 
-    /// The file with the authority that everybody trusts.
+    /// The path of the trusted CA certificate.
     pub fn authorities(&self) -> String {
         format!("{}/ca.crt", self.folder().display())
     }
 
-    fn password(&self, way: Way, user: &str, flaw: &str) -> String {
-        let mechanism = way.name().to_uppercase();
+    fn password(&self, method: Way, user: &str, secret_suffix: &str) -> String {
+        let mechanism = method.name().to_uppercase();
         self.connection(self.sasl, "sasl_ssl")
             + &format!(
                 "sasl.mechanism={mechanism}\nsasl.username={user}\n\
-                 sasl.password={SECRET}-{user}{flaw}\n"
+                 sasl.password={SECRET}-{user}{secret_suffix}\n"
             )
     }
 
@@ -230,13 +236,13 @@ fn subject<'a>(user: &'a str, addresses: &'a [Ipv4Addr]) -> Subject<'a> {
     Subject { file: user, common_name: user, organization: None, names: &[], addresses }
 }
 
-fn certificate_in(folder: &Path) -> String {
-    let file = folder.join(format!("{}.pem", Way::Mtls.name()));
+fn certificate_in(dir: &Path) -> String {
+    let file = dir.join(format!("{}.pem", Way::Mtls.name()));
     let file = file.display();
     format!("ssl.certificate.location={file}\nssl.key.location={file}\n")
 }
 
-/// The users of PLAIN, as a broker wants them. It is the administrator itself where it is a client.
+/// The broker's JAAS config for PLAIN. Outbound connections authenticate as the admin user.
 pub fn plain_users() -> String {
     let plain = Way::Plain.name();
     format!(
@@ -246,24 +252,25 @@ pub fn plain_users() -> String {
     )
 }
 
-/// The password of the user that is named after a way.
-pub fn password(way: Way) -> String {
-    format!("{SECRET}-{}", way.name())
+/// The password of the user for an authentication method.
+pub fn password(method: Way) -> String {
+    format!("{SECRET}-{}", method.name())
 }
 
 fn scram_module(mechanism: &str) -> String {
     format!("listener.name.sasl.{mechanism}.sasl.jaas.config={SCRAM_LOGIN};")
 }
 
-/// Looks for passwords and tokens in the log of a broker; returns how many lines it has.
+/// Checks a broker log for leaked passwords and tokens. Returns its line count.
 ///
 /// # Errors
-/// When there is one, or the log cannot be read.
+///
+/// Fails if the log contains a secret or cannot be read.
 pub fn check_log(log: &Path) -> Result<usize> {
     let text = fs::read_to_string(log).context(log.display())?;
     // All tokens begin with the same header.
     let secrets = [SECRET, "eyJhbGciOi"];
     let found = text.lines().find(|line| secrets.iter().any(|secret| line.contains(secret)));
-    ensure!(found.is_none(), "a secret: {}", found.unwrap_or_default());
+    ensure!(found.is_none(), "secret in the log: {}", found.unwrap_or_default());
     Ok(text.lines().count())
 }

@@ -1,4 +1,4 @@
-//! Somebody who signs tokens of OAUTHBEARER, and publishes the key.
+//! A test JWT issuer for OAUTHBEARER.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -11,17 +11,13 @@ use serde_json::{Value, json};
 
 use crate::error::{Failure, Result};
 
-/// Who signs.
 const ISSUER: &str = "https://issuer.example.com";
-/// For whom the tokens are.
 const AUDIENCE: &str = "kafka";
-/// How long they are valid.
-const LIFE: Duration = Duration::from_secs(3600);
-/// What the names of Apache Kafka's classes begin with.
+const TOKEN_LIFETIME: Duration = Duration::from_secs(3600);
+/// The prefix of Apache Kafka's OAUTHBEARER class names.
 const CLASSES: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearer";
 
-/// What has a listener accept the tokens of an issuer, whose keys are in a file: one `name=value`
-/// each.
+/// Broker properties that make `listener` accept tokens signed by the JWKS file `keys`.
 pub fn properties(listener: &str, keys: &Path) -> [String; 5] {
     let own = format!("listener.name.{listener}.oauthbearer.sasl");
     [
@@ -40,14 +36,15 @@ impl Issuer {
     /// An issuer with a new key.
     ///
     /// # Errors
-    /// When there is no randomness.
+    ///
+    /// Fails if key generation fails.
     pub fn new() -> Result<Self> {
         EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).map(Self).map_err(failed)
     }
 
     /// The public key as a JSON Web Key Set.
     pub fn keys(&self) -> String {
-        // An uncompressed point: a byte that says so, then both coordinates.
+        // An uncompressed point: a tag byte, then both coordinates.
         let (x, y) = self.0.public_key().as_ref()[1..].split_at(32);
         let (x, y) = (URL_SAFE_NO_PAD.encode(x), URL_SAFE_NO_PAD.encode(y));
         let key = json!({
@@ -59,12 +56,13 @@ impl Issuer {
     /// A token for a user.
     ///
     /// # Errors
-    /// When it cannot be signed.
+    ///
+    /// Fails if it cannot be signed.
     pub fn token(&self, user: &str) -> Result<String> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
         let claims = json!({
             "iss": ISSUER, "aud": AUDIENCE, "sub": user, "scope": "kafka",
-            "iat": now.as_secs(), "exp": (now + LIFE).as_secs(),
+            "iat": now.as_secs(), "exp": (now + TOKEN_LIFETIME).as_secs(),
         });
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let signed = format!("{}.{}", part(&json!({"alg": "ES256", "kid": "1"})), part(&claims));

@@ -1,4 +1,4 @@
-//! Keys and certificates for nodes and clients on loopback, and new ones in their place.
+//! Issues and rotates certificates for nodes and clients on loopback.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -11,14 +11,15 @@ use rcgen::{
 
 use crate::error::{Context, Result};
 
-/// Who vouches for certificates.
+/// A test CA.
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
-    /// A new one, that nobody trusts yet. All have the same name, as those that are renewed.
+    /// Creates a self-signed CA. All instances share one subject name, like a renewed CA.
     ///
     /// # Errors
-    /// When there is no key.
+    ///
+    /// Fails if key generation fails.
     pub fn new() -> Result<Self> {
         let mut params = CertificateParams::default();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -28,45 +29,48 @@ impl Authority {
     }
 }
 
-/// The files of a cluster: a key with its certificate for each owner, and whom all of them trust.
+/// A cluster's TLS files: a keystore per owner and a shared truststore.
 pub struct Certificates {
-    folder: PathBuf,
+    dir: PathBuf,
     owners: Vec<String>,
 }
 
 impl Certificates {
-    /// Writes the first ones to a folder.
+    /// Writes the initial files.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn create(folder: PathBuf, owners: Vec<String>, authority: &Authority) -> Result<Self> {
-        let created = Self { folder, owners };
-        created.trust(&[authority])?;
-        created.issue(authority)?;
+    ///
+    /// Fails if a file cannot be written.
+    pub fn create(dir: PathBuf, owners: Vec<String>, ca: &Authority) -> Result<Self> {
+        let created = Self { dir, owners };
+        created.trust(&[ca])?;
+        created.issue(ca)?;
         Ok(created)
     }
 
-    /// Everybody trusts these authorities, and no others.
+    /// Replaces the truststore's contents with these CAs.
     ///
     /// # Errors
-    /// When the file cannot be written.
-    pub fn trust(&self, authorities: &[&Authority]) -> Result<()> {
-        let text: String = authorities.iter().map(|authority| authority.0.pem()).collect();
+    ///
+    /// Fails if the file cannot be written.
+    pub fn trust(&self, cas: &[&Authority]) -> Result<()> {
+        let text: String = cas.iter().map(|ca| ca.0.pem()).collect();
         replace(&self.trust_store(), &text)
     }
 
-    /// Everybody gets a new key, and a certificate of this authority for it.
+    /// Issues a new key and certificate to every owner.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub fn issue(&self, authority: &Authority) -> Result<()> {
+    ///
+    /// Fails if a file cannot be written.
+    pub fn issue(&self, ca: &Authority) -> Result<()> {
         for owner in &self.owners {
             let mut params = CertificateParams::default();
             params.subject_alt_names.push(SanType::IpAddress(Ipv4Addr::LOCALHOST.into()));
             params.distinguished_name = DistinguishedName::new();
             params.distinguished_name.push(DnType::CommonName, owner.as_str());
             let key = KeyPair::generate()?;
-            let certificate = params.signed_by(&key, &authority.0)?;
+            let certificate = params.signed_by(&key, &ca.0)?;
             replace(&self.key_store(owner), &(key.serialize_pem() + &certificate.pem()))?;
         }
         Ok(())
@@ -74,16 +78,16 @@ impl Certificates {
 
     /// `ssl.keystore.location` of an owner.
     pub fn key_store(&self, owner: &str) -> PathBuf {
-        self.folder.join(format!("{owner}.pem"))
+        self.dir.join(format!("{owner}.pem"))
     }
 
     /// `ssl.truststore.location`.
     pub fn trust_store(&self) -> PathBuf {
-        self.folder.join("authorities.pem")
+        self.dir.join("authorities.pem")
     }
 }
 
-/// Nobody ever reads half of it.
+/// Replaces a file atomically.
 fn replace(path: &Path, text: &str) -> Result<()> {
     let new = path.with_extension("new");
     fs::write(&new, text).context(new.display())?;

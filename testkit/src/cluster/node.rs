@@ -14,10 +14,10 @@ use crate::error::{Context, Failure, Result};
 use crate::system::{self, System};
 use crate::{ports, process};
 
-/// How long a node may take to end after SIGTERM.
-const STOP_MAX: Duration = Duration::from_secs(60);
+/// Shutdown timeout after SIGTERM.
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
-/// What is on by default, refused connections and new certificates.
+/// The default log filter, plus rejected connections and certificate reloads.
 const LOG: &str = "warn,barnabas_broker=info,barnabas_server::audit=info,barnabas_net=info,\
                    barnabas_server::cluster_events=info,barnabas_server::tls=info";
 const LOG_LINES_SHOWN: usize = 15;
@@ -26,7 +26,7 @@ const LOG_LINES_SHOWN: usize = 15;
 pub struct Node {
     id: i32,
     system: System,
-    folder: PathBuf,
+    dir: PathBuf,
     address: Option<String>,
     controller: Option<String>,
     /// `--initial-controllers`, the same for all nodes.
@@ -35,8 +35,8 @@ pub struct Node {
     is_stopped: bool,
 }
 
-/// The nodes of a cluster: their folders and settings are written, nothing runs.
-pub(super) fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
+/// Writes each node's directory and configuration without starting it.
+pub(super) fn plan(plan: &Plan<'_>, dir: &Path) -> Result<Vec<Node>> {
     let separate = match plan.controllers {
         Controllers::Combined => 0,
         Controllers::Separate(count) => count,
@@ -63,7 +63,7 @@ pub(super) fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
             let node = Node {
                 id,
                 system: plan.system.clone(),
-                folder: folder.join(format!("node{id}")),
+                dir: dir.join(format!("node{id}")),
                 address: (id < FIRST_CONTROLLER).then(|| format!("127.0.0.1:{}", ports[0])),
                 controller: is_controller(id).then(|| format!("127.0.0.1:{}", ports[1])),
                 voters: voters.join(","),
@@ -76,7 +76,7 @@ pub(super) fn plan(plan: &Plan<'_>, folder: &Path) -> Result<Vec<Node>> {
         .collect()
 }
 
-/// Formats the storage of Apache Kafka's nodes; ours format theirs when they start.
+/// Formats the storage of Apache Kafka nodes. Barnabas nodes format on startup.
 pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
     let formats: Vec<_> = nodes
         .iter()
@@ -91,7 +91,7 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
                 format.arg("--no-initial-controllers");
             }
             format.stdin(Stdio::null()).stdout(node.log()?).stderr(node.log()?);
-            Ok((node.tail_source(), format.spawn()?))
+            Ok((node.log_path(), format.spawn()?))
         })
         .collect::<Result<_>>()?;
     for (log, mut child) in formats {
@@ -103,34 +103,34 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
 }
 
 impl Node {
-    /// Its node id.
+    /// The node ID.
     pub fn id(&self) -> i32 {
         self.id
     }
 
-    /// Where clients connect, if it is a broker.
+    /// The client address, if the node is a broker.
     pub fn address(&self) -> Option<String> {
         self.address.clone()
     }
 
-    /// Where other nodes reach it as a controller, if it is one.
+    /// The controller address, if the node is a controller.
     pub fn controller(&self) -> Option<String> {
         self.controller.clone()
     }
 
-    /// The process, if it runs (or is stopped).
+    /// The process ID, if running or suspended.
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(Child::id)
     }
 
-    /// Does it run, and is it not stopped?
+    /// Whether the process is running and not suspended.
     pub fn is_responsive(&self) -> bool {
         self.process.is_some() && !self.is_stopped
     }
 
-    /// The folder of its data.
+    /// The data directory.
     pub fn data(&self) -> PathBuf {
-        self.folder.join("data")
+        self.dir.join("data")
     }
 
     /// The id of its metadata directory.
@@ -138,12 +138,13 @@ impl Node {
         directory_id(self.id)
     }
 
-    /// Starts the process on the data that is there, and does not wait for it.
+    /// Starts the process on its existing data, without waiting for readiness.
     ///
     /// # Errors
-    /// When it cannot be started.
+    ///
+    /// Fails if it cannot be started.
     pub fn start(&mut self) -> Result<()> {
-        let mut command = self.system.broker(&self.folder)?;
+        let mut command = self.system.broker(&self.dir)?;
         if self.system.is_ours() {
             command.args(["--cluster-id", CLUSTER_ID]).env("BARNABAS_LOG", LOG);
             if self.controller.is_some() {
@@ -163,17 +164,18 @@ impl Node {
     /// SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
-            // It may have ended by itself in the meantime: that is what is wanted.
-            let _ended = child.kill();
-            let _ended = child.wait();
+            // The process may have exited already.
+            let _ignored = child.kill();
+            let _ignored = child.wait();
         }
         self.is_stopped = false;
     }
 
-    /// SIGSTOP: the process stays, its connections stay, nothing is answered.
+    /// Suspends the process with SIGSTOP. Its connections stay open.
     ///
     /// # Errors
-    /// When it goes on.
+    ///
+    /// Fails if the process keeps running.
     pub fn stop(&mut self) -> Result<()> {
         self.is_stopped = true;
         self.pid().map_or(Ok(()), process::stop_process)
@@ -185,30 +187,31 @@ impl Node {
         self.is_stopped = false;
     }
 
-    /// Any signal.
+    /// Sends a signal to the process.
     pub fn signal(&self, signal: Signal) {
         if let Some(pid) = self.pid() {
             process::signal_process(pid, signal);
         }
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and returns the time until exit.
     ///
     /// # Errors
-    /// When its exit status shows a failure, or it does not end in time.
+    ///
+    /// Fails if the exit is unclean or times out.
     pub fn terminate(&mut self) -> Result<Duration> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let Some(mut child) = self.process.take() else { return Ok(Duration::ZERO) };
         process::signal_process(child.id(), Signal::TERM);
         loop {
             if let Some(status) = child.try_wait()? {
                 // The JVM reports the signal (128 + 15) even when it shut down cleanly.
                 if status.success() || (!self.system.is_ours() && status.code() == Some(143)) {
-                    return Ok(begun.elapsed());
+                    return Ok(started_at.elapsed());
                 }
                 return Err(Failure::new(format!("{status} after SIGTERM{}", self.tail())));
             }
-            if begun.elapsed() > STOP_MAX {
+            if started_at.elapsed() > STOP_TIMEOUT {
                 child.kill()?;
                 child.wait()?;
                 return Err(Failure::new(format!("SIGTERM was ignored{}", self.tail())));
@@ -217,16 +220,17 @@ impl Node {
         }
     }
 
-    /// Has the process ended by itself?
+    /// Checks that the process has not exited unexpectedly.
     ///
     /// # Errors
-    /// When it has, with the end of its log.
+    ///
+    /// Fails if the process has exited. The error includes the log tail.
     pub fn must_be_alive(&mut self) -> Result<()> {
         let ended = self.process.as_mut().map(Child::try_wait).transpose()?.flatten();
         match ended {
             Some(status) => {
                 self.process = None;
-                Err(Failure::new(format!("node {} ended: {status}{}", self.id, self.tail())))
+                Err(Failure::new(format!("node {} exited: {status}{}", self.id, self.tail())))
             }
             None => Ok(()),
         }
@@ -235,38 +239,40 @@ impl Node {
     /// Changes settings, for the next start: each is `name=value`.
     ///
     /// # Errors
-    /// When its file cannot be written.
+    ///
+    /// Fails if its file cannot be written.
     pub fn set(&self, settings: &[String]) -> Result<()> {
-        // As in Java, the last line with a name counts.
+        // As in Java, the last occurrence of a key wins.
         let mut file = File::options().append(true).open(self.properties())?;
         Ok(file.write_all((settings.join("\n") + "\n").as_bytes())?)
     }
 
-    /// How many lines of its log are of a kind.
+    /// Counts the log lines that match a predicate.
     ///
     /// # Errors
-    /// When the log cannot be read.
-    pub fn count_logged(&self, is_meant: impl Fn(&str) -> bool) -> Result<usize> {
-        let log = fs::read_to_string(self.tail_source())?;
-        Ok(log.lines().filter(|line| is_meant(line)).count())
+    ///
+    /// Fails if the log cannot be read.
+    pub fn count_logged(&self, predicate: impl Fn(&str) -> bool) -> Result<usize> {
+        let log = fs::read_to_string(self.log_path())?;
+        Ok(log.lines().filter(|line| predicate(line)).count())
     }
 
-    /// The end of its log.
+    /// The last lines of the log.
     pub fn tail(&self) -> String {
-        format!("\nnode {}:{}", self.id, tail_of(&self.tail_source()))
+        format!("\nnode {}:{}", self.id, tail_of(&self.log_path()))
     }
 
-    fn tail_source(&self) -> PathBuf {
-        self.folder.join("log")
+    fn log_path(&self) -> PathBuf {
+        self.dir.join("log")
     }
 
     fn log(&self) -> Result<File> {
-        Ok(File::options().create(true).append(true).open(self.tail_source())?)
+        Ok(File::options().create(true).append(true).open(self.log_path())?)
     }
 
     /// The path of the node's `server.properties`.
     pub fn properties(&self) -> PathBuf {
-        self.folder.join("server.properties")
+        self.dir.join("server.properties")
     }
 
     fn configure(&self, plan: &Plan<'_>, ports: [u16; 3], servers: &str) -> Result<()> {
@@ -308,7 +314,7 @@ impl Node {
             }
         }
         lines.extend(plan.properties.iter().map(|(name, value)| format!("{name}={value}")));
-        fs::create_dir_all(&self.folder).context(self.folder.display())?;
+        fs::create_dir_all(&self.dir).context(self.dir.display())?;
         fs::write(self.properties(), lines.join("\n") + "\n").context(self.properties().display())
     }
 }

@@ -1,4 +1,4 @@
-//! What a cluster says of itself, and waiting until it says something else.
+//! Queries cluster state and waits for changes.
 
 use std::time::Duration;
 
@@ -8,46 +8,49 @@ use crate::kafka::Connection;
 
 pub use crate::kafka::{Partition, Quorum};
 
-/// How long one answer may take. Nodes that are stopped are not asked.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+/// Suspended nodes are never queried, so this timeout can be short.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
     /// A connection to a broker.
     ///
     /// # Errors
-    /// When it takes none.
+    ///
+    /// Fails if the connection cannot be opened.
     pub fn connect(&self, id: i32) -> Result<Connection> {
-        let address = self.node(id)?.address().context(format!("node {id} is no broker"))?;
+        let address = self.node(id)?.address().context(format!("node {id} is not a broker"))?;
         let connection = match &self.tunnel {
             Some(tunnel) => tunnel.open(&address)?,
             None => Connection::open(&address)?,
         };
-        connection.answer_within(ANSWER_MAX)?;
+        connection.answer_within(REQUEST_TIMEOUT)?;
         Ok(connection)
     }
 
-    /// Asks the brokers, one after the other, until one answers.
+    /// Tries a request on each broker until one succeeds.
     ///
     /// # Errors
-    /// When none does: what the last one said.
-    pub fn ask<T>(&self, question: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
-        let mut last = Failure::new("no broker runs");
+    ///
+    /// Fails if all brokers fail, with the last error.
+    pub fn ask<T>(&self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+        let mut last = Failure::new("no broker is running");
         for node in self.nodes().iter().filter(|node| node.is_responsive()) {
             if node.address().is_none() {
                 continue;
             }
-            match self.connect(node.id()).and_then(|mut connection| question(&mut connection)) {
-                Ok(answer) => return Ok(answer),
+            match self.connect(node.id()).and_then(|mut connection| request(&mut connection)) {
+                Ok(response) => return Ok(response),
                 Err(error) => last = error,
             }
         }
         Err(last)
     }
 
-    /// The partitions of a topic, as the first broker that answers sees them.
+    /// The partitions of a topic, from the first broker that responds.
     ///
     /// # Errors
-    /// When none answers, or there is no such topic.
+    ///
+    /// Fails if no broker responds or the topic does not exist.
     pub fn topic(&self, name: &str) -> Result<Vec<Partition>> {
         self.ask(|connection| connection.topic_state(name))
     }
@@ -55,25 +58,28 @@ impl Cluster {
     /// The metadata quorum.
     ///
     /// # Errors
-    /// When no broker answers, or there is no leader.
+    ///
+    /// Fails if no broker responds or the quorum has no leader.
     pub fn quorum(&self) -> Result<Quorum> {
         self.ask(Connection::quorum)
     }
 
-    /// Creates a topic as soon as the cluster takes it, with a replica on three brokers (or on all,
-    /// if there are fewer), and waits until every broker knows its leaders and all are in sync.
+    /// Creates a topic with up to three replicas, with retries, and waits until every broker
+    /// reports leaders and full ISRs.
     ///
     /// # Errors
-    /// When it does not come to that within 30 s.
+    ///
+    /// Fails if either step takes more than 30 s.
     pub fn create(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) -> Result<()> {
         let factor = i16::try_from(self.brokers().len().min(3))?;
         self.create_with(name, partitions, factor, configs)
     }
 
-    /// The same with so many replicas.
+    /// Like [`Cluster::create`], with an explicit replication factor.
     ///
     /// # Errors
-    /// As [`Cluster::create`].
+    ///
+    /// See [`Cluster::create`].
     pub fn create_with(
         &self,
         name: &str,
@@ -92,14 +98,15 @@ impl Cluster {
     /// Waits until every running broker lists this many brokers.
     ///
     /// # Errors
-    /// When they do not within `limit`.
+    ///
+    /// Fails if `limit` elapses.
     pub fn await_brokers(&self, count: usize, limit: Duration) -> Result<Duration> {
         let running: Vec<i32> = self.running_brokers();
-        until(&format!("{count} brokers are known to all"), limit, || {
+        until(&format!("every broker lists {count} brokers"), limit, || {
             for id in &running {
                 let known = self.connect(*id)?.brokers()?;
                 if known.len() != count {
-                    return Ok(Some(format!("broker {id} knows {known:?}")));
+                    return Ok(Some(format!("broker {id} lists {known:?}")));
                 }
             }
             Ok(None)
@@ -109,17 +116,19 @@ impl Cluster {
     /// Waits until every running broker sees all replicas of a topic in sync.
     ///
     /// # Errors
-    /// When they do not within `limit`.
+    ///
+    /// Fails if `limit` elapses.
     pub fn await_in_sync(&self, topic: &str, limit: Duration) -> Result<Duration> {
         self.await_partitions(topic, "all replicas are in sync", limit, |partition| {
             partition.leader >= 0 && partition.in_sync.len() == partition.replicas.len()
         })
     }
 
-    /// Waits until something holds of every partition of a topic, as every running broker sees it.
+    /// Waits until every partition of a topic satisfies `holds` on every running broker.
     ///
     /// # Errors
-    /// When it does not within `limit`.
+    ///
+    /// Fails if `limit` elapses.
     pub fn await_partitions(
         &self,
         topic: &str,

@@ -1,4 +1,4 @@
-//! A way for the plain client of these checks to brokers that want TLS and a password.
+//! Tunnels the plaintext test client to brokers that require TLS and SASL.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -13,17 +13,15 @@ use tokio::time::timeout;
 use crate::error::{Context, Result};
 use crate::kafka::Connection;
 
-/// How long a connection may take to come about.
-const DIAL_MAX: Duration = Duration::from_secs(5);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Opens connections in another way than by TCP alone.
+/// Forwards local TCP connections through a [`Dialer`].
 pub(super) struct Tunnel {
     dialer: Arc<dyn Dialer>,
     runtime: Runtime,
 }
 
 impl Tunnel {
-    /// Nothing is open yet.
     pub(super) fn new(dialer: Arc<dyn Dialer>) -> Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).enable_all().build()?;
@@ -34,17 +32,17 @@ impl Tunnel {
     pub(super) fn open(&self, address: &str) -> Result<Connection> {
         let (host, port) = address.rsplit_once(':').context(address)?;
         let port = port.parse().context(address)?;
-        let dialed = async { timeout(DIAL_MAX, self.dialer.dial(host, port)).await };
-        let mut far = self.runtime.block_on(dialed).context(address)?.context(address)?;
+        let dialed = async { timeout(DIAL_TIMEOUT, self.dialer.dial(host, port)).await };
+        let mut upstream = self.runtime.block_on(dialed).context(address)?.context(address)?;
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let connection = Connection::open(&listener.local_addr()?.to_string())?;
-        let (near, _) = listener.accept()?;
-        near.set_nonblocking(true)?;
-        near.set_nodelay(true)?;
+        let (local, _) = listener.accept()?;
+        local.set_nonblocking(true)?;
+        local.set_nodelay(true)?;
         self.runtime.spawn(async move {
-            let Ok(mut near) = TcpStream::from_std(near) else { return };
-            // Either side may end it, in any way.
-            let _ended = copy_bidirectional(&mut near, &mut far).await;
+            let Ok(mut local) = TcpStream::from_std(local) else { return };
+            // Either side may close or reset the connection.
+            let _ignored = copy_bidirectional(&mut local, &mut upstream).await;
         });
         Ok(connection)
     }

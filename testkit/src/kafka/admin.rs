@@ -1,4 +1,4 @@
-//! What the scenarios ask of a cluster besides records: topics, configs, offsets of groups.
+//! Admin requests for topics, configs, group offsets and transactions.
 
 use std::time::{Duration, Instant};
 
@@ -45,7 +45,7 @@ const FIND_COORDINATOR_VERSION: i16 = 3;
 const OFFSET_COMMIT_VERSION: i16 = 8;
 const OFFSET_FETCH_VERSION: i16 = 8;
 const INIT_PRODUCER_ID_VERSION: i16 = 4;
-/// The last one that clients send.
+/// The last version that clients use.
 const ADD_PARTITIONS_VERSION: i16 = 3;
 
 /// `ConfigResource.Type` of a topic, a client metrics subscription and a group.
@@ -53,19 +53,19 @@ const TOPIC: i8 = 2;
 const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 /// `CoordinatorType` of groups and of transactional ids.
-const OF_GROUPS: i8 = 0;
-const OF_TRANSACTIONS: i8 = 1;
-/// How long a broker that has just started may refuse for want of a leader or coordinator.
-const SETTLED_MAX: Duration = Duration::from_secs(30);
+const GROUP_KEY_TYPE: i8 = 0;
+const TRANSACTION_KEY_TYPE: i8 = 1;
+/// How long to retry while a leader or coordinator is unavailable.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What was asked for, or the code that refuses it.
-type Answer<T> = std::result::Result<T, ErrorCode>;
+type KafkaResult<T> = std::result::Result<T, ErrorCode>;
 
 impl Connection {
     /// The ids of the brokers.
     ///
     /// # Errors
-    /// When the broker does not answer.
+    ///
+    /// Fails if the request fails.
     pub fn brokers(&mut self) -> Result<Vec<i32>> {
         let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
         let response = self.request(&request, METADATA_VERSION)?;
@@ -75,20 +75,22 @@ impl Connection {
     /// How many partitions a topic has, if it exists.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn partitions(&mut self, topic: &str) -> Result<Option<usize>> {
-        let answer = self.describe_topic(topic)?;
-        match answer.error_code {
+        let reply = self.describe_topic(topic)?;
+        match reply.error_code {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => Ok(None),
-            ErrorCode::NONE | ErrorCode::LEADER_NOT_AVAILABLE => Ok(Some(answer.partitions.len())),
+            ErrorCode::NONE | ErrorCode::LEADER_NOT_AVAILABLE => Ok(Some(reply.partitions.len())),
             code => fail!("describing {topic}: {code:?}"),
         }
     }
 
-    /// Creates a topic without copies; one that exists already is as good.
+    /// Creates a topic with one replica, unless it exists.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn create_topic(
         &mut self,
         name: &str,
@@ -98,10 +100,11 @@ impl Connection {
         self.create_replicated(name, partitions, 1, configs)
     }
 
-    /// Creates a topic whose partitions have `factor` replicas; one that exists already is as good.
+    /// Creates a topic with `factor` replicas, unless it exists.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn create_replicated(
         &mut self,
         name: &str,
@@ -127,9 +130,9 @@ impl Connection {
         let response = self.request(&request, CREATE_TOPICS_VERSION)?;
         for topic in response.topics {
             let code = topic.error_code;
-            let fine = code == ErrorCode::NONE || code == ErrorCode::TOPIC_ALREADY_EXISTS;
+            let exists = code == ErrorCode::NONE || code == ErrorCode::TOPIC_ALREADY_EXISTS;
             let why = topic.error_message.unwrap_or_default();
-            ensure!(fine, "{name} is not created: {code:?} {why}");
+            ensure!(exists, "failed to create {name}: {code:?} {why}");
         }
         Ok(())
     }
@@ -137,7 +140,8 @@ impl Connection {
     /// Moves partitions of a topic to these replicas.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn reassign(&mut self, topic: &str, moves: &[(i32, Vec<i32>)]) -> Result<()> {
         let partition = |(index, replicas): &(i32, Vec<i32>)| ReassignablePartition {
             partition_index: *index,
@@ -149,10 +153,10 @@ impl Connection {
             ..AlterPartitionReassignmentsRequest::default()
         };
         let response = self.request(&request, REASSIGN_VERSION)?;
-        let answers = response.responses.iter().flat_map(|topic| &topic.partitions);
-        let codes = answers.map(|partition| partition.error_code);
+        let results = response.responses.iter().flat_map(|topic| &topic.partitions);
+        let codes = results.map(|partition| partition.error_code);
         for code in std::iter::once(response.error_code).chain(codes) {
-            ensure!(code == ErrorCode::NONE, "{topic} is not moved: {code:?}");
+            ensure!(code == ErrorCode::NONE, "failed to reassign {topic}: {code:?}");
         }
         Ok(())
     }
@@ -160,7 +164,8 @@ impl Connection {
     /// Deletes a topic.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn delete_topic(&mut self, name: &str) -> Result<()> {
         let request = DeleteTopicsRequest {
             topic_names: vec![name.to_owned()],
@@ -170,7 +175,7 @@ impl Connection {
         let response = self.request(&request, DELETE_TOPICS_VERSION)?;
         for topic in response.responses {
             let code = topic.error_code;
-            ensure!(code == ErrorCode::NONE, "{name} is not deleted: {code:?}");
+            ensure!(code == ErrorCode::NONE, "failed to delete {name}: {code:?}");
         }
         Ok(())
     }
@@ -178,7 +183,8 @@ impl Connection {
     /// The value of a topic's config.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn topic_config(&mut self, topic: &str, name: &str) -> Result<Option<String>> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
@@ -189,7 +195,7 @@ impl Connection {
             ..DescribeConfigsRequest::default()
         };
         let response = self.request(&request, DESCRIBE_CONFIGS_VERSION)?;
-        let result = response.results.into_iter().next().context("no config is answered")?;
+        let result = response.results.into_iter().next().context("no config in the response")?;
         let code = result.error_code;
         ensure!(code == ErrorCode::NONE, "describing the configs of {topic}: {code:?}");
         let found = result.configs.into_iter().find(|config| config.name == name);
@@ -199,7 +205,8 @@ impl Connection {
     /// Sets a config of a topic.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn set_topic_config(&mut self, topic: &str, name: &str, value: &str) -> Result<()> {
         self.set_config((TOPIC, topic), name, value)
     }
@@ -207,7 +214,8 @@ impl Connection {
     /// Sets a config of a group.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn set_group_config(&mut self, group: &str, name: &str, value: &str) -> Result<()> {
         self.set_config((GROUP, group), name, value)
     }
@@ -215,7 +223,8 @@ impl Connection {
     /// Sets a config of a client metrics subscription.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn set_client_metrics_config(
         &mut self,
         subscription: &str,
@@ -251,36 +260,40 @@ impl Connection {
     /// The end offset of a partition.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn end_offset(&mut self, topic: &str, partition: i32) -> Result<i64> {
         match self.try_end_offset(topic, partition)? {
             Ok(offset) => Ok(offset),
-            Err(code) => fail!("the end of {topic}-{partition}: {code:?}"),
+            Err(code) => fail!("failed to get the end offset of {topic}-{partition}: {code:?}"),
         }
     }
 
     /// The end offset of a partition, as soon as it has a leader.
     ///
     /// # Errors
-    /// When the broker refuses for another reason, or for too long.
+    ///
+    /// Fails if the error is not transient or the retries time out.
     pub fn end_offset_when_led(&mut self, topic: &str, partition: i32) -> Result<i64> {
-        settled(|| self.try_end_offset(topic, partition))
+        with_retries(|| self.try_end_offset(topic, partition))
     }
 
-    /// Commits an offset of a group that nobody is a member of.
+    /// Commits an offset for a group without members.
     ///
     /// # Errors
-    /// When the broker refuses, or for too long has no coordinator.
+    ///
+    /// Fails if the commit is rejected or the coordinator stays unavailable.
     pub fn commit(&mut self, group: &str, topic: &str, partition: i32, offset: i64) -> Result<()> {
         self.commit_all(group, topic, &[(partition, offset)])
     }
 
-    /// The same for partitions of a topic, each with its offset.
+    /// Like [`Connection::commit`], for several partitions of a topic.
     ///
     /// # Errors
-    /// As [`Connection::commit`].
+    ///
+    /// See [`Connection::commit`].
     pub fn commit_all(&mut self, group: &str, topic: &str, offsets: &[(i32, i64)]) -> Result<()> {
-        self.find_coordinator(group, OF_GROUPS)?;
+        self.find_coordinator(group, GROUP_KEY_TYPE)?;
         let partition =
             |(partition_index, committed_offset): &(i32, i64)| OffsetCommitRequestPartition {
                 partition_index: *partition_index,
@@ -296,22 +309,27 @@ impl Connection {
             }],
             ..OffsetCommitRequest::default()
         };
-        settled(|| {
+        with_retries(|| {
             let response = self.request(&request, OFFSET_COMMIT_VERSION)?;
             let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             let codes: Vec<ErrorCode> = partitions.map(|partition| partition.error_code).collect();
-            ensure!(codes.len() == offsets.len(), "{} commits are answered", codes.len());
-            let refusal = codes.into_iter().find(|code| *code != ErrorCode::NONE);
-            Ok(unless_refused(refusal.unwrap_or(ErrorCode::NONE), ()))
+            ensure!(
+                codes.len() == offsets.len(),
+                "the commit response has {} partitions",
+                codes.len()
+            );
+            let error = codes.into_iter().find(|code| *code != ErrorCode::NONE);
+            Ok(to_result(error.unwrap_or(ErrorCode::NONE), ()))
         })
     }
 
     /// The committed offset of a group, -1 if there is none.
     ///
     /// # Errors
-    /// When the broker refuses, or for too long has no coordinator.
+    ///
+    /// Fails if the request is rejected or the coordinator stays unavailable.
     pub fn committed(&mut self, group: &str, topic: &str, partition: i32) -> Result<i64> {
-        self.find_coordinator(group, OF_GROUPS)?;
+        self.find_coordinator(group, GROUP_KEY_TYPE)?;
         let request = OffsetFetchRequest {
             groups: vec![OffsetFetchRequestGroup {
                 group_id: group.to_owned(),
@@ -324,38 +342,39 @@ impl Connection {
             }],
             ..OffsetFetchRequest::default()
         };
-        settled(|| {
+        with_retries(|| {
             let response = self.request(&request, OFFSET_FETCH_VERSION)?;
-            let group = response.groups.first().context("no group is answered")?;
+            let group = response.groups.first().context("no group in the response")?;
             if group.error_code != ErrorCode::NONE {
                 return Ok(Err(group.error_code));
             }
             let mut partitions = group.topics.iter().flat_map(|topic| &topic.partitions);
-            let answer = partitions.next().context("no offset is answered")?;
-            Ok(unless_refused(answer.error_code, answer.committed_offset))
+            let reply = partitions.next().context("no offset in the response")?;
+            Ok(to_result(reply.error_code, reply.committed_offset))
         })
     }
 
-    /// Becomes the producer of a transactional id, without a transaction.
+    /// Initializes a transactional producer without starting a transaction.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn init_producer(&mut self, transactional_id: &str) -> Result<()> {
-        self.producer_of(transactional_id, 60_000).map(drop)
+        self.init_producer_id(transactional_id, 60_000).map(drop)
     }
 
-    /// Begins a transaction in the first partition of a topic, and leaves it open. The broker ends
-    /// it after this time.
+    /// Opens a transaction on partition 0 of a topic. The broker aborts it after `timeout_ms`.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn begin_transaction(
         &mut self,
         transactional_id: &str,
         topic: &str,
         timeout_ms: i32,
     ) -> Result<()> {
-        let producer = self.producer_of(transactional_id, timeout_ms)?;
+        let producer = self.init_producer_id(transactional_id, timeout_ms)?;
         let topic = AddPartitionsToTxnTopic { name: topic.to_owned(), partitions: vec![0] };
         let request = AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: transactional_id.to_owned(),
@@ -364,45 +383,48 @@ impl Connection {
             v3_and_below_topics: vec![topic],
             ..AddPartitionsToTxnRequest::default()
         };
-        let answer = self.request(&request, ADD_PARTITIONS_VERSION)?;
-        let topics = answer.results_by_topic_v3_and_below.iter();
+        let reply = self.request(&request, ADD_PARTITIONS_VERSION)?;
+        let topics = reply.results_by_topic_v3_and_below.iter();
         let partitions = topics.flat_map(|topic| &topic.results_by_partition);
         let codes = partitions.map(|partition| partition.partition_error_code);
-        ensure!(codes.eq([ErrorCode::NONE]), "{transactional_id} begins nothing: {answer:?}");
+        ensure!(
+            codes.eq([ErrorCode::NONE]),
+            "failed to begin a transaction for {transactional_id}: {reply:?}"
+        );
         Ok(())
     }
 
-    fn producer_of(
+    fn init_producer_id(
         &mut self,
         transactional_id: &str,
         transaction_timeout_ms: i32,
     ) -> Result<InitProducerIdResponse> {
-        self.find_coordinator(transactional_id, OF_TRANSACTIONS)?;
+        self.find_coordinator(transactional_id, TRANSACTION_KEY_TYPE)?;
         let request = InitProducerIdRequest {
             transactional_id: Some(transactional_id.to_owned()),
             transaction_timeout_ms,
             ..InitProducerIdRequest::default()
         };
-        settled(|| {
+        with_retries(|| {
             let response = self.request(&request, INIT_PRODUCER_ID_VERSION)?;
-            Ok(unless_refused(response.error_code, response))
+            Ok(to_result(response.error_code, response))
         })
     }
 
-    /// Asking for it is what makes a cluster create `__consumer_offsets` or `__transaction_state`.
+    /// FindCoordinator triggers the creation of `__consumer_offsets` or `__transaction_state`.
     fn find_coordinator(&mut self, key: &str, key_type: i8) -> Result<()> {
         let request = FindCoordinatorRequest {
             key: key.to_owned(),
             key_type,
             ..FindCoordinatorRequest::default()
         };
-        settled(|| {
+        with_retries(|| {
             let response = self.request(&request, FIND_COORDINATOR_VERSION)?;
-            Ok(unless_refused(response.error_code, ()))
+            Ok(to_result(response.error_code, ()))
         })
     }
 
-    fn try_end_offset(&mut self, topic: &str, partition: i32) -> Result<Answer<i64>> {
+    fn try_end_offset(&mut self, topic: &str, partition: i32) -> Result<KafkaResult<i64>> {
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![ListOffsetsTopic {
@@ -417,23 +439,23 @@ impl Connection {
         };
         let response = self.request(&request, LIST_OFFSETS_VERSION)?;
         let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-        let answer = partitions.next().context("no offset is answered")?;
-        Ok(unless_refused(answer.error_code, answer.offset))
+        let reply = partitions.next().context("no offset in the response")?;
+        Ok(to_result(reply.error_code, reply.offset))
     }
 }
 
-fn unless_refused<T>(code: ErrorCode, answer: T) -> Answer<T> {
-    if code == ErrorCode::NONE { Ok(answer) } else { Err(code) }
+fn to_result<T>(code: ErrorCode, reply: T) -> KafkaResult<T> {
+    if code == ErrorCode::NONE { Ok(reply) } else { Err(code) }
 }
 
-/// Asks until the answer is no longer that somebody has yet to be elected or loaded.
-fn settled<T>(mut ask: impl FnMut() -> Result<Answer<T>>) -> Result<T> {
-    let begun = Instant::now();
+/// Retries a request while a leader is being elected or a coordinator is loading.
+fn with_retries<T>(mut send: impl FnMut() -> Result<KafkaResult<T>>) -> Result<T> {
+    let started_at = Instant::now();
     loop {
-        match ask()? {
-            Ok(answer) => return Ok(answer),
-            Err(code) if !is_transient(code) || begun.elapsed() > SETTLED_MAX => {
-                fail!("refused with {code:?}");
+        match send()? {
+            Ok(reply) => return Ok(reply),
+            Err(code) if !is_transient(code) || started_at.elapsed() > RETRY_TIMEOUT => {
+                fail!("request failed with {code:?}");
             }
             Err(_) => std::thread::sleep(Duration::from_millis(20)),
         }

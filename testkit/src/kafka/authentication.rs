@@ -18,34 +18,37 @@ use crate::error::Result;
 
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
-/// Steps from a password to its credential: the fewest that brokers take.
+/// The minimum SCRAM iteration count that brokers accept.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).unwrap();
 
 /// The name in the certificates of brokers under test.
 const HOST: &str = "localhost";
 
-/// What a listener wants of its clients; nothing by default.
+/// A client's TLS and SASL settings. The default is unauthenticated plaintext.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
-    /// TLS, and whom it trusts.
+    /// The TLS configuration.
     pub tls: Option<Arc<ClientConfig>>,
-    /// SASL: who the client is.
+    /// The SASL credentials.
     pub login: Option<Login>,
 }
 
 impl Connection {
-    /// Connects in the way that the listener wants.
+    /// Connects with TLS and SASL as configured.
     ///
     /// # Errors
-    /// When nobody listens at the address, or the client is not let in.
+    ///
+    /// Fails if the connection, handshake or authentication fails.
     pub fn open_by(address: &str, access: &Access) -> Result<Self> {
         Self::open_to(address, HOST, access)
     }
 
-    /// The same where the broker has another name than its address, as through a forwarded port.
+    /// Like [`Connection::open_by`], with an explicit TLS server name, as needed for a
+    /// port-forward.
     ///
     /// # Errors
-    /// As [`Connection::open_by`].
+    ///
+    /// See [`Connection::open_by`].
     pub fn open_to(address: &str, host: &str, access: &Access) -> Result<Self> {
         let stream = match &access.tls {
             Some(config) => Socket::connect_with_tls(address, host, config)?,
@@ -58,10 +61,11 @@ impl Connection {
         Ok(connection)
     }
 
-    /// Makes a user of SCRAM, or changes the password.
+    /// Creates or updates a user's SCRAM credential.
     ///
     /// # Errors
-    /// When the broker refuses.
+    ///
+    /// Fails if the broker returns an error.
     pub fn add_user(
         &mut self,
         mechanism: ScramMechanism,
@@ -81,27 +85,31 @@ impl Connection {
         let request =
             AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions: vec![upsertion] };
         for result in self.request(&request, 0)?.results {
-            ensure!(result.error_code == ErrorCode::NONE, "no user {name}: {result:?}");
+            ensure!(
+                result.error_code == ErrorCode::NONE,
+                "failed to create user {name}: {result:?}"
+            );
         }
         Ok(())
     }
 
-    /// Says who the client is.
+    /// Authenticates with SASL.
     ///
     /// # Errors
-    /// When the broker does not believe it.
+    ///
+    /// Fails if the broker rejects the mechanism or the credentials.
     pub fn log_in(&mut self, login: &Login) -> Result<()> {
         let mechanism = login.mechanism.name().to_owned();
-        let answer = self.request(&SaslHandshakeRequest { mechanism }, HANDSHAKE_VERSION)?;
-        ensure!(answer.error_code == ErrorCode::NONE, "SASL: {:?}", answer.error_code);
-        // A proof is for both random texts, and that of the broker is new each time.
+        let response = self.request(&SaslHandshakeRequest { mechanism }, HANDSHAKE_VERSION)?;
+        ensure!(response.error_code == ErrorCode::NONE, "SASL: {:?}", response.error_code);
+        // A fixed client nonce suffices: the proof also covers the broker's fresh nonce.
         let (mut message, mut proof) = login.begin("e2e".to_owned());
         loop {
             let request = SaslAuthenticateRequest { auth_bytes: SecretBytes(message.into()) };
-            let answer = self.request(&request, AUTHENTICATE_VERSION)?;
-            let (code, reason) = (answer.error_code, answer.error_message.unwrap_or_default());
-            ensure!(code == ErrorCode::NONE, "not let in: {code:?} {reason}");
-            match proof.next(&answer.auth_bytes.0)? {
+            let response = self.request(&request, AUTHENTICATE_VERSION)?;
+            let (code, reason) = (response.error_code, response.error_message.unwrap_or_default());
+            ensure!(code == ErrorCode::NONE, "failed to authenticate: {code:?} {reason}");
+            match proof.next(&response.auth_bytes.0)? {
                 Some(next) => message = next,
                 None => return Ok(()),
             }

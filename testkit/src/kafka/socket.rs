@@ -13,17 +13,18 @@ use crate::fail;
 
 /// One end of a connection to a broker.
 pub enum Socket {
-    /// What is sent is readable.
+    /// Plaintext TCP.
     Plain(TcpStream),
-    /// What is sent is encrypted.
+    /// TLS over TCP.
     Tls(Box<StreamOwned<ClientConnection, TcpStream>>),
 }
 
 impl Socket {
-    /// Connects.
+    /// Opens a plaintext connection.
     ///
     /// # Errors
-    /// When nobody listens at the address.
+    ///
+    /// Fails if the address is unreachable.
     pub fn connect(address: &str) -> Result<Self> {
         let stream = TcpStream::connect(address).context(address)?;
         stream.set_nodelay(true)?;
@@ -31,10 +32,11 @@ impl Socket {
         Ok(Self::Plain(stream))
     }
 
-    /// Connects, and encrypts whatever follows. The broker has to show a certificate for `host`.
+    /// Connects with TLS and verifies the broker's certificate for `host`.
     ///
     /// # Errors
-    /// When nobody listens at the address, or the handshake fails.
+    ///
+    /// Fails if the connection or the handshake fails.
     pub fn connect_with_tls(address: &str, host: &str, config: &Arc<ClientConfig>) -> Result<Self> {
         let Self::Plain(mut stream) = Self::connect(address)? else { fail!("encrypted already") };
         let host = ServerName::try_from(host.to_owned())?;
@@ -45,7 +47,7 @@ impl Socket {
         Ok(Self::Tls(Box::new(StreamOwned::new(session, stream))))
     }
 
-    /// What it runs over.
+    /// The underlying TCP stream.
     pub fn tcp(&self) -> &TcpStream {
         match self {
             Self::Plain(stream) => stream,
@@ -56,8 +58,8 @@ impl Socket {
     /// A second handle on the same socket.
     ///
     /// # Errors
-    /// When the system has no more descriptors, or the connection is encrypted: its state has one
-    /// owner.
+    ///
+    /// Fails if the socket cannot be duplicated or uses TLS, whose state cannot be shared.
     pub fn share(&self) -> Result<Self> {
         match self {
             Self::Plain(stream) => Ok(Self::Plain(stream.try_clone()?)),

@@ -1,4 +1,4 @@
-//! What a broker knows of the cluster: leaders, replicas, the metadata quorum.
+//! Queries a broker for leaders, replicas and the metadata quorum.
 
 use barnabas_wire::api::describe_quorum::{
     DescribeQuorumRequest, ReplicaState, RequestPartitionData, RequestTopicData,
@@ -18,13 +18,13 @@ const DESCRIBE_QUORUM_VERSION: i16 = 1;
 pub struct Partition {
     /// The partition's number within its topic.
     pub index: i32,
-    /// Its leader, -1 if it has none.
+    /// The leader's ID, or -1.
     pub leader: i32,
     /// The epoch of the leader.
     pub epoch: i32,
-    /// Its replicas, the preferred leader first.
+    /// The replicas, preferred leader first.
     pub replicas: Vec<i32>,
-    /// Those in sync.
+    /// The ISR.
     pub in_sync: Vec<i32>,
 }
 
@@ -35,22 +35,23 @@ pub struct Quorum {
     pub leader: i32,
     /// The leader epoch of the active controller.
     pub epoch: i32,
-    /// The voters with their log ends.
+    /// The voters and their log end offsets.
     pub voters: Vec<(i32, i64)>,
-    /// The other replicas of the log with their log ends.
+    /// The observers and their log end offsets.
     pub observers: Vec<(i32, i64)>,
 }
 
 impl Connection {
-    /// The partitions of a topic in the order of their numbers.
+    /// The partitions of a topic, sorted by index.
     ///
     /// # Errors
-    /// When the broker does not answer or knows no such topic.
+    ///
+    /// Fails if the request fails or the topic is unknown.
     pub fn topic_state(&mut self, topic: &str) -> Result<Vec<Partition>> {
-        let answer = self.describe_topic(topic)?;
-        let code = answer.error_code;
+        let response = self.describe_topic(topic)?;
+        let code = response.error_code;
         ensure!(code == ErrorCode::NONE, "describing {topic}: {code:?}");
-        let mut partitions: Vec<Partition> = answer
+        let mut partitions: Vec<Partition> = response
             .partitions
             .into_iter()
             .map(|partition| Partition {
@@ -68,7 +69,8 @@ impl Connection {
     /// The metadata quorum.
     ///
     /// # Errors
-    /// When the broker does not answer, or there is no leader.
+    ///
+    /// Fails if the request fails or the quorum has no leader.
     pub fn quorum(&mut self) -> Result<Quorum> {
         let request = DescribeQuorumRequest {
             topics: vec![RequestTopicData {
@@ -80,7 +82,7 @@ impl Connection {
         let code = response.error_code;
         ensure!(code == ErrorCode::NONE, "describing the quorum: {code:?}");
         let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
-        let partition = partition.context("no partition of the quorum is answered")?;
+        let partition = partition.context("no partition in the DescribeQuorum response")?;
         let code = partition.error_code;
         ensure!(code == ErrorCode::NONE, "describing the quorum: {code:?}");
         let ends = |replicas: Vec<ReplicaState>| {
@@ -94,7 +96,7 @@ impl Connection {
         })
     }
 
-    /// What the broker answers about a topic, which it does not create.
+    /// Fetches a topic's metadata without auto-creating it.
     pub(super) fn describe_topic(&mut self, topic: &str) -> Result<MetadataResponseTopic> {
         let topics =
             vec![MetadataRequestTopic { topic_id: Uuid::default(), name: Some(topic.to_owned()) }];
@@ -104,6 +106,6 @@ impl Connection {
             ..MetadataRequest::default()
         };
         let response = self.request(&request, METADATA_VERSION)?;
-        response.topics.into_iter().next().context("no topic is answered")
+        response.topics.into_iter().next().context("no topic in the response")
     }
 }

@@ -1,5 +1,5 @@
-//! Who leads which partition, as a default client learns it: from any broker, after a backoff,
-//! and from the errors that name the new leader (KIP-951).
+//! Tracks partition leaders like the Java client: from Metadata with backoff, and from leader hints
+//! in error responses (KIP-951).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,27 +11,26 @@ use barnabas_wire::{ErrorCode, Request, Uuid};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::connection::{Links, NoAnswer};
+use super::connection::{ConnectionPool, NoResponse};
 use super::{Options, Patience};
 
 const METADATA_VERSION: i16 = 9;
 const INIT_PRODUCER_ID_VERSION: i16 = 4;
 
-/// A leader in its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Leader {
     pub id: i32,
     pub epoch: i32,
 }
 
-/// What the client knows of the cluster.
+/// Cached cluster metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct View {
+pub(super) struct MetadataCache {
     brokers: BTreeMap<i32, String>,
     leaders: BTreeMap<i32, Leader>,
 }
 
-impl View {
+impl MetadataCache {
     /// The leader of a partition, if it has one.
     pub(super) fn leader(&self, partition: i32) -> Option<Leader> {
         self.leaders.get(&partition).copied()
@@ -42,41 +41,39 @@ impl View {
 pub(super) struct Client {
     topic: String,
     bootstrap: Vec<String>,
-    patience: Patience,
-    links: Links,
-    view: watch::Sender<View>,
-    wanted: Notify,
+    timeouts: Patience,
+    connections: ConnectionPool,
+    view: watch::Sender<MetadataCache>,
+    refresh_requested: Notify,
 }
 
 impl Client {
-    /// A client that knows nothing but where to ask.
     pub(super) fn new(options: &Options) -> Self {
         Self {
             topic: options.topic.clone(),
             bootstrap: options.bootstrap.clone(),
-            patience: options.patience,
-            links: Links::new(options.patience, Arc::clone(&options.dialer)),
+            timeouts: options.patience,
+            connections: ConnectionPool::new(options.patience, Arc::clone(&options.dialer)),
             view: watch::Sender::default(),
-            wanted: Notify::new(),
+            refresh_requested: Notify::new(),
         }
     }
 
-    /// Goes on over new connections, opened in another way, when all that it asked is answered.
+    /// Waits for in-flight requests, then reconnects with `dialer`.
     pub(super) fn reconnect(&self, dialer: Arc<dyn Dialer>) {
-        self.links.reopen(dialer);
+        self.connections.reopen(dialer);
     }
 
     pub(super) fn topic(&self) -> &str {
         &self.topic
     }
 
-    /// How long it waits for what.
-    pub(super) fn patience(&self) -> &Patience {
-        &self.patience
+    pub(super) fn timeouts(&self) -> &Patience {
+        &self.timeouts
     }
 
-    /// What it knows, now and whenever it changes.
-    pub(super) fn view(&self) -> watch::Receiver<View> {
+    /// Subscribes to metadata changes.
+    pub(super) fn view(&self) -> watch::Receiver<MetadataCache> {
         self.view.subscribe()
     }
 
@@ -85,13 +82,13 @@ impl Client {
         self.view.borrow().leader(partition)
     }
 
-    /// What is known is out of date.
-    pub(super) fn renew(&self) {
-        self.wanted.notify_one();
+    /// Schedules a metadata refresh.
+    pub(super) fn request_metadata(&self) {
+        self.refresh_requested.notify_one();
     }
 
-    /// A broker said who leads a partition.
-    pub(super) fn learn(&self, partition: i32, leader: Leader) {
+    /// Applies a leader hint if its epoch is newer and the broker is known.
+    pub(super) fn update_leader(&self, partition: i32, leader: Leader) {
         self.view.send_if_modified(|view| {
             let is_known = view.brokers.contains_key(&leader.id);
             let is_newer = view.leader(partition).is_none_or(|old| leader.epoch > old.epoch);
@@ -105,15 +102,16 @@ impl Client {
     /// Sends a request to a broker.
     ///
     /// # Errors
-    /// When there is no response within the limit.
+    ///
+    /// Fails if there is no response within the limit.
     pub(super) async fn call<R: Request>(
         &self,
         broker: i32,
         request: &R,
         version: i16,
-    ) -> Result<R::Response, NoAnswer> {
-        let address = self.view.borrow().brokers.get(&broker).cloned().ok_or(NoAnswer)?;
-        self.links.call(&address, request, version).await
+    ) -> Result<R::Response, NoResponse> {
+        let address = self.view.borrow().brokers.get(&broker).cloned().ok_or(NoResponse)?;
+        self.connections.call(&address, request, version).await
     }
 
     /// A producer id and its epoch.
@@ -126,58 +124,60 @@ impl Client {
         loop {
             let address = self.least_loaded();
             if let Ok(response) =
-                self.links.call(&address, &request, INIT_PRODUCER_ID_VERSION).await
+                self.connections.call(&address, &request, INIT_PRODUCER_ID_VERSION).await
                 && response.error_code == ErrorCode::NONE
             {
                 return (response.producer_id, response.producer_epoch);
             }
-            tokio::time::sleep(self.patience.retry.after(0)).await;
+            tokio::time::sleep(self.timeouts.retry.after(0)).await;
         }
     }
 
-    /// Asks for metadata whenever it is wanted, and when it got too old.
-    pub(super) async fn keep_view(self: Arc<Self>) {
+    /// Refreshes metadata on request and when it expires.
+    pub(super) async fn refresh_metadata(self: Arc<Self>) {
         let mut unchanged = 0;
         let mut last = Instant::now();
         loop {
-            // It does not matter whether somebody wants it or it is too old.
-            let _either = timeout(self.patience.metadata_age, self.wanted.notified()).await;
-            sleep_until(last + self.patience.retry.after(unchanged)).await;
+            // Both a request and expiry trigger a refresh.
+            let _ignored =
+                timeout(self.timeouts.metadata_age, self.refresh_requested.notified()).await;
+            sleep_until(last + self.timeouts.retry.after(unchanged)).await;
             last = Instant::now();
-            let response = self.ask().await;
+            let response = self.fetch_metadata().await;
             let changed = response.is_some_and(|response| self.replace(response));
             unchanged = if changed { 0 } else { unchanged + 1 };
         }
     }
 
-    async fn ask(&self) -> Option<MetadataResponse> {
+    async fn fetch_metadata(&self) -> Option<MetadataResponse> {
         let name = Some(self.topic.clone());
         let request = MetadataRequest {
             topics: Some(vec![MetadataRequestTopic { topic_id: Uuid::default(), name }]),
             allow_auto_topic_creation: false,
             ..MetadataRequest::default()
         };
-        let response = self.links.call(&self.least_loaded(), &request, METADATA_VERSION).await;
+        let response =
+            self.connections.call(&self.least_loaded(), &request, METADATA_VERSION).await;
         if response.is_err() {
-            self.wanted.notify_one();
+            self.refresh_requested.notify_one();
         }
         response.ok()
     }
 
-    /// Takes over what a broker said. Did anything change?
+    /// Updates the cache from a response. Returns whether it changed.
     fn replace(&self, response: MetadataResponse) -> bool {
         if response.brokers.is_empty() {
             return false;
         }
         self.view.send_if_modified(|view| {
-            let mut new = View::default();
+            let mut new = MetadataCache::default();
             for broker in response.brokers {
                 new.brokers.insert(broker.node_id, format!("{}:{}", broker.host, broker.port));
             }
             for partition in response.topics.into_iter().flat_map(|topic| topic.partitions) {
                 let index = partition.partition_index;
                 let reported = Leader { id: partition.leader_id, epoch: partition.leader_epoch };
-                // A broker that is behind does not take back what is known.
+                // Ignore stale leader epochs from a lagging broker.
                 match view.leader(index).filter(|known| known.epoch > reported.epoch) {
                     Some(known) => new.leaders.insert(index, known),
                     None if reported.id >= 0 => new.leaders.insert(index, reported),
@@ -193,7 +193,7 @@ impl Client {
     fn least_loaded(&self) -> String {
         let view = self.view.borrow();
         let known = view.brokers.values().chain(&self.bootstrap);
-        let least = known.min_by_key(|address| self.links.load_of(address));
+        let least = known.min_by_key(|address| self.connections.load_of(address));
         least.cloned().unwrap_or_default()
     }
 }

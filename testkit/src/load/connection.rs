@@ -1,5 +1,5 @@
-//! Connections to brokers with pipelined requests, time limits and a backoff before they are
-//! opened again: what Kafka's `NetworkClient` does.
+//! Broker connections with pipelining, timeouts and reconnect backoff, like Kafka's
+//! `NetworkClient`.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -17,20 +17,19 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use super::Patience;
 use crate::kafka;
 
-/// There was no answer: the connection ended, could not be opened, or the time was over. The
-/// request may have had its effect.
+/// The connection failed or the request timed out. The request may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct NoAnswer;
+pub(super) struct NoResponse;
 
 /// The connections to all brokers.
-pub(super) struct Links {
-    links: Mutex<BTreeMap<String, Link>>,
-    patience: Patience,
-    /// How they are opened. Whoever waits for an answer reads it.
+pub(super) struct ConnectionPool {
+    links: Mutex<BTreeMap<String, PooledConnection>>,
+    timeouts: Patience,
+    /// Each in-flight request holds a read lock.
     dialer: RwLock<Arc<dyn Dialer>>,
 }
 
-struct Link {
+struct PooledConnection {
     calls: mpsc::UnboundedSender<Call>,
     state: Arc<State>,
     opened: Instant,
@@ -40,7 +39,7 @@ struct Link {
 #[derive(Default)]
 struct State {
     is_connected: AtomicBool,
-    under_way: AtomicUsize,
+    in_flight: AtomicUsize,
 }
 
 struct Call {
@@ -49,14 +48,12 @@ struct Call {
     reply: oneshot::Sender<Bytes>,
 }
 
-impl Links {
-    /// No connection yet.
-    pub(super) fn new(patience: Patience, dialer: Arc<dyn Dialer>) -> Self {
-        Self { links: Mutex::default(), patience, dialer: RwLock::new(dialer) }
+impl ConnectionPool {
+    pub(super) fn new(timeouts: Patience, dialer: Arc<dyn Dialer>) -> Self {
+        Self { links: Mutex::default(), timeouts, dialer: RwLock::new(dialer) }
     }
 
-    /// Waits until all that was asked is answered, closes all connections, and opens them in
-    /// another way from now on.
+    /// Waits for in-flight requests, closes all connections and switches to `dialer`.
     pub(super) fn reopen(&self, dialer: Arc<dyn Dialer>) {
         let mut current = self.dialer.blocking_write();
         self.links.lock().unpoisoned().clear();
@@ -66,31 +63,32 @@ impl Links {
     /// Sends a request to the broker at an address and waits for the response.
     ///
     /// # Errors
-    /// When there is none within the limit.
+    ///
+    /// Fails if the connection fails or the request times out.
     pub(super) async fn call<R: Request>(
         &self,
         address: &str,
         request: &R,
         version: i16,
-    ) -> Result<R::Response, NoAnswer> {
-        let frame = kafka::frame(request, version).map_err(|_| NoAnswer)?;
-        let (reply, answer) = oneshot::channel();
+    ) -> Result<R::Response, NoResponse> {
+        let frame = kafka::frame(request, version).map_err(|_| NoResponse)?;
+        let (reply, response) = oneshot::channel();
         let dialer = self.dialer.read().await;
-        let deadline = Instant::now() + self.patience.request;
+        let deadline = Instant::now() + self.timeouts.request;
         let state = self.send(address, &dialer, Call { frame, deadline, reply })?;
-        let _counted = Counted::new(&state);
-        let mut decoder = Decoder::new(answer.await.map_err(|_| NoAnswer)?);
-        ResponseHeader::decode(&mut decoder, R::KEY, version).map_err(|_| NoAnswer)?;
-        R::Response::decode(&mut decoder, version).map_err(|_| NoAnswer)
+        let _guard = InFlightGuard::new(&state);
+        let mut decoder = Decoder::new(response.await.map_err(|_| NoResponse)?);
+        ResponseHeader::decode(&mut decoder, R::KEY, version).map_err(|_| NoResponse)?;
+        R::Response::decode(&mut decoder, version).map_err(|_| NoResponse)
     }
 
-    /// How busy the connection to an address is: those that may be opened only later come last.
+    /// The number of in-flight requests to an address. Closed connections rank last.
     pub(super) fn load_of(&self, address: &str) -> usize {
         let links = self.links.lock().unpoisoned();
         match links.get(address) {
             None => 0,
             Some(link) if link.calls.is_closed() => usize::MAX,
-            Some(link) => link.state.under_way.load(Ordering::Relaxed),
+            Some(link) => link.state.in_flight.load(Ordering::Relaxed),
         }
     }
 
@@ -99,59 +97,59 @@ impl Links {
         address: &str,
         dialer: &Arc<dyn Dialer>,
         call: Call,
-    ) -> Result<Arc<State>, NoAnswer> {
+    ) -> Result<Arc<State>, NoResponse> {
         let mut links = self.links.lock().unpoisoned();
         let now = Instant::now();
         let mut failures = 0;
         if let Some(link) = links.get(address) {
             if !link.calls.is_closed() {
-                link.calls.send(call).map_err(|_| NoAnswer)?;
+                link.calls.send(call).map_err(|_| NoResponse)?;
                 return Ok(Arc::clone(&link.state));
             }
             if !link.state.is_connected.load(Ordering::Relaxed) {
                 failures = link.failures + 1;
             }
-            if now < link.opened + self.patience.reconnect.after(failures) {
-                return Err(NoAnswer);
+            if now < link.opened + self.timeouts.reconnect.after(failures) {
+                return Err(NoResponse);
             }
         }
         let (calls, queue) = mpsc::unbounded_channel();
         let state = Arc::new(State::default());
-        let (host, port) = address.rsplit_once(':').ok_or(NoAnswer)?;
-        let (host, port) = (host.to_owned(), port.parse().map_err(|_| NoAnswer)?);
+        let (host, port) = address.rsplit_once(':').ok_or(NoResponse)?;
+        let (host, port) = (host.to_owned(), port.parse().map_err(|_| NoResponse)?);
         let (dialer, shown, limit) =
-            (Arc::clone(dialer), Arc::clone(&state), self.patience.connect);
+            (Arc::clone(dialer), Arc::clone(&state), self.timeouts.connect);
         tokio::spawn(async move {
             if let Ok(Ok(stream)) = timeout(limit, dialer.dial(&host, port)).await {
                 shown.is_connected.store(true, Ordering::Relaxed);
                 run(stream, queue, limit).await;
             }
         });
-        calls.send(call).map_err(|_| NoAnswer)?;
-        let link = Link { calls, state: Arc::clone(&state), opened: now, failures };
+        calls.send(call).map_err(|_| NoResponse)?;
+        let link = PooledConnection { calls, state: Arc::clone(&state), opened: now, failures };
         links.insert(address.to_owned(), link);
         Ok(state)
     }
 }
 
-/// Counts a request while it lives.
-struct Counted<'a>(&'a State);
+/// Counts a request as in flight until dropped.
+struct InFlightGuard<'a>(&'a State);
 
-impl<'a> Counted<'a> {
+impl<'a> InFlightGuard<'a> {
     fn new(state: &'a State) -> Self {
-        state.under_way.fetch_add(1, Ordering::Relaxed);
+        state.in_flight.fetch_add(1, Ordering::Relaxed);
         Self(state)
     }
 }
 
-impl Drop for Counted<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
-        self.0.under_way.fetch_sub(1, Ordering::Relaxed);
+        self.0.in_flight.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// When it returns, every call that has no response fails. A broker that wants to hear again who
-/// the client is has to answer within the limit.
+/// Drives a connection. On return, all pending calls fail. `limit` bounds each SASL
+/// reauthentication request.
 async fn run(
     mut stream: Box<dyn PeerStream>,
     calls: mpsc::UnboundedReceiver<Call>,
@@ -168,7 +166,7 @@ async fn run(
     }
 }
 
-/// Nothing, when the connection is over.
+/// Writes requests until the connection closes, then returns `None`.
 async fn transmit(
     mut sender: Sender,
     mut calls: mpsc::UnboundedReceiver<Call>,
@@ -180,20 +178,24 @@ async fn transmit(
         tokio::select! {
             biased;
             () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
-                renew(&mut sender, renewal.as_mut()?.as_mut(), limit).await?;
+                reauthenticate(&mut sender, renewal.as_mut()?.as_mut(), limit).await?;
             }
             call = calls.recv() => sender.send(call?).await?,
         }
     }
 }
 
-/// Between two calls.
-async fn renew(sender: &mut Sender, renewal: &mut dyn Renewal, limit: Duration) -> Option<()> {
-    let mut answer = None;
-    while let Some(frame) = renewal.next(0, answer.take()).ok()? {
+/// Reauthenticates between two calls.
+async fn reauthenticate(
+    sender: &mut Sender,
+    renewal: &mut dyn Renewal,
+    limit: Duration,
+) -> Option<()> {
+    let mut response = None;
+    while let Some(frame) = renewal.next(0, response.take()).ok()? {
         let (reply, next) = oneshot::channel();
         sender.send(Call { frame, deadline: Instant::now() + limit, reply }).await?;
-        answer = Some(next.await.ok()?);
+        response = Some(next.await.ok()?);
     }
     Some(())
 }
@@ -205,7 +207,7 @@ struct Sender {
 
 impl Sender {
     async fn send(&mut self, call: Call) -> Option<()> {
-        // The response is expected before the request is out: its time runs from the call.
+        // Register before writing, so that the deadline also covers the write.
         self.sent.send((call.deadline, call.reply)).ok()?;
         self.writer.write_all(&call.frame).await.ok()?;
         self.writer.flush().await.ok()
@@ -218,15 +220,15 @@ async fn receive(
 ) {
     let mut buffer = BytesMut::new();
     while let Some((deadline, reply)) = expected.recv().await {
-        match timeout_at(deadline, response(&mut reader, &mut buffer)).await {
-            // Who asked may have given up.
+        match timeout_at(deadline, read_response(&mut reader, &mut buffer)).await {
+            // The caller may have been cancelled.
             Ok(Some(body)) => drop(reply.send(body)),
             _ => return,
         }
     }
 }
 
-async fn response(
+async fn read_response(
     reader: &mut ReadHalf<Box<dyn PeerStream>>,
     buffer: &mut BytesMut,
 ) -> Option<Bytes> {

@@ -1,5 +1,4 @@
-//! The consumer of one partition: reads what is committed while the load runs, and once more from
-//! the beginning when it is over.
+//! A partition consumer that tails the log during the run and rereads all of it afterwards.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -21,21 +20,20 @@ use crate::error::{Failure, Result};
 use crate::kafka::{self, FETCH_VERSION};
 
 const LIST_OFFSETS_VERSION: i16 = 7;
-/// A consumer that is a little lazy leaves more of the machine to the brokers.
+/// A pause between fetches leaves more CPU for the brokers.
 const PAUSE: Duration = Duration::from_millis(20);
-/// The partitions share a connection, and a fetch that waits holds up those behind it.
+/// Kept short, because a waiting fetch blocks the other partitions on the shared connection.
 const WAIT_MS: i32 = 50;
-/// No batch of ours is larger when it is unpacked.
+/// The maximum uncompressed batch size.
 const BATCH_MAX: usize = 16 * 1024 * 1024;
 
-/// What a read gave, if the broker did not refuse it.
-type Read = std::result::Result<Vec<(i64, Id)>, Refused>;
+/// The fetched offsets and record IDs.
+type ReadResult = std::result::Result<Vec<(i64, Id)>, ReadError>;
 
-enum Refused {
-    /// Later, or another broker, may answer.
+enum ReadError {
     Retry,
-    /// It must not happen.
-    Wrong(String),
+    /// A consistency violation.
+    Violation(String),
 }
 
 /// The consumer of one partition.
@@ -45,19 +43,18 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// A consumer that begins at the beginning.
     pub(super) fn new(client: &Arc<Client>, partition: i32) -> Self {
         Self { client: Arc::clone(client), partition }
     }
 
-    /// Reads on and on until `stop` says so.
+    /// Tails the partition until `stop` is set.
     pub(super) async fn follow(
         self,
         history: Arc<Mutex<History>>,
         mut stop: watch::Receiver<bool>,
     ) {
         let mut offset = 0;
-        let mut refused = 0;
+        let mut failures = 0;
         while !*stop.borrow() {
             let read = tokio::select! {
                 biased;
@@ -68,17 +65,17 @@ impl Reader {
                 Ok(records) => {
                     let mut history = history.lock().unpoisoned();
                     for (at, id) in records {
-                        history.saw(self.partition, at, id);
+                        history.observe(self.partition, at, id);
                         offset = at + 1;
                     }
-                    refused = 0;
+                    failures = 0;
                 }
-                Err(Refused::Retry) => {
-                    refused += 1;
-                    sleep(self.client.patience().retry.after(refused - 1)).await;
+                Err(ReadError::Retry) => {
+                    failures += 1;
+                    sleep(self.client.timeouts().retry.after(failures - 1)).await;
                 }
-                Err(Refused::Wrong(what)) => {
-                    history.lock().unpoisoned().wrong(what);
+                Err(ReadError::Violation(what)) => {
+                    history.lock().unpoisoned().record_violation(what);
                     return;
                 }
             }
@@ -86,17 +83,18 @@ impl Reader {
         }
     }
 
-    /// Everything that the partition holds, when it holds at least all before `end`.
+    /// Reads the whole partition, at least up to `end`. Returns a partial result after `limit`.
     ///
     /// # Errors
-    /// When it does not within `limit`, or the records are not ours.
-    pub(super) async fn whole(&self, end: i64, limit: Duration) -> Result<Vec<(i64, Id)>> {
+    ///
+    /// Fails if an offset is out of range or a record is invalid.
+    pub(super) async fn read_all(&self, end: i64, limit: Duration) -> Result<Vec<(i64, Id)>> {
         let deadline = Instant::now() + limit;
         let mut records: Vec<(i64, Id)> = Vec::new();
         let mut offset = 0;
         let mut last = end;
         while offset < last {
-            // A leader that was just elected learns only by and by how far the log is committed.
+            // A new leader's high watermark may still be catching up.
             if let Some(now) = self.end_offset().await {
                 last = last.max(now);
             }
@@ -105,11 +103,11 @@ impl Reader {
                     offset = read.last().map_or(offset, |(at, _)| at + 1);
                     records.extend(read);
                 }
-                Err(Refused::Retry) => sleep(PAUSE).await,
-                Err(Refused::Wrong(what)) => return Err(Failure::new(what)),
+                Err(ReadError::Retry) => sleep(PAUSE).await,
+                Err(ReadError::Violation(what)) => return Err(Failure::new(what)),
             }
             if Instant::now() > deadline {
-                // What is missing is counted as lost.
+                // Missing records are reported as lost.
                 break;
             }
         }
@@ -131,42 +129,42 @@ impl Reader {
             ..ListOffsetsRequest::default()
         };
         let response = self.client.call(leader.id, &request, LIST_OFFSETS_VERSION).await.ok()?;
-        let answer = response.topics.into_iter().flat_map(|topic| topic.partitions).next()?;
-        (answer.error_code == ErrorCode::NONE).then_some(answer.offset)
+        let result = response.topics.into_iter().flat_map(|topic| topic.partitions).next()?;
+        (result.error_code == ErrorCode::NONE).then_some(result.offset)
     }
 
-    async fn read(&self, offset: i64) -> Read {
+    async fn read(&self, offset: i64) -> ReadResult {
         let Some(leader) = self.client.leader(self.partition) else {
-            self.client.renew();
-            return Err(Refused::Retry);
+            self.client.request_metadata();
+            return Err(ReadError::Retry);
         };
         let request = FetchRequest {
             max_wait_ms: WAIT_MS,
             ..kafka::fetch_request(self.client.topic(), &[(self.partition, offset)])
         };
         let Ok(response) = self.client.call(leader.id, &request, FETCH_VERSION).await else {
-            self.client.renew();
-            return Err(Refused::Retry);
+            self.client.request_metadata();
+            return Err(ReadError::Retry);
         };
-        let data = only_partition(response).ok_or(Refused::Retry)?;
+        let data = only_partition(response).ok_or(ReadError::Retry)?;
         let code = data.error_code;
         if code == ErrorCode::OFFSET_OUT_OF_RANGE {
             let partition = self.partition;
             let what = format!("{partition}@{offset} is out of range at {}", leader.id);
-            return Err(Refused::Wrong(what));
+            return Err(ReadError::Violation(what));
         }
         if code != ErrorCode::NONE {
             let reported = data.current_leader;
             if reported.leader_id >= 0 {
                 let leader = Leader { id: reported.leader_id, epoch: reported.leader_epoch };
-                self.client.learn(self.partition, leader);
+                self.client.update_leader(self.partition, leader);
             }
-            self.client.renew();
-            return Err(Refused::Retry);
+            self.client.request_metadata();
+            return Err(ReadError::Retry);
         }
         let bytes = data.records.and_then(|records| records.bytes().cloned()).unwrap_or_default();
         records(bytes, offset)
-            .map_err(|error| Refused::Wrong(format!("{}@{offset}: {error}", self.partition)))
+            .map_err(|error| ReadError::Violation(format!("{}@{offset}: {error}", self.partition)))
     }
 }
 
@@ -177,7 +175,7 @@ fn only_partition(response: FetchResponse) -> Option<PartitionData> {
 fn records(bytes: Bytes, from: i64) -> Result<Vec<(i64, Id)>> {
     let mut found = Vec::new();
     for batch in barnabas_records::Batches::new(bytes) {
-        // The last batch of a fetch may be cut off.
+        // The last batch of a fetch may be truncated.
         let Ok(batch) = batch else { break };
         batch.verify()?;
         let payload = batch.decompress(BATCH_MAX)?;
@@ -188,7 +186,7 @@ fn records(bytes: Bytes, from: i64) -> Result<Vec<(i64, Id)>> {
                 continue;
             }
             let id = Id::of(record.value.unwrap_or_default());
-            let id = id.ok_or_else(|| Failure::new("a record that nobody sent"))?;
+            let id = id.ok_or_else(|| Failure::new("unexpected record"))?;
             found.push((record.offset, id));
         }
     }

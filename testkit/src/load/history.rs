@@ -1,4 +1,4 @@
-//! What was sent, acknowledged and read, and what is wrong with it.
+//! Records sends, acknowledgements and reads, and checks them for consistency.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -7,121 +7,119 @@ use serde::{Deserialize, Serialize};
 
 use super::record::Id;
 
-/// How many examples of a kind of violation are named.
+/// The number of examples reported per kind of violation.
 const EXAMPLES: usize = 3;
 
-/// What is known of a record that was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
-    /// Neither acknowledged nor given up.
-    Open,
+enum SendState {
+    Pending,
     /// Acknowledged by all in-sync replicas.
     Acked,
-    /// Given up: it may be in the log or not.
+    /// The send failed. The record may or may not be in the log.
     Failed,
 }
 
 /// An acknowledged batch.
 #[derive(Clone, Copy, Debug)]
 pub struct Ack {
-    /// Where it was appended.
+    /// The batch's partition.
     pub partition: i32,
-    /// When its first record was due to be sent.
+    /// The scheduled send time of the first record.
     pub due: Instant,
-    /// When it was acknowledged.
+    /// The time of the acknowledgement.
     pub at: Instant,
-    /// How many records it holds.
+    /// The record count.
     pub records: u32,
 }
 
-/// Everything that happened in a load.
+/// The event history of a load run.
 #[derive(Debug, Default)]
 pub struct History {
-    outcomes: BTreeMap<u32, Vec<Outcome>>,
-    /// By partition and offset: acknowledged, and read while the load ran.
+    states: BTreeMap<u32, Vec<SendState>>,
+    /// Records acknowledged or read during the run, by partition and offset.
     seen: BTreeMap<(i32, i64), Id>,
     acks: Vec<Ack>,
     wrong: Vec<String>,
 }
 
-/// What is wrong with a load; nothing, if all numbers are 0.
+/// Record counts and consistency violations of a load run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     /// Records that were handed to the producer.
     pub sent: usize,
-    /// Those that were acknowledged.
+    /// Acknowledged records.
     pub acked: usize,
-    /// Those that the producer gave up.
+    /// Records whose send failed.
     pub failed: usize,
     /// Acknowledged, but not in the log.
     pub lost: usize,
     /// In the log more than once.
     pub duplicated: usize,
-    /// In the log behind a record of the same key that was sent later.
+    /// In the log after a later record of the same key.
     pub misordered: usize,
-    /// Offsets that had one record at one time and another, or none, later.
+    /// Offsets whose record later changed or disappeared.
     pub changed: usize,
-    /// What else must not happen, and examples of the above.
+    /// Other violations, and examples of the above.
     pub wrong: Vec<String>,
 }
 
 impl Verdict {
-    /// Was everything kept that was promised? Sends may have failed.
+    /// Whether there are no violations. Failed sends are allowed.
     pub fn is_safe(&self) -> bool {
         self.lost + self.duplicated + self.misordered + self.changed == 0 && self.wrong.is_empty()
     }
 }
 
 impl History {
-    /// The next record of a key is handed to the producer.
+    /// Records a send and returns the key's next record ID.
     pub fn sent(&mut self, key: u32) -> Id {
-        let outcomes = self.outcomes.entry(key).or_default();
-        let number = u32::try_from(outcomes.len()).unwrap_or(u32::MAX);
-        outcomes.push(Outcome::Open);
+        let states = self.states.entry(key).or_default();
+        let number = u32::try_from(states.len()).unwrap_or(u32::MAX);
+        states.push(SendState::Pending);
         Id { key, number }
     }
 
-    /// A batch is acknowledged; its first offset, unless the broker did not say.
+    /// Records an acknowledged batch, with its base offset if known.
     pub fn acked(&mut self, ack: Ack, ids: &[Id], offset: Option<i64>) {
         for id in ids {
-            self.set(*id, Outcome::Acked);
+            self.set(*id, SendState::Acked);
         }
         if let Some(offset) = offset {
             for (id, offset) in ids.iter().zip(offset..) {
-                self.saw(ack.partition, offset, *id);
+                self.observe(ack.partition, offset, *id);
             }
         }
         self.acks.push(ack);
     }
 
-    /// A batch is given up.
+    /// Records a failed batch.
     pub fn failed(&mut self, ids: &[Id]) {
         for id in ids {
-            self.set(*id, Outcome::Failed);
+            self.set(*id, SendState::Failed);
         }
     }
 
-    /// A record is read at an offset.
-    pub fn saw(&mut self, partition: i32, offset: i64, id: Id) {
+    /// Records that `id` was observed at an offset.
+    pub fn observe(&mut self, partition: i32, offset: i64, id: Id) {
         let before = self.seen.insert((partition, offset), id);
         if let Some(before) = before.filter(|before| *before != id) {
-            self.wrong(format!("{partition}@{offset} was {before:?}, then {id:?}"));
+            self.record_violation(format!("{partition}@{offset} was {before:?}, then {id:?}"));
         }
     }
 
-    /// Something happened that must not.
-    pub fn wrong(&mut self, what: String) {
+    /// Records a violation.
+    pub fn record_violation(&mut self, what: String) {
         if self.wrong.len() < 20 {
             self.wrong.push(what);
         }
     }
 
-    /// What happened so far that must not.
-    pub fn wrong_so_far(&self) -> &[String] {
+    /// The violations so far.
+    pub fn violations(&self) -> &[String] {
         &self.wrong
     }
 
-    /// The offset behind the last one that was ever seen in a partition.
+    /// The highest observed offset of a partition, plus one.
     pub fn end_seen(&self, partition: i32) -> i64 {
         let last = self.seen.range((partition, 0)..(partition + 1, 0)).next_back();
         last.map_or(0, |((_, offset), _)| offset + 1)
@@ -132,21 +130,21 @@ impl History {
         &self.acks
     }
 
-    /// How long after `from` each of these partitions acknowledged a record that was due then or
-    /// later: the longest of these times. Nothing, if one did not yet.
+    /// The time from `from` until every partition acknowledged a record scheduled since then, or
+    /// `None` if some partition has not yet.
     pub fn resumed(&self, partitions: &[i32], from: Instant) -> Option<Duration> {
         let mut longest = Duration::ZERO;
         for partition in partitions {
-            let of_it = self.acks.iter().rev().take_while(|ack| ack.at >= from);
-            let new = of_it.filter(|ack| ack.partition == *partition && ack.due >= from);
+            let recent = self.acks.iter().rev().take_while(|ack| ack.at >= from);
+            let new = recent.filter(|ack| ack.partition == *partition && ack.due >= from);
             longest = longest.max(new.map(|ack| ack.at - from).min()?);
         }
         Some(longest)
     }
 
-    /// The verdict, given what the log of each partition holds in the end.
-    pub fn judge(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>) -> Verdict {
-        let mut verdict = Verdict { wrong: self.wrong.clone(), ..Verdict::default() };
+    /// Checks the history against the final contents of each partition.
+    pub fn verify(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>) -> Verdict {
+        let mut report = Verdict { wrong: self.wrong.clone(), ..Verdict::default() };
         let mut copies: BTreeMap<Id, usize> = BTreeMap::new();
         let mut last: BTreeMap<u32, u32> = BTreeMap::new();
         for (partition, log) in logs {
@@ -155,35 +153,35 @@ impl History {
                 *copies += 1;
                 let newest = last.entry(id.key).or_insert(id.number);
                 if *copies > 1 {
-                    count(&mut verdict.duplicated, &mut verdict.wrong, || {
+                    count(&mut report.duplicated, &mut report.wrong, || {
                         format!("duplicated: {id:?} again at {partition}@{offset}")
                     });
                 } else if id.number < *newest {
-                    count(&mut verdict.misordered, &mut verdict.wrong, || {
+                    count(&mut report.misordered, &mut report.wrong, || {
                         format!("misordered: {id:?} at {partition}@{offset} behind {newest}")
                     });
                 }
                 *newest = id.number.max(*newest);
             }
         }
-        self.compare(logs, &mut verdict);
-        for (key, outcomes) in &self.outcomes {
-            for (number, outcome) in (0..).zip(outcomes) {
+        self.compare(logs, &mut report);
+        for (key, states) in &self.states {
+            for (number, state) in (0..).zip(states) {
                 let id = Id { key: *key, number };
-                verdict.sent += 1;
-                verdict.failed += usize::from(*outcome != Outcome::Acked);
-                if *outcome == Outcome::Acked {
-                    verdict.acked += 1;
+                report.sent += 1;
+                report.failed += usize::from(*state != SendState::Acked);
+                if *state == SendState::Acked {
+                    report.acked += 1;
                     if !copies.contains_key(&id) {
-                        count(&mut verdict.lost, &mut verdict.wrong, || format!("lost: {id:?}"));
+                        count(&mut report.lost, &mut report.wrong, || format!("lost: {id:?}"));
                     }
                 }
             }
         }
-        verdict
+        report
     }
 
-    fn compare(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>, verdict: &mut Verdict) {
+    fn compare(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>, report: &mut Verdict) {
         let held: BTreeMap<(i32, i64), Id> = logs
             .iter()
             .flat_map(|(partition, log)| log.iter().map(|(o, id)| ((*partition, *o), *id)))
@@ -191,17 +189,17 @@ impl History {
         for (place, id) in &self.seen {
             let now = held.get(place);
             if now != Some(id) {
-                count(&mut verdict.changed, &mut verdict.wrong, || {
+                count(&mut report.changed, &mut report.wrong, || {
                     format!("changed: {}@{} was {id:?}, is {now:?}", place.0, place.1)
                 });
             }
         }
     }
 
-    fn set(&mut self, id: Id, outcome: Outcome) {
-        let outcomes = self.outcomes.get_mut(&id.key);
-        if let Some(slot) = outcomes.and_then(|outcomes| outcomes.get_mut(id.number as usize)) {
-            *slot = outcome;
+    fn set(&mut self, id: Id, state: SendState) {
+        let states = self.states.get_mut(&id.key);
+        if let Some(slot) = states.and_then(|states| states.get_mut(id.number as usize)) {
+            *slot = state;
         }
     }
 }
@@ -222,7 +220,7 @@ mod tests {
     }
 
     /// Two records of key 0, both acknowledged at offsets 0 and 1 of partition 0.
-    fn two() -> History {
+    fn two_acked() -> History {
         let mut history = History::default();
         let ids = [history.sent(0), history.sent(0)];
         let now = Instant::now();
@@ -230,56 +228,56 @@ mod tests {
         history
     }
 
-    fn judged(history: &History, log: &[(i64, Id)]) -> Verdict {
-        history.judge(&BTreeMap::from([(0, log.to_vec())]))
+    fn verify_log(history: &History, log: &[(i64, Id)]) -> Verdict {
+        history.verify(&BTreeMap::from([(0, log.to_vec())]))
     }
 
     #[test]
-    fn what_was_acknowledged_is_there() {
-        let verdict = judged(&two(), &[(0, id(0, 0)), (1, id(0, 1))]);
-        assert!(verdict.is_safe(), "{verdict:?}");
-        assert_eq!((verdict.sent, verdict.acked, verdict.failed), (2, 2, 0));
+    fn complete_log_is_safe() {
+        let report = verify_log(&two_acked(), &[(0, id(0, 0)), (1, id(0, 1))]);
+        assert!(report.is_safe(), "{report:?}");
+        assert_eq!((report.sent, report.acked, report.failed), (2, 2, 0));
     }
 
     #[test]
     fn a_lost_record_is_found() {
-        let verdict = judged(&two(), &[(0, id(0, 0))]);
-        assert_eq!((verdict.lost, verdict.changed), (1, 1));
-        assert!(!verdict.is_safe());
+        let report = verify_log(&two_acked(), &[(0, id(0, 0))]);
+        assert_eq!((report.lost, report.changed), (1, 1));
+        assert!(!report.is_safe());
     }
 
     #[test]
     fn a_duplicate_is_found() {
-        let verdict = judged(&two(), &[(0, id(0, 0)), (1, id(0, 1)), (2, id(0, 1))]);
-        assert_eq!((verdict.duplicated, verdict.misordered), (1, 0));
+        let report = verify_log(&two_acked(), &[(0, id(0, 0)), (1, id(0, 1)), (2, id(0, 1))]);
+        assert_eq!((report.duplicated, report.misordered), (1, 0));
     }
 
     #[test]
     fn a_swap_is_found() {
-        let verdict = judged(&two(), &[(0, id(0, 1)), (1, id(0, 0))]);
-        assert_eq!((verdict.misordered, verdict.changed), (1, 2));
+        let report = verify_log(&two_acked(), &[(0, id(0, 1)), (1, id(0, 0))]);
+        assert_eq!((report.misordered, report.changed), (1, 2));
     }
 
     #[test]
     fn an_offset_with_two_records_is_found() {
-        let mut history = two();
-        history.saw(0, 1, id(0, 7));
-        assert!(!judged(&history, &[(0, id(0, 0)), (1, id(0, 1))]).is_safe());
+        let mut history = two_acked();
+        history.observe(0, 1, id(0, 7));
+        assert!(!verify_log(&history, &[(0, id(0, 0)), (1, id(0, 1))]).is_safe());
     }
 
     #[test]
-    fn a_failed_send_may_be_there_or_not() {
-        let mut history = two();
+    fn failed_send_may_or_may_not_be_stored() {
+        let mut history = two_acked();
         let failed = history.sent(0);
         history.failed(&[failed]);
-        let without = judged(&history, &[(0, id(0, 0)), (1, id(0, 1))]);
-        let with = judged(&history, &[(0, id(0, 0)), (1, id(0, 1)), (2, failed)]);
+        let without = verify_log(&history, &[(0, id(0, 0)), (1, id(0, 1))]);
+        let with = verify_log(&history, &[(0, id(0, 0)), (1, id(0, 1)), (2, failed)]);
         assert!(without.is_safe() && with.is_safe());
         assert_eq!((without.failed, with.failed), (1, 1));
     }
 
     #[test]
-    fn only_what_was_due_afterwards_shows_that_sends_resumed() {
+    fn resumption_ignores_records_scheduled_earlier() {
         let mut history = History::default();
         let from = Instant::now();
         let ms = Duration::from_millis;

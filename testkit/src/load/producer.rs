@@ -1,5 +1,5 @@
-//! The producer of one partition: batches in sequence, five on the way, and after a failure one
-//! at a time in the old order, as Kafka's idempotent producer.
+//! An idempotent producer for one partition. Like Kafka's, it has up to five batches in flight and
+//! retries failed batches one at a time, in sequence order.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -15,8 +15,8 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
 
-use super::client::{Client, Leader, View};
-use super::connection::NoAnswer;
+use super::client::{Client, Leader, MetadataCache};
+use super::connection::NoResponse;
 use super::history::{Ack, History};
 use super::record::Id;
 use crate::kafka::{self, PRODUCE_VERSION};
@@ -26,16 +26,16 @@ const IN_FLIGHT: usize = 5;
 /// `batch.size`.
 const BATCH_BYTES: usize = 16 * 1024;
 
-/// Records that are due for a partition, and since when.
+/// Records scheduled for a partition.
 #[derive(Debug)]
 pub(super) struct Due {
-    /// When the first of them was due.
+    /// The scheduled time of the first record.
     pub at: Instant,
     pub ids: Vec<Id>,
 }
 
 /// The producer of one partition.
-pub(super) struct Lane {
+pub(super) struct PartitionProducer {
     client: Arc<Client>,
     history: Arc<Mutex<History>>,
     partition: i32,
@@ -43,15 +43,15 @@ pub(super) struct Lane {
     producer: (i64, i16),
     due: mpsc::UnboundedReceiver<Due>,
     next_sequence: i32,
-    /// In no batch yet, each with the time when it was due.
-    fresh: VecDeque<(Instant, Id)>,
-    /// Failed and to be sent again, in the order of their sequence.
-    waiting: VecDeque<Batch>,
-    under_way: FuturesUnordered<BoxFuture<'static, Sent>>,
-    /// Failed, while others are still on the way.
-    back: Vec<Batch>,
-    hold: Option<Hold>,
-    /// A batch was given up: the broker waits for its sequence, and refuses all that follow.
+    /// Unbatched records and their scheduled times.
+    unbatched: VecDeque<(Instant, Id)>,
+    /// Batches to retry, in sequence order.
+    retry_queue: VecDeque<Batch>,
+    in_flight: FuturesUnordered<BoxFuture<'static, Sent>>,
+    /// Failed batches, held until no others are in flight.
+    failed_batches: Vec<Batch>,
+    hold: Option<SendPause>,
+    /// A batch failed permanently, so the broker rejects all later sequence numbers.
     has_gap: bool,
 }
 
@@ -63,9 +63,9 @@ struct Batch {
     attempts: u32,
 }
 
-/// Nothing is sent before a time, or before there is another leader.
+/// Pauses sending until a deadline or a leader change.
 #[derive(Clone, Copy)]
-struct Hold {
+struct SendPause {
     until: Instant,
     leader: Option<Leader>,
 }
@@ -73,11 +73,11 @@ struct Hold {
 struct Sent {
     batch: Batch,
     leader: Leader,
-    answer: Result<ProduceResponse, NoAnswer>,
+    result: Result<ProduceResponse, NoResponse>,
 }
 
-impl Lane {
-    /// A producer that sends what comes through `due`.
+impl PartitionProducer {
+    /// Creates a producer for the records received on `due`.
     pub(super) fn new(
         client: &Arc<Client>,
         history: &Arc<Mutex<History>>,
@@ -94,35 +94,35 @@ impl Lane {
             producer,
             due,
             next_sequence: 0,
-            fresh: VecDeque::new(),
-            waiting: VecDeque::new(),
-            under_way: FuturesUnordered::new(),
-            back: Vec::new(),
+            unbatched: VecDeque::new(),
+            retry_queue: VecDeque::new(),
+            in_flight: FuturesUnordered::new(),
+            failed_batches: Vec::new(),
             hold: None,
             has_gap: false,
         }
     }
 
-    /// Until everything is acknowledged or given up, and nothing more will come.
+    /// Runs until the channel closes and every record is acknowledged or has failed.
     pub(super) async fn run(mut self) {
         let mut views = self.client.view();
         let mut open = true;
         loop {
             self.dispatch();
-            let idle = self.waiting.is_empty() && self.under_way.is_empty();
-            if idle && self.fresh.is_empty() && !open {
+            let idle = self.retry_queue.is_empty() && self.in_flight.is_empty();
+            if idle && self.unbatched.is_empty() && !open {
                 return;
             }
             tokio::select! {
                 biased;
-                Some(sent) = self.under_way.next(), if !self.under_way.is_empty() => {
-                    self.settle(sent);
+                Some(sent) = self.in_flight.next(), if !self.in_flight.is_empty() => {
+                    self.handle_response(sent);
                 }
-                () = turn(&mut views, self.hold, self.partition), if self.hold.is_some() => {
+                () = unpaused(&mut views, self.hold, self.partition), if self.hold.is_some() => {
                     self.hold = None;
                 }
                 due = self.due.recv(), if open => match due {
-                    Some(due) => self.fresh.extend(due.ids.iter().map(|id| (due.at, *id))),
+                    Some(due) => self.unbatched.extend(due.ids.iter().map(|id| (due.at, *id))),
                     None => open = false,
                 },
             }
@@ -130,33 +130,33 @@ impl Lane {
     }
 
     fn dispatch(&mut self) {
-        while self.hold.is_none() && self.back.is_empty() {
-            // What failed goes alone.
-            let limit = if self.waiting.is_empty() { IN_FLIGHT } else { 1 };
-            let nothing = self.waiting.is_empty() && self.fresh.is_empty();
-            if nothing || self.under_way.len() >= limit {
+        while self.hold.is_none() && self.failed_batches.is_empty() {
+            // Retries are sent one at a time.
+            let limit = if self.retry_queue.is_empty() { IN_FLIGHT } else { 1 };
+            let nothing = self.retry_queue.is_empty() && self.unbatched.is_empty();
+            if nothing || self.in_flight.len() >= limit {
                 return;
             }
             let Some(leader) = self.client.leader(self.partition) else {
-                self.client.renew();
+                self.client.request_metadata();
                 self.pause(0, None);
                 return;
             };
-            let Some(batch) = self.waiting.pop_front().or_else(|| self.build()) else { return };
+            let Some(batch) = self.retry_queue.pop_front().or_else(|| self.build()) else { return };
             let client = Arc::clone(&self.client);
             let partition = self.partition;
-            self.under_way.push(Box::pin(async move {
+            self.in_flight.push(Box::pin(async move {
                 let request =
                     kafka::produce_request(client.topic(), partition, batch.bytes.clone());
-                let answer = client.call(leader.id, &request, PRODUCE_VERSION).await;
-                Sent { batch, leader, answer }
+                let result = client.call(leader.id, &request, PRODUCE_VERSION).await;
+                Sent { batch, leader, result }
             }));
         }
     }
 
-    /// The next batch: all that is due, up to its size.
+    /// Builds a batch from pending records, up to [`BATCH_BYTES`].
     fn build(&mut self) -> Option<Batch> {
-        let (due, _) = *self.fresh.front()?;
+        let (due, _) = *self.unbatched.front()?;
         let (id, epoch) = self.producer;
         let fields = ProducerFields { id, epoch, base_sequence: self.next_sequence };
         let mut builder =
@@ -164,7 +164,7 @@ impl Lane {
         let now = kafka::now_ms();
         let mut ids = Vec::new();
         while builder.uncompressed_size() + self.record_bytes < BATCH_BYTES || ids.is_empty() {
-            let Some((_, id)) = self.fresh.pop_front() else { break };
+            let Some((_, id)) = self.unbatched.pop_front() else { break };
             builder.append(now, Some(&id.key.to_be_bytes()), Some(&id.value(self.record_bytes)));
             ids.push(id);
         }
@@ -173,46 +173,47 @@ impl Lane {
         Some(Batch { sequence, bytes: builder.build().to_bytes(), ids, due, attempts: 0 })
     }
 
-    fn settle(&mut self, sent: Sent) {
-        let Sent { batch, leader, answer } = sent;
-        let code = match &answer {
+    fn handle_response(&mut self, sent: Sent) {
+        let Sent { batch, leader, result } = sent;
+        let code = match &result {
             Ok(response) => match kafka::acknowledged(response) {
                 Ok(offset) => return self.acked(&batch, Some(offset)),
                 Err(ErrorCode::DUPLICATE_SEQUENCE_NUMBER) => return self.acked(&batch, None),
                 Err(code) => Some(code),
             },
-            Err(NoAnswer) => None,
+            Err(NoResponse) => None,
         };
-        if let Ok(response) = &answer {
-            self.learn(response);
+        if let Ok(response) = &result {
+            self.update_leader(response);
         }
-        self.client.renew();
+        self.client.request_metadata();
         let is_first = self.is_oldest(&batch);
         let out_of_order = code == Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
-        // One that was sent behind a batch that failed is refused until that one is in the log.
+        // Batches after a failed batch are rejected as out of order until it is appended.
         let may_retry = code.is_none_or(ErrorCode::is_retriable) || (out_of_order && !is_first);
-        let patience = self.client.patience();
-        if !may_retry || batch.due.elapsed() > patience.delivery {
+        let timeouts = self.client.timeouts();
+        if !may_retry || batch.due.elapsed() > timeouts.delivery {
             self.lock().failed(&batch.ids);
             if let Some(code) = code.filter(|_| !may_retry && !self.has_gap) {
                 let (partition, sequence) = (self.partition, batch.sequence);
-                self.lock().wrong(format!("{code:?} for {partition} sequence {sequence}"));
+                self.lock()
+                    .record_violation(format!("{code:?} for {partition} sequence {sequence}"));
             }
             self.has_gap = true;
         } else {
-            self.back.push(Batch { attempts: batch.attempts + 1, ..batch });
+            self.failed_batches.push(Batch { attempts: batch.attempts + 1, ..batch });
         }
-        if self.under_way.is_empty() {
-            self.take_back(leader);
+        if self.in_flight.is_empty() {
+            self.requeue_failed(leader);
         }
     }
 
-    /// When nothing is on the way any more, what failed goes before what waits.
-    fn take_back(&mut self, leader: Leader) {
-        self.back.sort_by_key(|batch| std::cmp::Reverse(batch.sequence));
-        let attempts = self.back.iter().map(|batch| batch.attempts).max();
-        for batch in self.back.drain(..) {
-            self.waiting.push_front(batch);
+    /// Moves failed batches to the front of the retry queue, once nothing is in flight.
+    fn requeue_failed(&mut self, leader: Leader) {
+        self.failed_batches.sort_by_key(|batch| std::cmp::Reverse(batch.sequence));
+        let attempts = self.failed_batches.iter().map(|batch| batch.attempts).max();
+        for batch in self.failed_batches.drain(..) {
+            self.retry_queue.push_front(batch);
         }
         if let Some(attempts) = attempts {
             let now = self.client.leader(self.partition);
@@ -230,29 +231,30 @@ impl Lane {
             records: u32::try_from(batch.ids.len()).unwrap_or(u32::MAX),
         };
         self.lock().acked(ack, &batch.ids, offset.filter(|offset| *offset >= 0));
-        if self.under_way.is_empty() && !self.back.is_empty() {
+        if self.in_flight.is_empty() && !self.failed_batches.is_empty() {
             let leader = self.client.leader(self.partition).unwrap_or(Leader { id: -1, epoch: -1 });
-            self.take_back(leader);
+            self.requeue_failed(leader);
         }
     }
 
-    fn learn(&self, response: &ProduceResponse) {
-        for answer in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
-            let leader = &answer.current_leader;
+    fn update_leader(&self, response: &ProduceResponse) {
+        for result in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
+            let leader = &result.current_leader;
             if leader.leader_id >= 0 {
                 let leader = Leader { id: leader.leader_id, epoch: leader.leader_epoch };
-                self.client.learn(answer.index, leader);
+                self.client.update_leader(result.index, leader);
             }
         }
     }
 
     fn is_oldest(&self, batch: &Batch) -> bool {
-        self.back.iter().all(|other| other.sequence > batch.sequence) && self.under_way.is_empty()
+        self.failed_batches.iter().all(|other| other.sequence > batch.sequence)
+            && self.in_flight.is_empty()
     }
 
     fn pause(&mut self, attempts: u32, leader: Option<Leader>) {
-        let until = Instant::now() + self.client.patience().retry.after(attempts);
-        self.hold = Some(Hold { until, leader });
+        let until = Instant::now() + self.client.timeouts().retry.after(attempts);
+        self.hold = Some(SendPause { until, leader });
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, History> {
@@ -260,13 +262,16 @@ impl Lane {
     }
 }
 
-/// Until a hold ends.
-async fn turn(views: &mut watch::Receiver<View>, hold: Option<Hold>, partition: i32) {
+async fn unpaused(
+    views: &mut watch::Receiver<MetadataCache>,
+    hold: Option<SendPause>,
+    partition: i32,
+) {
     let Some(hold) = hold else { return };
     let moved = views.wait_for(|view| {
         let leader = view.leader(partition);
         leader.is_some() && leader != hold.leader
     });
-    // The time being over ends it as well.
-    let _over = timeout_at(hold.until, moved).await;
+    // The timeout also ends the pause.
+    let _ignored = timeout_at(hold.until, moved).await;
 }

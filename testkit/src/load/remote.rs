@@ -1,4 +1,5 @@
-//! The load in a process of its own: for clusters whose names only resolve elsewhere.
+//! Runs the load generator in a child process, for clusters whose DNS names do not resolve on the
+//! host.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -8,46 +9,47 @@ use super::{Load, Options, Outcome};
 use crate::error::{Context, Failure, Result};
 
 /// How long all partitions may take to acknowledge again.
-const RESUMED_MAX: Duration = Duration::from_secs(90);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(90);
 const STARTED: &str = "started";
 
 /// A load in another process.
 pub struct Remote {
     child: Child,
-    orders: Option<ChildStdin>,
-    answers: BufReader<ChildStdout>,
+    commands: Option<ChildStdin>,
+    responses: BufReader<ChildStdout>,
 }
 
 impl Remote {
     /// Starts the process and waits until records flow.
     ///
     /// # Errors
-    /// When they do not.
+    ///
+    /// Fails if the load does not start.
     pub fn start(command: &mut Command) -> Result<Self> {
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
             .context(command.get_program().to_string_lossy())?;
-        let orders = child.stdin.take();
-        let answers = BufReader::new(child.stdout.take().context("no pipe from the load")?);
-        let mut remote = Self { child, orders, answers };
-        let line = remote.answer()?;
+        let commands = child.stdin.take();
+        let responses = BufReader::new(child.stdout.take().context("no pipe from the load")?);
+        let mut remote = Self { child, commands, responses };
+        let line = remote.read_response()?;
         if line != STARTED {
             return Err(Failure::new(line));
         }
         Ok(remote)
     }
 
-    /// Waits until all partitions acknowledge, and returns the longest time that a record has
-    /// waited since the last mark.
+    /// Waits until all partitions acknowledge, and returns the maximum latency since the last mark.
     ///
     /// # Errors
-    /// When they do not.
+    ///
+    /// Fails if a partition does not acknowledge in time.
     pub fn mark(&mut self) -> Result<Duration> {
-        let orders = self.orders.as_mut().context("the load is over")?;
-        orders.write_all(b"mark\n")?;
-        let line = self.answer()?;
+        let commands = self.commands.as_mut().context("the load is over")?;
+        commands.write_all(b"mark\n")?;
+        let line = self.read_response()?;
         let micros = line.parse().map_err(|_| Failure::new(line))?;
         Ok(Duration::from_micros(micros))
     }
@@ -55,38 +57,40 @@ impl Remote {
     /// As [`Load::finish`].
     ///
     /// # Errors
-    /// As [`Load::finish`].
+    ///
+    /// See [`Load::finish`].
     pub fn finish(mut self) -> Result<Outcome> {
-        self.orders = None;
-        let line = self.answer()?;
+        self.commands = None;
+        let line = self.read_response()?;
         serde_json::from_str(&line).map_err(|_| Failure::new(line))
     }
 
-    fn answer(&mut self) -> Result<String> {
+    fn read_response(&mut self) -> Result<String> {
         let mut line = String::new();
-        self.answers.read_line(&mut line)?;
+        self.responses.read_line(&mut line)?;
         Ok(line.trim_end().to_owned())
     }
 }
 
 impl Drop for Remote {
     fn drop(&mut self) {
-        // It ends by itself after the last answer.
-        let _ended = self.child.kill();
-        let _ended = self.child.wait();
+        // The process exits after its last response.
+        let _ignored = self.child.kill();
+        let _ignored = self.child.wait();
     }
 }
 
-/// The other side: a load that reads its commands from the standard input.
+/// The child side of [`Remote`]: runs a load controlled through stdin.
 ///
 /// # Errors
-/// When it cannot be started or judged.
+///
+/// Fails if the load cannot be started or verified.
 pub fn serve(options: &Options) -> Result<()> {
     let load = Load::start(options)?;
     println!("{STARTED}");
     let mut marked = Instant::now();
-    for _order in std::io::stdin().lines().map_while(std::io::Result::ok) {
-        match load.await_resumed(load.partitions(), Instant::now(), RESUMED_MAX) {
+    for _command in std::io::stdin().lines().map_while(std::io::Result::ok) {
+        match load.await_resumed(load.partitions(), Instant::now(), RESUME_TIMEOUT) {
             Ok(_) => {
                 let now = Instant::now();
                 println!("{}", load.longest_wait(load.partitions(), marked, now).as_micros());

@@ -1,4 +1,4 @@
-//! Archives with the same bytes wherever and whenever they are made.
+//! Reproducible archives.
 
 use std::io::Write;
 
@@ -18,7 +18,7 @@ pub(super) fn of(files: &[(&str, u32, &[u8])]) -> Result<Vec<u8>> {
     compress(&builder.into_inner()?)
 }
 
-/// As `gzip --no-name` does.
+/// Equivalent to `gzip --no-name`.
 pub(super) fn compress(content: &[u8]) -> Result<Vec<u8>> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
     encoder.write_all(content)?;

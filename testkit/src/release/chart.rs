@@ -1,5 +1,4 @@
-//! The two ways to install the operator: the chart, and one manifest. Both name the images that the
-//! release has.
+//! Packages the operator's Helm chart and install manifest with the release's image names.
 
 use std::fs;
 
@@ -15,7 +14,7 @@ pub(super) fn package(registry: &str) -> Result<Vec<u8>> {
     for field in ["version", "appVersion"] {
         let line = format!("{field}: {VERSION}");
         let has_version = description.lines().any(|found| found == line);
-        ensure!(has_version, "{CHART}Chart.yaml has another version: it needs `{line}`");
+        ensure!(has_version, "version mismatch: {CHART}Chart.yaml must contain `{line}`");
     }
     let mut files = Vec::new();
     for path in commit::files(CHART)? {
@@ -26,7 +25,7 @@ pub(super) fn package(registry: &str) -> Result<Vec<u8>> {
     archive::of(&entries.collect::<Vec<_>>())
 }
 
-/// What `kubectl apply` needs: the custom resources, then the operator.
+/// The manifest for `kubectl apply`: the CRDs, then the operator.
 pub(super) fn manifest(registry: &str) -> Result<String> {
     let mut manifest = format!(
         "# Barnabas {VERSION}, the operator in namespace barnabas-system:\n\
@@ -37,14 +36,14 @@ pub(super) fn manifest(registry: &str) -> Result<String> {
         manifest.push_str("---\n");
     }
     let operator = read("manifests/operator.yaml", registry)?;
-    // Its head says how it was made.
+    // Skip the generated-file header.
     for line in operator.lines().skip_while(|line| line.starts_with('#')) {
         manifest.extend([line, "\n"]);
     }
     Ok(manifest)
 }
 
-/// A file of the repository, with the images where they will be.
+/// Reads a repository file and rewrites its image references to `registry`.
 fn read(path: &str, registry: &str) -> Result<String> {
     let text = fs::read_to_string(repository().join(path)).context(path)?;
     Ok(text.replace(&format!("{NOWHERE}/"), &format!("{registry}/")))

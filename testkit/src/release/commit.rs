@@ -1,4 +1,4 @@
-//! What a release is made of.
+//! The git commit that a release is built from.
 
 use std::process::Command;
 
@@ -8,12 +8,11 @@ use crate::{ensure, process, repository};
 /// The commit that is checked out.
 pub(super) struct Commit {
     pub(super) hash: String,
-    /// When it was made, in UTC: what is made of it has the same time, whenever that was.
+    /// The commit time in UTC, used as the artifacts' timestamp for reproducibility.
     pub(super) time: String,
 }
 
 impl Commit {
-    /// The one that is checked out.
     pub(super) fn current() -> Result<Self> {
         let mut show = git(&["show", "--no-patch", "--format=%H %cd"]);
         show.arg("--date=format-local:%Y-%m-%dT%H:%M:%SZ").env("TZ", "UTC");
@@ -23,18 +22,18 @@ impl Commit {
     }
 }
 
-/// The files below a folder that the commit has, in order.
-pub(super) fn files(folder: &str) -> Result<Vec<String>> {
-    let listed = process::output(&mut git(&["ls-files", "--", folder]))?;
+/// The tracked files under a directory, sorted.
+pub(super) fn files(dir: &str) -> Result<Vec<String>> {
+    let listed = process::output(&mut git(&["ls-files", "--", dir]))?;
     Ok(listed.lines().map(str::to_owned).collect())
 }
 
-/// Checks that the checkout is what its commit says.
+/// Checks that the working tree is clean.
 pub fn ensure_clean() -> Result<()> {
     let changes = process::output(&mut git(&["status", "--porcelain"]))?;
     ensure!(
         changes.is_empty(),
-        "a release is made of a commit. Commit these changes first, or take them back:\n{changes}"
+        "a release requires a clean working tree. Commit or revert these changes:\n{changes}"
     );
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The crates that a program is made of, as CycloneDX: scanners find known defects by it.
+//! Generates CycloneDX SBOMs for vulnerability scanners.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::artifacts;
 use crate::error::{Context, Result};
 use crate::{process, repository};
 
-/// The list for the program of a package, with what it has on any of these targets.
+/// The SBOM of a package, covering its dependencies on all of `targets`.
 pub(super) fn list(package: &str, targets: &[&str]) -> Result<Value> {
     let mut tree = artifacts::cargo();
     tree.args(["tree", "--locked", "--offline", "--package", package, "--prefix", "none"])
@@ -33,7 +33,8 @@ pub(super) fn list(package: &str, targets: &[&str]) -> Result<Value> {
     }))
 }
 
-/// From the lines `name vVERSION (path)|licence (*)` of `cargo tree`. Those with a path are ours.
+/// Parses the `name vVERSION (path)|licence (*)` lines of `cargo tree`. Only workspace crates have
+/// a path.
 fn components(package: &str, tree: &str, lock: &str) -> Vec<Value> {
     let checksums = checksums(lock);
     let mut found = BTreeMap::new();
@@ -48,12 +49,12 @@ fn components(package: &str, tree: &str, lock: &str) -> Vec<Value> {
         }
         let mut component = json!({"type": "library", "name": name, "version": version});
         if !licence.is_empty() {
-            // Some crates write the alternative in an old way.
+            // Some crates use the deprecated `/` for OR.
             let expression = licence.replace('/', " OR ");
             component["licenses"] = json!([{"expression": expression}]);
         }
         if !is_ours {
-            // Some readers would take the sign for a space, and others refuse it.
+            // Some parsers decode `+` as a space, and others reject it.
             let encoded = version.replace('+', "%2B");
             component["purl"] = json!(format!("pkg:cargo/{name}@{encoded}"));
         }
@@ -82,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_crate_is_listed_once_with_what_is_known_of_it() {
+    fn lists_each_crate_once_with_metadata() {
         let tree = "barnabas-cli v0.1.0 (/x/cli)|Apache-2.0\n\
             barnabas-wire v0.1.0 (/x/wire)|Apache-2.0\n\
             bytes v1.12.0|MIT\nlibc v0.2.1|MIT/Apache-2.0\nbytes v1.12.0|MIT (*)\n";

@@ -1,6 +1,6 @@
-//! An image for several architectures as an OCI layout, in a tar archive. Registries take it by
-//! `oras` or `skopeo`, and Kubernetes' nodes by `ctr`. Docker without the image store of containerd
-//! has one image for a tag: the first architecture gets it, the others get `TAG-ARCHITECTURE`.
+//! Multi-architecture images as OCI layout archives, for `oras`, `skopeo` and `ctr`. Without the
+//! containerd image store, Docker allows one image per tag, so the first architecture gets the tag
+//! and the others get `TAG-ARCHITECTURE`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -22,36 +22,36 @@ const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const CONFIG: &str = "application/vnd.oci.image.config.v1+json";
 const LAYER: &str = "application/vnd.oci.image.layer.v1.tar+gzip";
 
-/// The parts of an image by the path of their digest.
+/// Blob contents by path.
 #[derive(Default)]
 struct Blobs(BTreeMap<String, Vec<u8>>);
 
-/// The archive of an image. All have the same name.
+/// Packs per-architecture images of the same name into one archive.
 pub(super) fn pack(commit: &Commit, images: &[(Architecture, Image)]) -> Result<Vec<u8>> {
     let mut blobs = Blobs::default();
     let mut manifests = Vec::new();
-    let mut of_docker = Vec::new();
+    let mut docker_manifests = Vec::new();
     for (architecture, image) in images {
         let (manifest, mut docker) = blobs.add_image(commit, *architecture, image)?;
-        if !of_docker.is_empty() {
+        if !docker_manifests.is_empty() {
             docker["RepoTags"] = json!([format!("{}-{}", image.name, architecture.name())]);
         }
         manifests.push(manifest);
-        of_docker.push(docker);
+        docker_manifests.push(docker);
     }
-    let of = |manifests: &[Value]| {
+    let index_json = |manifests: &[Value]| {
         json!({"schemaVersion": 2, "mediaType": INDEX, "manifests": manifests}).to_string()
     };
-    let mut whole = blobs.add(INDEX, of(&manifests).into_bytes());
-    whole["annotations"] = json!({
+    let mut index_descriptor = blobs.add(INDEX, index_json(&manifests).into_bytes());
+    index_descriptor["annotations"] = json!({
         "io.containerd.image.name": images.first().map(|(_, image)| &image.name),
         "org.opencontainers.image.ref.name": VERSION,
     });
     let mut builder = Builder::new(Vec::new());
     for (path, content) in [
         ("oci-layout", json!({"imageLayoutVersion": "1.0.0"}).to_string()),
-        ("index.json", of(&[whole])),
-        ("manifest.json", Value::Array(of_docker).to_string()),
+        ("index.json", index_json(&[index_descriptor])),
+        ("manifest.json", Value::Array(docker_manifests).to_string()),
     ] {
         append(&mut builder, path, 0o644, content.as_bytes())?;
     }
@@ -61,7 +61,7 @@ pub(super) fn pack(commit: &Commit, images: &[(Architecture, Image)]) -> Result<
     Ok(builder.into_inner()?)
 }
 
-/// Unpacks the files that the image in such an archive has for an architecture.
+/// Extracts one architecture's files from an image archive.
 pub fn unpack(archive: &Path, architecture: Architecture, target: &Path) -> Result<()> {
     let layout = tempfile::tempdir()?;
     let packed = File::open(archive).context(archive.display())?;
@@ -70,18 +70,18 @@ pub fn unpack(archive: &Path, architecture: Architecture, target: &Path) -> Resu
         let content = fs::read(layout.path().join(path)).context(path)?;
         Ok(serde_json::from_slice(&content)?)
     };
-    let index = read(&place(&read("index.json")?["manifests"][0]))?;
+    let index = read(&blob_path(&read("index.json")?["manifests"][0]))?;
     let mut manifests = index["manifests"].as_array().into_iter().flatten();
     let name = architecture.name();
     let manifest = manifests.find(|it| it["platform"]["architecture"] == name);
     let manifest = manifest.context(format!("{} has no {name}", archive.display()))?;
-    let layer = place(&read(&place(manifest))?["layers"][0]);
+    let layer = blob_path(&read(&blob_path(manifest))?["layers"][0]);
     let layer = File::open(layout.path().join(&layer)).context(layer)?;
     Ok(tar::Archive::new(GzDecoder::new(layer)).unpack(target)?)
 }
 
 impl Blobs {
-    /// Keeps a part, and returns what others refer to it by.
+    /// Stores a blob and returns its descriptor.
     fn add(&mut self, media_type: &str, content: Vec<u8>) -> Value {
         let digest = format!("sha256:{}", hex(&Sha256::digest(&content)));
         let size = content.len();
@@ -89,7 +89,7 @@ impl Blobs {
         json!({"mediaType": media_type, "digest": digest, "size": size})
     }
 
-    /// Keeps an image for one architecture. Returns what an index has of it, and what Docker needs.
+    /// Stores one architecture's image. Returns its OCI descriptor and its Docker manifest entry.
     fn add_image(
         &mut self,
         commit: &Commit,
@@ -107,9 +107,9 @@ impl Blobs {
         let config = self.add(CONFIG, config.to_string().into_bytes());
         let layer = self.add(LAYER, archive::compress(&layer)?);
         let docker = json!({
-            "Config": place(&config),
+            "Config": blob_path(&config),
             "RepoTags": [image.name],
-            "Layers": [place(&layer)],
+            "Layers": [blob_path(&layer)],
         });
         let manifest = json!({
             "schemaVersion": 2,
@@ -123,9 +123,9 @@ impl Blobs {
     }
 }
 
-/// Where a part is that others refer to.
-fn place(part: &Value) -> String {
-    path(part["digest"].as_str().unwrap_or_default())
+/// The path of a descriptor's blob.
+fn blob_path(descriptor: &Value) -> String {
+    path(descriptor["digest"].as_str().unwrap_or_default())
 }
 
 /// `sha256:abc` is in `blobs/sha256/abc`.
@@ -153,32 +153,35 @@ mod tests {
     }
 
     #[test]
-    fn every_part_is_found_by_its_digest() {
+    fn every_blob_is_found_by_digest() {
         let program = tempfile::NamedTempFile::new().expect("a file");
         let image = || Image::of_broker("registry/broker:1", program.path());
         let commit = Commit { hash: "abc".to_owned(), time: "2026-01-01T00:00:00Z".to_owned() };
         let images = [(Architecture::Amd64, image()), (Architecture::Arm64, image())];
-        let made = pack(&commit, &images).expect("made");
-        assert!(made == pack(&commit, &images).expect("made"), "the bytes differ");
-        let files = files_of(&made);
+        let packed = pack(&commit, &images).expect("made");
+        assert!(packed == pack(&commit, &images).expect("made"), "the bytes differ");
+        let files = files_of(&packed);
         let read = |path: &str| -> Value { serde_json::from_slice(&files[path]).expect("JSON") };
-        let follow = |part: &Value| read(&place(part));
+        let follow = |descriptor: &Value| read(&blob_path(descriptor));
         let top = read("index.json");
-        let whole = &top["manifests"][0];
-        assert_eq!(whole["annotations"]["io.containerd.image.name"], "registry/broker:1");
-        let index = follow(whole);
+        let index_descriptor = &top["manifests"][0];
+        assert_eq!(
+            index_descriptor["annotations"]["io.containerd.image.name"],
+            "registry/broker:1"
+        );
+        let index = follow(index_descriptor);
         for (at, architecture) in ["amd64", "arm64"].iter().enumerate() {
             let found = &index["manifests"][at];
             assert_eq!(found["platform"]["architecture"], *architecture);
             let manifest = follow(found);
             assert_eq!(follow(&manifest["config"])["architecture"], *architecture);
-            let layer = place(&manifest["layers"][0]);
+            let layer = blob_path(&manifest["layers"][0]);
             assert_eq!(manifest["layers"][0]["size"], files[&layer].len());
         }
-        let of_docker = read("manifest.json");
+        let docker_manifests = read("manifest.json");
         let tags = [("amd64", "registry/broker:1"), ("arm64", "registry/broker:1-arm64")];
         for (at, (architecture, tag)) in tags.into_iter().enumerate() {
-            let found = &of_docker[at];
+            let found = &docker_manifests[at];
             assert_eq!(found["RepoTags"], json!([tag]));
             let config = read(found["Config"].as_str().expect("a path"));
             assert_eq!(config["architecture"], architecture);
@@ -188,19 +191,19 @@ mod tests {
 
     #[test]
     fn each_architecture_gets_its_own_program() -> Result<()> {
-        let folder = tempfile::tempdir()?;
+        let dir = tempfile::tempdir()?;
         let commit = Commit { hash: "abc".to_owned(), time: "2026-01-01T00:00:00Z".to_owned() };
         let both = [Architecture::Amd64, Architecture::Arm64];
         let mut images = Vec::new();
         for architecture in both {
-            let program = folder.path().join(architecture.name());
+            let program = dir.path().join(architecture.name());
             fs::write(&program, architecture.name())?;
             images.push((architecture, Image::of_broker("registry/broker:1", &program)));
         }
-        let archive = folder.path().join("image.tar");
+        let archive = dir.path().join("image.tar");
         fs::write(&archive, pack(&commit, &images)?)?;
         for architecture in both {
-            let root = folder.path().join("root").join(architecture.name());
+            let root = dir.path().join("root").join(architecture.name());
             unpack(&archive, architecture, &root)?;
             let program = fs::read_to_string(root.join("barnabas-broker"))?;
             assert_eq!(program, architecture.name());

@@ -1,4 +1,4 @@
-//! A cluster, a topic and a user to start with, for whoever has the release and no checkout.
+//! The sample cluster, topic and user that ship with a release.
 
 use std::fs;
 
@@ -9,7 +9,8 @@ use crate::repository;
 /// The samples of the repository in one file.
 ///
 /// # Errors
-/// When one of them cannot be read.
+///
+/// Fails if a sample cannot be read.
 pub fn manifest() -> Result<String> {
     let mut manifest = format!(
         "# Samples for Barnabas {VERSION}:\n#   kubectl apply -n NAMESPACE -f {}\n",

@@ -1,15 +1,15 @@
-//! The addresses of a bed. Each has a network namespace of its own, so only what the host must
-//! reach needs to differ from bed to bed: a slot number is part of every address.
+//! The addresses of a test cluster. Each cluster has its own network namespace, and the slot number
+//! in every address keeps them distinct on the host.
 
 use std::fmt;
 use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
 
-/// How many beds may exist at once on one host.
+/// The maximum number of test clusters on one host.
 pub const SLOTS: u8 = 16;
 
-/// One of the places for a bed on this host.
+/// The index of a test cluster on this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slot(pub u8);
 
@@ -19,12 +19,12 @@ impl Slot {
         format!("barnabas-{}", self.0)
     }
 
-    /// The host's end of the link to the bed.
+    /// The host's end of the link to the test cluster.
     pub fn host(self) -> Ipv4Addr {
         Ipv4Addr::new(10, 192 + self.0, 0, 1)
     }
 
-    /// The bed's end of the link to the host.
+    /// The test cluster's end of the link to the host.
     pub fn uplink(self) -> Ipv4Addr {
         Ipv4Addr::new(10, 192 + self.0, 0, 2)
     }
@@ -44,7 +44,7 @@ impl Slot {
         self.pod_address(0, 10 + node)
     }
 
-    /// All pods.
+    /// The pod CIDR.
     pub fn pods(self) -> String {
         format!("{}/16", self.pod_address(0, 0))
     }
@@ -54,17 +54,17 @@ impl Slot {
         (self.pod_address(node, 1), self.pod_address(node, 254))
     }
 
-    /// An address for a load balancer, which no pod gets.
+    /// A load balancer address, outside the nodes' pod ranges.
     pub fn load_balancer(self, number: u8) -> Ipv4Addr {
         self.pod_address(255, number)
     }
 
-    /// The first of three ports of the host that lead to ports of the nodes.
+    /// The first of three host ports that are forwarded to NodePorts.
     pub fn node_port(self) -> u16 {
         30_000 + 3 * u16::from(self.0)
     }
 
-    /// All Services.
+    /// The Service CIDR.
     pub fn services(self) -> String {
         format!("{}/16", Ipv4Addr::new(10, 160 + self.0, 0, 0))
     }

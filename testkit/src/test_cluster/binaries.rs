@@ -1,5 +1,5 @@
-//! Kubernetes itself, CoreDNS and helm: installed from conda-forge where there is micromamba, and
-//! otherwise built from their Go modules.
+//! Provides Kubernetes, CoreDNS and helm: from conda-forge if micromamba is available, otherwise
+//! built from their Go modules.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -12,11 +12,11 @@ use crate::{cache, process, progress};
 const MAIN: &[u8] = include_bytes!("../../kubernetes/main.go");
 const MODULE: &[u8] = include_bytes!("../../kubernetes/go.mod");
 const SUMS: &[u8] = include_bytes!("../../kubernetes/go.sum");
-const FOLDER: &str = "kubernetes";
+const CACHE_NAME: &str = "kubernetes";
 const SOURCES: &[&[u8]] = &[MAIN, MODULE, SUMS];
 const VERSION: &str = "v1.34.4";
 const MICROMAMBA: &str = "micromamba";
-/// The same programs in conda-forge.
+/// The equivalent conda-forge packages.
 const PACKAGES: [&str; 5] = [
     "kubernetes-server=1.34.3",
     "kubernetes-node=1.34.3",
@@ -25,7 +25,7 @@ const PACKAGES: [&str; 5] = [
     "coredns=1.8.4",
 ];
 
-/// What the multi-call binary is called as.
+/// The command names of the multi-call binary.
 const NAMES: &[&str] = &[
     "kube-apiserver",
     "kube-controller-manager",
@@ -36,44 +36,46 @@ const NAMES: &[&str] = &[
     "coredns",
 ];
 
-/// The folder that holds the programs, installed or built if they are not in the cache.
+/// Returns the directory of the binaries, installing or building them on a cache miss.
 ///
 /// # Errors
-/// When they cannot be installed, and Go is missing or the build fails.
+///
+/// Fails if both installation and build fail.
 pub fn folder() -> Result<PathBuf> {
-    if process::exists(MICROMAMBA) && !cache::has(FOLDER, SOURCES) {
-        match cache::folder(FOLDER, &PACKAGES.map(str::as_bytes), install) {
-            Ok(folder) => return Ok(folder),
+    if process::exists(MICROMAMBA) && !cache::has(CACHE_NAME, SOURCES) {
+        match cache::folder(CACHE_NAME, &PACKAGES.map(str::as_bytes), install) {
+            Ok(dir) => return Ok(dir),
             Err(error) => println!("  Kubernetes has to be built: {error}"),
         }
     }
-    cache::folder(FOLDER, SOURCES, build)
+    cache::folder(CACHE_NAME, SOURCES, build)
 }
 
-/// Checks that they can be installed or built, if they have to be.
+/// Checks that the binaries are cached, or can be installed or built.
 ///
 /// # Errors
-/// When there is neither micromamba nor Go.
+///
+/// Fails if there is neither micromamba nor Go.
 pub fn check() -> Result<()> {
-    if process::exists(MICROMAMBA) || cache::has(FOLDER, SOURCES) {
+    if process::exists(MICROMAMBA) || cache::has(CACHE_NAME, SOURCES) {
         return Ok(());
     }
     process::require(&[("go", "micromamba or Go")])
 }
 
-fn install(folder: &Path) -> Result<()> {
+fn install(dir: &Path) -> Result<()> {
     let mut create = Command::new(MICROMAMBA);
     create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge", "--prefix"]);
-    create.arg(folder.join("packages")).args(PACKAGES);
+    create.arg(dir.join("packages")).args(PACKAGES);
     progress::step("install Kubernetes from conda-forge (once)", || process::output(&mut create))?;
     for name in NAMES.iter().chain(&["helm"]) {
-        symlink(Path::new("packages/bin").join(name), folder.join(name)).context(*name)?;
+        symlink(Path::new("packages/bin").join(name), dir.join(name)).context(*name)?;
     }
     Ok(())
 }
 
-fn build(folder: &Path) -> Result<()> {
-    let source = folder.join("source");
+fn build(dir: &Path) -> Result<()> {
+    let source = dir.join("source");
     fs::create_dir_all(&source)?;
     for (name, content) in [("main.go", MAIN), ("go.mod", MODULE), ("go.sum", SUMS)] {
         fs::write(source.join(name), content)?;
@@ -82,13 +84,13 @@ fn build(folder: &Path) -> Result<()> {
     let kubernetes =
         format!("-s -w {version}.gitVersion={VERSION} {version}.gitMajor=1 {version}.gitMinor=34");
     progress::step(&format!("build Kubernetes {VERSION} (once, minutes)"), || {
-        go_build(&source, &folder.join("kubernetes"), &kubernetes, ".")
+        go_build(&source, &dir.join("kubernetes"), &kubernetes, ".")
     })?;
     progress::step("build helm (once)", || {
-        go_build(&source, &folder.join("helm"), "-s -w", "helm.sh/helm/v3/cmd/helm")
+        go_build(&source, &dir.join("helm"), "-s -w", "helm.sh/helm/v3/cmd/helm")
     })?;
     for name in NAMES {
-        symlink("kubernetes", folder.join(name)).context(*name)?;
+        symlink("kubernetes", dir.join(name)).context(*name)?;
     }
     Ok(())
 }
@@ -99,7 +101,7 @@ fn go_build(source: &Path, target: &Path, link: &str, package: &str) -> Result<(
     let mut build = go(source, "build");
     build.args(["-v", "-trimpath", "-ldflags", link, "-o"]);
     process::watch(build.arg(target).arg(package), |line| {
-        // What Go itself says, of downloads above all, begins with its name.
+        // Skip Go's own messages, which are mostly about downloads.
         if !line.starts_with("go: ") {
             gauge.advance();
         }

@@ -1,5 +1,5 @@
 //! etcd, the API server, the controller manager, the scheduler, kube-proxy and DNS: one process of
-//! each, in the namespace of the bed.
+//! each, in the namespace of the test cluster.
 
 use std::fs;
 use std::path::Path;
@@ -12,11 +12,12 @@ use crate::test_cluster::Layout;
 use crate::test_cluster::network::first_inside_of;
 use crate::test_cluster::pki::{Authority, Subject};
 
-/// Issues the certificates of everybody but the kubelets.
+/// Issues all certificates except the kubelets'.
 ///
 /// # Errors
-/// When a file cannot be written.
-pub(super) fn certificates(layout: &Layout, authority: &Authority) -> Result<()> {
+///
+/// Fails if a file cannot be written.
+pub(super) fn certificates(layout: &Layout, ca: &Authority) -> Result<()> {
     let slot = layout.slot;
     let serving = Subject {
         file: "apiserver",
@@ -36,21 +37,21 @@ pub(super) fn certificates(layout: &Layout, authority: &Authority) -> Result<()>
             slot.api_service(),
         ],
     };
-    authority.issue(&serving)?;
+    ca.issue(&serving)?;
     for (file, user, group) in [
         ("admin", "admin", Some("system:masters")),
         ("manager", "system:kube-controller-manager", None),
         ("scheduler", "system:kube-scheduler", None),
         ("proxy", "system:kube-proxy", None),
     ] {
-        authority.issue(&Subject {
+        ca.issue(&Subject {
             file,
             common_name: user,
             organization: group,
             names: &[],
             addresses: &[],
         })?;
-        authority.kubeconfig(file, &layout.server())?;
+        ca.kubeconfig(file, &layout.server())?;
     }
     Ok(())
 }
@@ -58,7 +59,8 @@ pub(super) fn certificates(layout: &Layout, authority: &Authority) -> Result<()>
 /// Starts etcd and the API server and waits until it serves.
 ///
 /// # Errors
-/// When a program cannot be started, or the API server does not serve within a minute.
+///
+/// Fails if a binary cannot be started, or the API server does not serve within a minute.
 pub(super) fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
     let mut etcd = first_inside_of(layout.slot, "etcd");
     etcd.arg("--data-dir").arg(layout.dir("etcd")?).args([
@@ -76,10 +78,11 @@ pub(super) fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
     Ok(vec![etcd, server])
 }
 
-/// Starts what needs a serving API server.
+/// Starts the components that need a running API server.
 ///
 /// # Errors
-/// When a program cannot be started.
+///
+/// Fails if a binary cannot be started.
 pub(super) fn start_controllers(layout: &Layout) -> Result<Vec<Daemon>> {
     let pki = layout.pki();
     let logs = layout.logs();
@@ -157,11 +160,11 @@ fn wait_until_ready(layout: &Layout, server: &Daemon) -> Result<()> {
         match process::output(&mut ready) {
             Ok(_) => return Ok(()),
             Err(error) if Instant::now() > deadline => {
-                return Err(error).context("the API server does not get ready");
+                return Err(error).context("timed out waiting for the API server");
             }
             Err(_) if !server.is_alive() => {
                 return Err(Failure::new(format!(
-                    "the API server ended: see {}",
+                    "the API server exited: see {}",
                     layout.logs().join("kube-apiserver.log").display()
                 )));
             }

@@ -1,4 +1,4 @@
-//! What can happen to a bed: nodes that die, pods that nobody reaches.
+//! Fault injection for test clusters: node failures and pod network isolation.
 
 use std::time::{Duration, Instant};
 
@@ -9,18 +9,18 @@ use super::{Bed, network};
 use crate::error::{Context, Result};
 use crate::{ensure, process};
 
-/// How long killed processes may take to be gone.
-const GONE_MAX: Duration = Duration::from_secs(10);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Bed {
-    /// Kills a node as a power cut would: its kubelet, its container runtime and all its pods.
-    /// Its disks stay.
+    /// Simulates a node failure by killing its kubelet, container runtime and pods. Volumes are
+    /// kept.
     ///
     /// # Errors
-    /// When there is no such node, or it does not end.
+    ///
+    /// Fails if the node does not exist or its processes do not exit.
     pub fn kill_node(&self, name: &str) -> Result<()> {
         let node = self.node(name)?;
-        let stored = Self::find(self.name())?.context("the bed is gone")?;
+        let stored = Self::find(self.name())?.context("the test cluster no longer exists")?;
         let own = [node.kubelet_name(), node.runtime_name()];
         let daemons: Vec<_> =
             stored.record.daemons.iter().filter(|daemon| own.contains(&daemon.name)).collect();
@@ -30,41 +30,44 @@ impl Bed {
         for pid in node.processes() {
             process::signal_process(pid, Signal::KILL);
         }
-        let deadline = Instant::now() + GONE_MAX;
+        let deadline = Instant::now() + EXIT_TIMEOUT;
         while daemons.iter().any(|daemon| daemon.is_alive()) {
-            ensure!(Instant::now() < deadline, "{name} does not end");
+            ensure!(Instant::now() < deadline, "timed out waiting for {name} to stop");
             std::thread::sleep(Duration::from_millis(5));
         }
-        node.sweep();
+        node.clean_up();
         Ok(())
     }
 
     /// Starts a node that was killed.
     ///
     /// # Errors
-    /// When it does not start.
+    ///
+    /// Fails if it does not start.
     pub fn start_node(&self, name: &str) -> Result<()> {
         let node = self.node(name)?;
-        let mut stored = Self::find(self.name())?.context("the bed is gone")?;
+        let mut stored = Self::find(self.name())?.context("the test cluster no longer exists")?;
         let own = [node.kubelet_name(), node.runtime_name()];
         stored.record.daemons.retain(|daemon| !own.contains(&daemon.name));
         stored.add(vec![node.start_runtime()?])?;
         stored.add(vec![node.start_kubelet()?])
     }
 
-    /// Drops every packet between a pod and the other pods. The kubelet still reaches it, and so
-    /// does a client outside of pods: an isolated leader must not acknowledge what it is sent.
+    /// Drops all packets between a pod and other pods. The kubelet and external clients still reach
+    /// it, so tests can check that an isolated leader acknowledges nothing.
     ///
     /// # Errors
-    /// When iptables refuses.
+    ///
+    /// Fails if iptables fails.
     pub fn isolate(&self, pod_address: &str) -> Result<()> {
         self.filter("-I", pod_address)
     }
 
-    /// Ends [`Bed::isolate`].
+    /// Reverts [`Bed::isolate`].
     ///
     /// # Errors
-    /// When the pod was not isolated.
+    ///
+    /// Fails if the pod was not isolated.
     pub fn rejoin(&self, pod_address: &str) -> Result<()> {
         self.filter("-D", pod_address)
     }

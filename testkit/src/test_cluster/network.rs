@@ -1,5 +1,5 @@
-//! The network of a bed: a namespace with one bridge for the pods of all nodes, and a link to the
-//! host, through which the host reaches pods and Services.
+//! The network of a test cluster: a namespace with one bridge for the pods of all nodes, and a link
+//! to the host, through which the host reaches pods and Services.
 
 use std::fs;
 use std::process::Command;
@@ -11,7 +11,8 @@ use crate::test_cluster::address::Slot;
 /// Builds the namespace, its bridge and its link.
 ///
 /// # Errors
-/// When `ip` refuses something.
+///
+/// Fails if an `ip` command fails.
 pub fn build(slot: Slot, nodes: u8) -> Result<()> {
     let namespace = slot.namespace();
     ip(&["netns", "add", &namespace])?;
@@ -52,39 +53,38 @@ pub fn build(slot: Slot, nodes: u8) -> Result<()> {
     resolver(slot)
 }
 
-/// A command that runs inside the namespace of a bed.
+/// A command that runs inside the namespace of a test cluster.
 ///
-/// `nsenter`, because `ip netns exec` would hide the control groups behind a new `/sys`.
+/// `nsenter`, because `ip netns exec` would hide the cgroups behind a new `/sys`.
 pub fn inside_of(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut command = Command::new("nsenter");
     command.arg(format!("--net=/run/netns/{}", slot.namespace())).arg("--").arg(program);
     command
 }
 
-/// The same, with priority over all that runs on this machine: elsewhere, a control plane has
-/// machines of its own.
+/// Like [`inside_of`], at raised priority, to approximate a control plane on dedicated machines.
 pub fn first_inside_of(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut command = inside_of(slot, "nice");
     command.args(["-n", "-10"]).arg(program);
     command
 }
 
-/// Removes what `build` made. Whatever is already gone is no failure.
+/// Removes the resources that [`build`] created, ignoring missing ones.
 pub fn remove(slot: Slot) {
-    let _gone = ip(&["link", "delete", &slot.host_link()]);
-    let _gone = ip(&["netns", "delete", &slot.namespace()]);
-    let _gone = fs::remove_dir_all(format!("/etc/netns/{}", slot.namespace()));
+    let _ignored = ip(&["link", "delete", &slot.host_link()]);
+    let _ignored = ip(&["netns", "delete", &slot.namespace()]);
+    let _ignored = fs::remove_dir_all(format!("/etc/netns/{}", slot.namespace()));
 }
 
-/// `ip netns exec NAMESPACE PROGRAM` finds the cluster's names by this file.
+/// Writes the `resolv.conf` that `ip netns exec` uses for cluster DNS.
 fn resolver(slot: Slot) -> Result<()> {
-    let folder = format!("/etc/netns/{}", slot.namespace());
-    fs::create_dir_all(&folder)?;
+    let dir = format!("/etc/netns/{}", slot.namespace());
+    fs::create_dir_all(&dir)?;
     let content = format!(
         "nameserver {}\nsearch svc.cluster.local cluster.local\noptions ndots:5\n",
         slot.dns_service()
     );
-    fs::write(format!("{folder}/resolv.conf"), content)?;
+    fs::write(format!("{dir}/resolv.conf"), content)?;
     Ok(())
 }
 

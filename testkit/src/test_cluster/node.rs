@@ -1,5 +1,5 @@
-//! One node of a bed: a containerd and a kubelet with folders, control groups and an address of
-//! their own. Each node is a zone.
+//! A test cluster node: a containerd and a kubelet with their own directories, cgroups and address.
+//! Each node is a zone.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +16,7 @@ use crate::test_cluster::Layout;
 use crate::test_cluster::network::inside_of;
 use crate::test_cluster::pki::{Authority, Subject};
 
-/// A node (from 1) of a bed.
+/// A node, numbered from 1.
 #[derive(Clone, Copy)]
 pub(super) struct Node<'a> {
     layout: &'a Layout,
@@ -24,30 +24,30 @@ pub(super) struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
-    /// The node of this number.
     pub(super) fn new(layout: &'a Layout, number: u8) -> Self {
         Self { layout, number }
     }
 
-    /// Its name in Kubernetes.
+    /// The Kubernetes node name.
     pub(super) fn name(self) -> String {
         format!("node{}", self.number)
     }
 
-    /// What its containerd is called among the processes of the bed.
+    /// The daemon name of the node's containerd.
     pub(super) fn runtime_name(self) -> String {
         format!("containerd-{}", self.name())
     }
 
-    /// What its kubelet is called among the processes of the bed.
+    /// The daemon name of the node's kubelet.
     pub(super) fn kubelet_name(self) -> String {
         format!("kubelet-{}", self.name())
     }
 
-    /// Starts containerd and loads the images.
+    /// Starts containerd and waits until it responds.
     ///
     /// # Errors
-    /// When containerd does not come up within 20 s.
+    ///
+    /// Fails if that takes more than 20 s.
     pub(super) fn start_runtime(self) -> Result<Daemon> {
         let config = self.containerd_config()?;
         let mut containerd = inside_of(self.layout.slot, "containerd");
@@ -57,7 +57,7 @@ impl<'a> Node<'a> {
         let deadline = Instant::now() + Duration::from_secs(20);
         while let Err(error) = process::output(self.ctr().arg("version")) {
             if Instant::now() > deadline || !daemon.is_alive() {
-                return Err(error).context(format!("{name} does not answer"));
+                return Err(error).context(format!("{name} does not respond"));
             }
             std::thread::sleep(Duration::from_millis(50));
         }
@@ -67,36 +67,39 @@ impl<'a> Node<'a> {
     /// Loads a docker-archive into the node.
     ///
     /// # Errors
-    /// When containerd refuses it.
+    ///
+    /// Fails if containerd rejects it.
     pub(super) fn load(self, archive: &Path) -> Result<()> {
         process::output(self.ctr().args(["images", "import"]).arg(archive)).map(|_| ())
     }
 
-    /// Makes the certificate and the credentials of the kubelet.
+    /// Issues the kubelet's certificate and kubeconfig.
     ///
     /// # Errors
-    /// When a file cannot be written.
-    pub(super) fn admit(self, authority: &Authority) -> Result<()> {
+    ///
+    /// Fails if a file cannot be written.
+    pub(super) fn issue_credentials(self, ca: &Authority) -> Result<()> {
         let name = self.name();
         let user = format!("system:node:{name}");
-        authority.issue(&Subject {
+        ca.issue(&Subject {
             file: &name,
             common_name: &user,
             organization: Some("system:nodes"),
             names: &[&name],
             addresses: &[self.layout.slot.node(self.number)],
         })?;
-        authority.kubeconfig(&name, &self.layout.server()).map(|_| ())
+        ca.kubeconfig(&name, &self.layout.server()).map(|_| ())
     }
 
-    /// Starts the kubelet with the credentials that it was given.
+    /// Starts the kubelet.
     ///
     /// # Errors
-    /// When its files or control groups cannot be made.
+    ///
+    /// Fails if its files or cgroups cannot be created.
     pub(super) fn start_kubelet(self) -> Result<Daemon> {
         let name = self.name();
         let kubeconfig = self.layout.pki().join(format!("{name}.kubeconfig"));
-        make_control_groups(&self.control_group())?;
+        create_cgroups(&self.cgroup())?;
         let mut kubelet = self.layout.kubernetes("kubelet");
         kubelet
             .arg(format!("--config={}", self.kubelet_config()?.display()))
@@ -113,13 +116,13 @@ impl<'a> Node<'a> {
         Daemon::start(&self.kubelet_name(), &mut kubelet, &self.layout.logs())
     }
 
-    /// Kills what runs in the pods of the node and removes its control groups. The kubelet has
-    /// ended before; containerd is still there or not.
-    pub(super) fn sweep(self) {
-        let namespaces = network_namespaces(&processes_in(&self.control_group()));
+    /// Kills the node's pod processes and removes its cgroups. The kubelet must have exited;
+    /// containerd may still be running.
+    pub(super) fn clean_up(self) {
+        let namespaces = network_namespaces(&processes_in(&self.cgroup()));
         let deadline = Instant::now() + Duration::from_secs(10);
         loop {
-            let mut left = processes_in(&self.control_group());
+            let mut left = processes_in(&self.cgroup());
             left.extend(self.shims());
             if left.is_empty() || Instant::now() > deadline {
                 break;
@@ -130,18 +133,18 @@ impl<'a> Node<'a> {
             std::thread::sleep(Duration::from_millis(50));
         }
         for hierarchy in hierarchies() {
-            remove_control_groups(&hierarchy.join(self.control_group()));
+            remove_cgroups(&hierarchy.join(self.cgroup()));
         }
         for namespace in namespaces {
-            // One that containerd has already removed is no failure.
-            let _gone = process::output(Command::new("umount").args(["-l"]).arg(&namespace));
-            let _gone = fs::remove_file(&namespace);
+            // containerd may have removed the namespace already.
+            let _ignored = process::output(Command::new("umount").args(["-l"]).arg(&namespace));
+            let _ignored = fs::remove_file(&namespace);
         }
     }
 
     /// The processes of its pods.
     pub(super) fn processes(self) -> Vec<u32> {
-        processes_in(&self.control_group())
+        processes_in(&self.cgroup())
     }
 
     /// `ctr` for this node's containerd.
@@ -159,7 +162,7 @@ impl<'a> Node<'a> {
         self.layout.dir(&format!("{}/{name}", self.name()))
     }
 
-    fn control_group(self) -> String {
+    fn cgroup(self) -> String {
         format!("{}-{}", self.layout.slot.namespace(), self.name())
     }
 
@@ -211,7 +214,7 @@ conf_dir = "{network}"
     }
 
     fn network_config(self) -> Result<PathBuf> {
-        let folder = self.dir("cni")?;
+        let dir = self.dir("cni")?;
         let slot = self.layout.slot;
         let (first, last) = slot.pod_range(self.number);
         let content = serde_json::json!({
@@ -236,8 +239,8 @@ conf_dir = "{network}"
                 },
             }],
         });
-        fs::write(folder.join("10-kube.conflist"), content.to_string())?;
-        Ok(folder)
+        fs::write(dir.join("10-kube.conflist"), content.to_string())?;
+        Ok(dir)
     }
 
     fn kubelet_config(self) -> Result<PathBuf> {
@@ -262,7 +265,7 @@ conf_dir = "{network}"
             "tlsPrivateKeyFile": pki.join(format!("{name}.key")),
             "containerRuntimeEndpoint": format!("unix://{}", self.socket().display()),
             "cgroupDriver": "cgroupfs",
-            "cgroupRoot": format!("/{}", self.control_group()),
+            "cgroupRoot": format!("/{}", self.cgroup()),
             "failCgroupV1": false,
             "failSwapOn": false,
             "clusterDNS": [self.layout.slot.dns_service()],
@@ -287,7 +290,7 @@ conf_dir = "{network}"
     }
 }
 
-/// The mounted hierarchies of control groups (version 1), or the one of version 2.
+/// The mounted hierarchies of cgroups (version 1), or the one of version 2.
 fn hierarchies() -> Vec<PathBuf> {
     let root = Path::new("/sys/fs/cgroup");
     if root.join("cgroup.controllers").exists() {
@@ -302,7 +305,7 @@ fn hierarchies() -> Vec<PathBuf> {
         .collect()
 }
 
-fn make_control_groups(name: &str) -> Result<()> {
+fn create_cgroups(name: &str) -> Result<()> {
     let hierarchies = hierarchies();
     if hierarchies.is_empty() {
         return Err(Failure::new("no control groups are mounted at /sys/fs/cgroup"));
@@ -351,21 +354,21 @@ fn processes_in(name: &str) -> Vec<u32> {
 fn collect_processes(group: &Path, pids: &mut Vec<u32>) {
     let listed = fs::read_to_string(group.join("cgroup.procs")).unwrap_or_default();
     pids.extend(listed.lines().filter_map(|line| line.parse::<u32>().ok()));
-    for child in folders(group) {
+    for child in subdirectories(group) {
         collect_processes(&child, pids);
     }
 }
 
-fn remove_control_groups(group: &Path) {
-    for child in folders(group) {
-        remove_control_groups(&child);
+fn remove_cgroups(group: &Path) {
+    for child in subdirectories(group) {
+        remove_cgroups(&child);
     }
-    // A group that still holds a dying process stays: the next bed of this slot takes it over.
-    let _stays = fs::remove_dir(group);
+    // A cgroup with an exiting process cannot be removed. The next cluster in this slot reuses it.
+    let _ignored = fs::remove_dir(group);
 }
 
-fn folders(of: &Path) -> Vec<PathBuf> {
-    let Ok(entries) = fs::read_dir(of) else { return Vec::new() };
+fn subdirectories(parent: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = fs::read_dir(parent) else { return Vec::new() };
     entries
         .flatten()
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))

@@ -1,4 +1,4 @@
-//! The Debian packages of a node, installed by the bed itself when they are missing.
+//! Installs missing Debian packages on demand.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use barnabas_runtime::Unpoisoned;
 use crate::error::{Failure, Result};
 use crate::{cache, process, progress};
 
-/// Programs that show that a package is there, with the package.
+/// A node's requirements, as `(executable, package)`.
 const NODE: &[(&str, &str)] = &[
     ("etcd", "etcd-server"),
     ("containerd", "containerd"),
@@ -22,56 +22,57 @@ const NODE: &[(&str, &str)] = &[
     ("nsenter", "util-linux"),
     ("mount", "mount"),
     ("busybox", "busybox-static"),
-    // The CNI plugins have no program on the path.
+    // The CNI plugins have no binary on the path.
     ("/usr/lib/cni/bridge", "containernetworking-plugins"),
 ];
 
-/// What runs take turns at that use apt: it does not wait for whoever renews the lists of packages.
-const TURN: &str = "packages";
+/// Serializes apt across runs, because apt does not wait for a concurrent package list update.
+const APT_LOCK: &str = "packages";
 
-/// Programs that were here already, or were installed. Who wants one again does not wait for what
-/// other runs install.
+/// Executables known to be present, which later calls can use without taking the lock.
 static PRESENT: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
 
-/// Installs what a bed needs and this machine lacks.
+/// Installs the missing packages of a test cluster node.
 ///
 /// # Errors
-/// When something is missing and cannot be installed.
+///
+/// Fails if a missing dependency cannot be installed.
 pub fn ensure_node() -> Result<()> {
     ensure(NODE)
 }
 
-/// Installs the packages of those programs that this machine lacks.
+/// Installs the package of each missing executable.
 ///
 /// # Errors
-/// When something is missing and cannot be installed.
+///
+/// Fails if a missing dependency cannot be installed.
 pub fn ensure(programs: &[(&'static str, &str)]) -> Result<()> {
     if programs.iter().all(|(program, _)| PRESENT.lock().unpoisoned().contains(program)) {
         return Ok(());
     }
-    // A program that another run installs is there before all that it needs.
-    let _turn = cache::turn(TURN)?;
+    // Lock first: during a concurrent install, an executable may appear before its dependencies.
+    let _lock = cache::turn(APT_LOCK)?;
     install(&missing(programs))?;
     PRESENT.lock().unpoisoned().extend(programs.iter().map(|(program, _)| *program));
     Ok(())
 }
 
-/// Unpacks a package into a folder, for somebody who needs a program of it: nothing is installed or
-/// started.
+/// Extracts a package into a directory without installing it.
 ///
 /// # Errors
-/// When it cannot be fetched.
-pub fn unpack(package: &str, folder: &Path) -> Result<()> {
+///
+/// Fails if it cannot be fetched.
+pub fn unpack(package: &str, dir: &Path) -> Result<()> {
     require_apt(&[package])?;
-    let archives = folder.join("archives");
+    let archives = dir.join("archives");
     fs::create_dir_all(&archives)?;
-    let _turn = cache::turn(TURN)?;
+    let _lock = cache::turn(APT_LOCK)?;
     with_current_lists(|| {
         process::output(apt(&["download", package]).current_dir(&archives)).map(|_| ())
     })?;
     for archive in fs::read_dir(&archives)? {
         let mut unpack = Command::new("dpkg-deb");
-        process::output(unpack.arg("--extract").arg(archive?.path()).arg(folder))?;
+        process::output(unpack.arg("--extract").arg(archive?.path()).arg(dir))?;
     }
     fs::remove_dir_all(&archives)?;
     Ok(())
@@ -100,13 +101,12 @@ fn require_apt(packages: &[&str]) -> Result<()> {
         return Ok(());
     }
     Err(Failure::new(format!(
-        "this machine lacks {}: install the packages of these names",
+        "missing packages, which must be installed manually: {}",
         packages.join(", ")
     )))
 }
 
-/// Fetches packages, if need be a second time: the lists of packages may be missing or too old to
-/// name what the mirror has.
+/// Runs `fetch`, and retries after `apt-get update` in case the package lists are missing or stale.
 fn with_current_lists(fetch: impl Fn() -> Result<()>) -> Result<()> {
     if fetch().is_ok() {
         return Ok(());
@@ -123,7 +123,7 @@ fn apt_install(packages: &[&str]) -> Result<()> {
 
 fn apt(arguments: &[&str]) -> Command {
     let mut command = Command::new("apt-get");
-    // A daemon that the package would start is not wanted: each bed starts its own.
+    // Prevent packages from starting daemons: each test cluster starts its own.
     command
         .args(["-q", "-o", "DPkg::Lock::Timeout=300"])
         .args(arguments)

@@ -1,5 +1,4 @@
-//! The certificates of a bed: a serving certificate for the API server and each kubelet, a client
-//! certificate for everybody who talks to the API server.
+//! Service account keys and kubeconfigs for a test cluster.
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,7 +14,8 @@ impl Authority {
     /// `accounts.pub`.
     ///
     /// # Errors
-    /// When a file cannot be written.
+    ///
+    /// Fails if a file cannot be written.
     pub fn service_accounts(&self) -> Result<()> {
         let accounts = KeyPair::generate()?;
         fs::write(self.folder().join("accounts.key"), accounts.serialize_pem())?;
@@ -26,19 +26,20 @@ impl Authority {
     /// Writes `FILE.kubeconfig` for the certificate `FILE`.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub fn kubeconfig(&self, file: &str, server: &str) -> Result<PathBuf> {
         let path = self.folder().join(format!("{file}.kubeconfig"));
-        let folder = self.folder().display();
+        let dir = self.folder().display();
         let content = format!(
             "apiVersion: v1
 kind: Config
 clusters:
 - name: bed
-  cluster: {{server: '{server}', certificate-authority: {folder}/ca.crt}}
+  cluster: {{server: '{server}', certificate-authority: {dir}/ca.crt}}
 users:
 - name: {file}
-  user: {{client-certificate: {folder}/{file}.crt, client-key: {folder}/{file}.key}}
+  user: {{client-certificate: {dir}/{file}.crt, client-key: {dir}/{file}.key}}
 contexts:
 - name: bed
   context: {{cluster: bed, user: {file}}}

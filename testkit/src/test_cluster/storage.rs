@@ -1,6 +1,5 @@
-//! The StorageClass `standard` of a bed: a volume is a folder of this host, bound to the node of
-//! its first consumer. A volume grows when its claim asks for more, up to 1Ti. Like every class
-//! that is made of folders, this one does not enforce sizes.
+//! The test cluster's `standard` StorageClass. A volume is a host directory, bound to the node of
+//! its first consumer. Volumes expand up to 1Ti, but sizes are not enforced.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -39,12 +38,13 @@ pub fn class() -> serde_json::Value {
     })
 }
 
-/// Serves claims and volumes until it is killed.
+/// Reconciles PVCs and PVs until the process is killed.
 ///
 /// # Errors
-/// When the API server can no longer be watched.
-pub async fn serve(client: Client, folder: PathBuf) -> Result<()> {
-    let provisioner = Provisioner { client: client.clone(), folder };
+///
+/// Fails if the API server can no longer be watched.
+pub async fn serve(client: Client, dir: PathBuf) -> Result<()> {
+    let provisioner = Provisioner { client: client.clone(), dir };
     let claims: Api<PersistentVolumeClaim> = Api::all(client.clone());
     let volumes: Api<PersistentVolume> = Api::all(client);
     let config = watcher::Config::default();
@@ -71,7 +71,7 @@ pub async fn serve(client: Client, folder: PathBuf) -> Result<()> {
 
 struct Provisioner {
     client: Client,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Provisioner {
@@ -82,7 +82,7 @@ impl Provisioner {
             return Ok(());
         }
         match (phase, &spec.volume_name) {
-            (Some("Bound"), Some(volume)) => self.grow(claim, volume).await,
+            (Some("Bound"), Some(volume)) => self.expand(claim, volume).await,
             (Some("Pending"), None) => self.provision(claim).await,
             _ => Ok(()),
         }
@@ -95,8 +95,8 @@ impl Provisioner {
             return Ok(());
         }
         let name = format!("pvc-{uid}");
-        let path = self.folder.join(&name);
-        make_folder(&path)?;
+        let path = self.dir.join(&name);
+        create_volume_dir(&path)?;
         let volume: PersistentVolume = serde_json::from_value(json!({
             "apiVersion": "v1",
             "kind": "PersistentVolume",
@@ -127,7 +127,7 @@ impl Provisioner {
         }
     }
 
-    async fn grow(&self, claim: &PersistentVolumeClaim, volume: &str) -> Result<()> {
+    async fn expand(&self, claim: &PersistentVolumeClaim, volume: &str) -> Result<()> {
         let capacity = claim.status.as_ref().and_then(|status| status.capacity.as_ref());
         let Some(current) = capacity.and_then(|capacity| capacity.get("storage")) else {
             return Ok(());
@@ -158,7 +158,7 @@ impl Provisioner {
             return Ok(());
         }
         let name = volume.name_any();
-        let path = self.folder.join(&name);
+        let path = self.dir.join(&name);
         if path.exists() {
             fs::remove_dir_all(&path)?;
         }
@@ -181,16 +181,16 @@ fn requested(claim: &PersistentVolumeClaim) -> Quantity {
         .unwrap_or_else(|| Quantity("1Gi".to_owned()))
 }
 
-/// Whether a volume does not grow to this size: more than 1Ti. The API server writes whole
-/// tebibytes in this unit.
+/// Whether a size exceeds the 1Ti expansion limit. The API server normalizes whole tebibytes to
+/// `Ti`.
 fn is_too_large(size: &Quantity) -> bool {
     let tebibytes = size.0.strip_suffix("Ti").and_then(|number| number.parse::<u64>().ok());
     tebibytes.is_some_and(|number| number > 1)
 }
 
-fn make_folder(path: &Path) -> Result<()> {
+fn create_volume_dir(path: &Path) -> Result<()> {
     fs::create_dir_all(path)?;
-    // Any user of a pod may own its files here; the kubelet narrows it by fsGroup.
+    // Pods may run as any user. The kubelet applies `fsGroup`.
     fs::set_permissions(path, fs::Permissions::from_mode(0o777))?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Stages in a process of their own, beside others. What they print is shown when they have ended.
+//! Runs stages in a background process. Their output is printed when it exits.
 
 use std::fs::File;
 use std::process::{Command, Stdio};
@@ -12,41 +12,41 @@ use super::report::Report;
 const OUTPUT: &str = "output";
 const REPORT: &str = "report.json";
 
-/// Stages that run, or have ended.
-pub(super) struct Beside {
+pub(super) struct BackgroundStages {
     names: String,
     process: Running,
-    folder: TempDir,
+    dir: TempDir,
 }
 
-impl Beside {
-    /// Starts the stages of these names, one after the other, as nice to others as it is said: from
-    /// 0, which is as everybody else, to 19.
+impl BackgroundStages {
+    /// Starts the named stages in sequence, at a niceness from 0 to 19.
     ///
     /// # Errors
-    /// When there is no `nice`, or no room for a file.
+    ///
+    /// Fails if `nice` is missing or the output file cannot be created.
     pub(super) fn start(names: &[&str], niceness: u8) -> Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let output = File::create(folder.path().join(OUTPUT))?;
+        let dir = tempfile::tempdir()?;
+        let output = File::create(dir.path().join(OUTPUT))?;
         let mut nice = Command::new("nice");
-        // This very program, also when its file was replaced.
+        // `/proc/PID/exe` works even if the executable has been replaced.
         nice.arg("-n").arg(niceness.to_string());
         nice.arg(format!("/proc/{}/exe", std::process::id())).arg("test");
-        nice.arg("--report").arg(folder.path().join(REPORT)).args(names);
+        nice.arg("--report").arg(dir.path().join(REPORT)).args(names);
         nice.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         let process = Running(nice.spawn().context("nice")?);
-        Ok(Self { names: names.join(", "), process, folder })
+        Ok(Self { names: names.join(", "), process, dir })
     }
 
-    /// Waits for the end, shows what was printed, and says what came of it.
+    /// Waits for the process, prints its output and returns its report.
     ///
     /// # Errors
-    /// When the process ended before all was done.
+    ///
+    /// Fails if the process exited without a report.
     pub(super) fn finish(mut self) -> Result<Report> {
         let status = self.process.0.wait()?;
-        let output = std::fs::read(self.folder.path().join(OUTPUT))?;
+        let output = std::fs::read(self.dir.path().join(OUTPUT))?;
         print!("{}", String::from_utf8_lossy(&output));
-        Report::read(&self.folder.path().join(REPORT))
-            .map_err(|_| Failure::new(format!("{}: ended with {status}", self.names)))
+        Report::read(&self.dir.path().join(REPORT))
+            .map_err(|_| Failure::new(format!("{}: exited with {status}", self.names)))
     }
 }

@@ -1,4 +1,4 @@
-//! Runs test programs and counts the results in their output.
+//! Runs test binaries and counts the results in their output.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
@@ -8,20 +8,20 @@ use barnabas_testkit::results::Tally;
 
 /// How much of the output of a failed stage is shown.
 pub(super) const SHOWN_LINES: usize = 120;
-/// Parts of lines that the next ones explain, at most so many: of panics, of seeds and of checkov's
-/// rules.
-const EXPLAINED: [(&str, usize); 3] =
+/// Markers of panics, failed seeds and checkov violations, with the maximum number of detail lines
+/// that follow each.
+const DETAIL_MARKERS: [(&str, usize); 3] =
     [(" panicked at ", 6), (" FAILED; replay: ", 6), ("Check: ", 1)];
-/// How Rust ends the message of a panic.
+/// Line prefixes that end a panic message.
 const END_OF_PANIC: [&str; 2] = ["note: ", "stack backtrace:"];
-/// How the simulator's JSON begins, after the last seed.
+/// The first line of the simulator's closing JSON summary.
 const SUMMARY: &str = "{";
 
-/// Runs a program each of whose lines may say that something passed or failed, or why.
-pub(super) fn counted(command: &mut Command, count: impl Fn(&str) -> Tally) -> Tally {
+/// Runs a command and tallies the results that `count` parses from each output line.
+pub(super) fn run_and_tally(command: &mut Command, count: impl Fn(&str) -> Tally) -> Tally {
     let mut tally = Tally::default();
     let mut explanation = 0;
-    let outcome = watched(command, |line| {
+    let outcome = stream_output(command, |line| {
         let one = count(line);
         let has_ended = line.is_empty()
             || line == SUMMARY
@@ -32,7 +32,7 @@ pub(super) fn counted(command: &mut Command, count: impl Fn(&str) -> Tally) -> T
             return tally.add(Tally::cause(line));
         }
         tally.add(one);
-        let explained = EXPLAINED.iter().find(|(part, _)| line.contains(part));
+        let explained = DETAIL_MARKERS.iter().find(|(part, _)| line.contains(part));
         explanation = explained.map_or(0, |(_, lines)| *lines);
     });
     if let Err(error) = outcome {
@@ -50,12 +50,12 @@ pub(super) fn is_progress(line: &str) -> bool {
 }
 
 /// ``warning: `barnabas-wire` (lib) generated 2 warnings``
-pub(super) fn is_count_of_warnings(line: &str) -> bool {
+pub(super) fn is_warning_summary(line: &str) -> bool {
     line.starts_with("warning: `") && line.contains(" generated ")
 }
 
-/// `test result: ok. 12 passed; 0 failed; …`, or what failed.
-pub(super) fn tested(line: &str) -> Tally {
+/// Parses `test result: ok. 12 passed; 0 failed; …` or a failure cause.
+pub(super) fn parse_test_line(line: &str) -> Tally {
     if failed_test(line) {
         return Tally::cause(line);
     }
@@ -70,7 +70,7 @@ pub(super) fn tested(line: &str) -> Tally {
     Tally { passed, failed, skipped, causes: Vec::new() }
 }
 
-/// `test name ... FAILED`, where it panicked, or the error that it returned.
+/// Matches `test name ... FAILED`, a panic location or a returned error.
 fn failed_test(line: &str) -> bool {
     (line.starts_with("test ") && line.ends_with("... FAILED"))
         || (line.starts_with("thread '") && line.contains(" panicked at "))
@@ -78,7 +78,7 @@ fn failed_test(line: &str) -> bool {
 }
 
 /// `seed 7 passed` or `seed 7 FAILED; …`
-pub(super) fn simulated(line: &str) -> Tally {
+pub(super) fn parse_seed_line(line: &str) -> Tally {
     match line.strip_prefix("seed ").and_then(|rest| rest.split_once(' ')) {
         Some((_, "passed")) => Tally::ONE,
         Some((_, rest)) if rest.starts_with("FAILED") => Tally::failure(line),
@@ -87,7 +87,7 @@ pub(super) fn simulated(line: &str) -> Tally {
 }
 
 /// `bug VoteTwice found …` or `bug VoteTwice NOT FOUND …`
-pub(super) fn hunted(line: &str) -> Tally {
+pub(super) fn parse_bug_line(line: &str) -> Tally {
     let words: Vec<&str> = line.split_whitespace().take(3).collect();
     match words[..] {
         ["bug", _, "found"] => Tally::ONE,
@@ -97,7 +97,7 @@ pub(super) fn hunted(line: &str) -> Tally {
 }
 
 /// `Passed checks: 196, Failed checks: 0, Skipped checks: 0`, or a broken rule: `Check: CKV_…`
-pub(super) fn hardened(line: &str) -> Tally {
+pub(super) fn parse_checkov_line(line: &str) -> Tally {
     if line.starts_with("Check: ") {
         return Tally::cause(line);
     }
@@ -109,13 +109,13 @@ pub(super) fn hardened(line: &str) -> Tally {
     Tally { passed, failed, ..Tally::default() }
 }
 
-/// Runs a program, and hands on what it printed only if it failed.
-pub(super) fn quietly(command: &mut Command) -> Result<()> {
-    watched(command, |_| {})
+/// Runs a command, reporting its output only on failure.
+pub(super) fn run_quietly(command: &mut Command) -> Result<()> {
+    stream_output(command, |_| {})
 }
 
-/// Runs a program and hands each line that it prints to `see`. A failure holds the last ones.
-fn watched(command: &mut Command, mut see: impl FnMut(&str)) -> Result<()> {
+/// Runs a command and passes each stdout line to `on_line`. Errors include the output's tail.
+fn stream_output(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<()> {
     let name = command.get_program().to_string_lossy().into_owned();
     let mut child = command
         .stdin(Stdio::null())
@@ -128,7 +128,7 @@ fn watched(command: &mut Command, mut see: impl FnMut(&str)) -> Result<()> {
     let mut kept = Vec::new();
     if let Some(output) = child.stdout.take() {
         for line in BufReader::new(output).lines().map_while(std::io::Result::ok) {
-            see(&line);
+            on_line(&line);
             if !line.ends_with("... ok") {
                 kept.push(line);
             }
@@ -152,15 +152,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_result_of_a_test_program_is_counted() {
-        let tally = tested("test result: FAILED. 41 passed; 2 failed; 3 ignored; 0 measured");
+    fn parses_test_results() {
+        let tally =
+            parse_test_line("test result: FAILED. 41 passed; 2 failed; 3 ignored; 0 measured");
         assert_eq!((tally.passed, tally.failed, tally.skipped), (41, 2, 3));
-        let other = tested("test storage::reads ... ok");
+        let other = parse_test_line("test storage::reads ... ok");
         assert_eq!((other.passed, other.failed), (0, 0));
     }
 
     #[test]
-    fn the_summary_names_the_test_the_place_and_the_cause() {
+    fn summary_includes_test_location_and_cause() {
         let printed = "test a::b ... FAILED\n\
                        test a::c ... FAILED\n\
                        test a::d ... ok\n\
@@ -169,7 +170,7 @@ mod tests {
                        note: run with `RUST_BACKTRACE=1`\n\
                        Error: there is no topic\n\
                        test result: FAILED. 1 passed; 2 failed; 0 ignored";
-        let tally = counted(Command::new("echo").arg(printed), tested);
+        let tally = run_and_tally(Command::new("echo").arg(printed), parse_test_line);
         assert_eq!((tally.passed, tally.failed), (1, 2));
         let causes = [
             "test a::b ... FAILED",
@@ -187,7 +188,7 @@ mod tests {
                        seed 2 FAILED; replay: sim --seed 2\n  Lost: c\n\
                        seed 3 passed\n\
                        seed 4 FAILED; replay: sim --seed 4\n  Lost: d\n{\n  \"seeds\": 4\n}";
-        let tally = counted(Command::new("echo").arg(printed), simulated);
+        let tally = run_and_tally(Command::new("echo").arg(printed), parse_seed_line);
         assert_eq!((tally.passed, tally.failed), (1, 3));
         let causes = [
             "seed 1 FAILED; replay: sim --seed 1",
@@ -202,9 +203,9 @@ mod tests {
     }
 
     #[test]
-    fn the_verdict_on_a_seed_is_counted() {
+    fn parses_seed_results() {
         let count = |line| {
-            let tally = simulated(line);
+            let tally = parse_seed_line(line);
             (tally.passed, tally.failed)
         };
         assert_eq!(count("seed 7 passed"), (1, 0));
@@ -213,9 +214,9 @@ mod tests {
     }
 
     #[test]
-    fn what_became_of_a_bug_is_counted() {
+    fn parses_seeded_bug_results() {
         let count = |line| {
-            let tally = hunted(line);
+            let tally = parse_bug_line(line);
             (tally.passed, tally.failed)
         };
         assert_eq!(count("bug VoteTwice    found    VotedTwice   seed 7"), (1, 0));
@@ -226,7 +227,7 @@ mod tests {
     #[test]
     fn checks_of_manifests_are_counted() {
         let count = |line| {
-            let tally = hardened(line);
+            let tally = parse_checkov_line(line);
             (tally.passed, tally.failed)
         };
         assert_eq!(count("Passed checks: 196, Failed checks: 2, Skipped checks: 1"), (196, 2));
@@ -235,16 +236,16 @@ mod tests {
 
     #[test]
     fn warnings_are_counted_by_crate() {
-        assert!(is_count_of_warnings("warning: `barnabas-wire` (lib) generated 2 warnings"));
-        assert!(!is_count_of_warnings("warning: unused variable: `x`"));
-        assert!(!is_count_of_warnings("   Compiling barnabas-wire v0.1.0"));
+        assert!(is_warning_summary("warning: `barnabas-wire` (lib) generated 2 warnings"));
+        assert!(!is_warning_summary("warning: unused variable: `x`"));
+        assert!(!is_warning_summary("   Compiling barnabas-wire v0.1.0"));
     }
 
     #[test]
     fn a_failed_program_is_a_failure() {
-        assert!(quietly(&mut Command::new("false")).is_err());
-        assert!(quietly(&mut Command::new("true")).is_ok());
-        let tally = counted(&mut Command::new("false"), tested);
+        assert!(run_quietly(&mut Command::new("false")).is_err());
+        assert!(run_quietly(&mut Command::new("true")).is_ok());
+        let tally = run_and_tally(&mut Command::new("false"), parse_test_line);
         assert_eq!(tally.failed, 1);
         assert_eq!(tally.causes, ["false: exit status: 1"]);
     }

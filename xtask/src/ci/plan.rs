@@ -1,4 +1,4 @@
-//! Which [stages](super::stages) belong to the gate and to each shard, and which run concurrently.
+//! Assigns [stages](super::stages) to the gate and the shards, and sets their concurrency.
 
 /// Niceness of stages that mostly wait for other processes and tolerate a busy machine.
 const IO_BOUND: u8 = 10;
@@ -62,7 +62,7 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "installation", phases: &[Phase::alone(&["installation"])] },
     Shard { name: "upgrade", phases: &[Phase::alone(&["upgrade"])] },
-    // These stages compare times or hold them to limits, so nothing runs beside them.
+    // These stages are timing-sensitive, so nothing runs concurrently.
     Shard {
         name: "performance",
         phases: &[Phase::alone(&["build", "scalability", "partitions", "robustness", "faults"])],

@@ -7,25 +7,24 @@ use barnabas_testkit::results::Tally;
 use barnabas_testkit::usage::{Spent, shown};
 use serde::{Deserialize, Serialize};
 
-/// How many lines the summary has at most on what failed in a stage.
+/// The maximum number of failure lines per stage in the summary.
 const CAUSES_MAX: usize = 100;
 
-/// What came of some stages.
+/// The results of several stages.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Report {
-    stages: Vec<Outcome>,
+    stages: Vec<StageResult>,
 }
 
-/// What came of a stage.
 #[derive(Debug, Serialize, Deserialize)]
-struct Outcome {
+struct StageResult {
     heading: String,
     tally: Tally,
     spent: Spent,
 }
 
-impl Outcome {
-    /// Its line of the summary.
+impl StageResult {
+    /// The stage's summary line.
     fn line(&self) -> String {
         let Self { heading, tally: Tally { passed, failed, .. }, spent } = self;
         let state = if *failed == 0 { "ok" } else { "FAILED" };
@@ -35,49 +34,51 @@ impl Outcome {
 }
 
 impl Report {
-    /// Adds what came of the stage of this name. One that could not do its work has failed.
+    /// Adds a stage's result. An error is recorded as one failure.
     pub(super) fn add(&mut self, name: &str, heading: &str, outcome: Result<Tally>, spent: Spent) {
         let mut tally = outcome.unwrap_or_else(|error| {
             println!("{error}");
             Tally::failure(&error.to_string())
         });
-        let left_out = tally.causes.len().saturating_sub(CAUSES_MAX);
-        if left_out > 0 {
+        let omitted = tally.causes.len().saturating_sub(CAUSES_MAX);
+        if omitted > 0 {
             tally.causes.truncate(CAUSES_MAX);
-            tally.causes.push(format!("{left_out} more lines are above"));
+            tally.causes.push(format!("{omitted} more lines are above"));
         }
         for cause in &mut tally.causes {
             *cause = format!("{name}: {cause}");
         }
-        self.stages.push(Outcome { heading: heading.to_owned(), tally, spent });
+        self.stages.push(StageResult { heading: heading.to_owned(), tally, spent });
     }
 
-    /// Adds what came of other stages.
     pub(super) fn append(&mut self, other: Self) {
         self.stages.extend(other.stages);
     }
 
-    /// Writes it for [`read`](Self::read).
+    /// Writes the report as JSON for [`read`](Self::read).
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub(super) fn write(&self, file: &Path) -> Result<()> {
         std::fs::write(file, serde_json::to_vec(self)?).context(file.display())
     }
 
-    /// What another process wrote.
+    /// Reads another process's report.
     ///
     /// # Errors
-    /// When it wrote nothing.
+    ///
+    /// Fails if the file is missing or invalid.
     pub(super) fn read(file: &Path) -> Result<Self> {
         let text = std::fs::read(file).context(file.display())?;
         Ok(serde_json::from_slice(&text)?)
     }
 
-    /// Prints a summary of all, for which that was spent. What failed comes last.
+    /// Prints one line per stage, the total time, and then the failures.
     ///
     /// # Errors
-    /// When something failed.
+    ///
+    /// Fails if any check failed.
     pub(super) fn print_summary(&self, spent: Spent) -> Result<()> {
         println!();
         let mut total = Tally::default();
@@ -98,7 +99,7 @@ mod tests {
     use barnabas_testkit::error::Failure;
 
     #[test]
-    fn a_report_of_another_process_counts_as_ones_own() -> Result<()> {
+    fn merges_report_from_another_process() -> Result<()> {
         let file = tempfile::NamedTempFile::new()?;
         let mut other = Report::default();
         let spent = Spent { wall: Duration::from_secs(61), cpu: Duration::from_secs(125) };
@@ -117,17 +118,17 @@ mod tests {
     }
 
     #[test]
-    fn a_stage_that_fails_as_a_whole_says_why() {
+    fn stage_error_is_recorded_as_cause() {
         let mut report = Report::default();
-        let error = Failure::new("the bed does not come up\nits log");
+        let error = Failure::new("failed to start\nits log");
         report.add("scenarios", "Scenarios", Err(error), Spent::default());
         let tally = &report.stages[0].tally;
         assert_eq!(tally.failed, 1);
-        assert_eq!(tally.causes, ["scenarios: the bed does not come up its log"]);
+        assert_eq!(tally.causes, ["scenarios: failed to start its log"]);
     }
 
     #[test]
-    fn a_stage_with_many_failures_leaves_room_for_others() {
+    fn truncates_causes_per_stage() {
         let mut report = Report::default();
         let mut tally = Tally::default();
         (0..160).for_each(|seed| tally.add(Tally::failure(&format!("seed {seed}"))));

@@ -20,13 +20,13 @@ use barnabas_testkit::test_cluster::{Bed, packages};
 use barnabas_testkit::{artifacts, checkov, ensure, process};
 
 use super::output::{
-    SHOWN_LINES, counted, hardened, hunted, is_count_of_warnings, is_progress, quietly, simulated,
-    tested,
+    SHOWN_LINES, is_progress, is_warning_summary, parse_bug_line, parse_checkov_line,
+    parse_seed_line, parse_test_line, run_and_tally, run_quietly,
 };
 use super::unprivileged;
 use crate::{deny, promtool, up};
 
-/// Start-up time of the CLI on a fast machine, at most.
+/// The CLI's startup time limit on a fast machine.
 const START_MAX: Duration = Duration::from_millis(10);
 /// Name fragments of the tests that `quick` leaves out: they simulate, fuzz, crash a log at each
 /// step, or wait for clusters.
@@ -80,9 +80,9 @@ pub(super) const ALL: &[Stage] = &[
     stage("installation", "Operator install, upgrade and uninstall", installations),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
-    stage("migration", "Directories of Apache Kafka and back", take_over),
+    stage("migration", "Migration from and to Apache Kafka", migration),
     stage("alerts", "Alerts under faults and during a roll", alerts),
-    stage("scalability", "Many connections, groups and topics", growth),
+    stage("scalability", "Many connections, groups and topics", scalability),
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("clients", "Client matrix", client_matrix),
     stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
@@ -95,7 +95,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("tools", "Kafka's tools on three brokers", java_tools),
     stage("simulation", "Simulated clusters under faults", simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
-    stage("robustness", "Hostile input beside an honest client", hostile_input),
+    stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
 ];
 
@@ -105,30 +105,30 @@ pub(super) fn find(name: &str) -> Option<&'static Stage> {
 }
 
 fn format() -> Result<Tally> {
-    quietly(artifacts::cargo().args(["fmt", "--all", "--check"]))?;
+    run_quietly(artifacts::cargo().args(["fmt", "--all", "--check"]))?;
     Ok(Tally::ONE)
 }
 
-/// What clippy says of each crate while it compiles the tests, or said when it did.
+/// Collects clippy's fresh or cached warnings from compiling the tests.
 fn lints() -> Result<Tally> {
-    let mut said: Vec<String> = Vec::new();
+    let mut diagnostics: Vec<String> = Vec::new();
     let outcome = process::watch(artifacts::tests().arg("--no-run"), |line| {
         if is_progress(line) {
             println!("{line}");
         } else {
-            said.push(line.to_owned());
+            diagnostics.push(line.to_owned());
         }
     });
-    let error = said.iter().find(|line| line.starts_with("error"));
+    let error = diagnostics.iter().find(|line| line.starts_with("error"));
     outcome.context(error.map_or("clippy", String::as_str))?;
-    if !said.iter().any(|line| is_count_of_warnings(line)) {
+    if !diagnostics.iter().any(|line| is_warning_summary(line)) {
         return Ok(Tally::ONE);
     }
-    for line in said.iter().take(SHOWN_LINES) {
+    for line in diagnostics.iter().take(SHOWN_LINES) {
         println!("{line}");
     }
-    said.retain(|line| line.starts_with("warning: "));
-    Ok(Tally { failed: 1, causes: said, ..Tally::default() })
+    diagnostics.retain(|line| line.starts_with("warning: "));
+    Ok(Tally { failed: 1, causes: diagnostics, ..Tally::default() })
 }
 
 fn scripts() -> Result<Tally> {
@@ -138,18 +138,20 @@ fn scripts() -> Result<Tally> {
         git.current_dir(barnabas_testkit::repository()).args(["ls-files", "*.sh"]),
     )?;
     let scripts = listed.lines().filter(|path| !UNCHECKED_SCRIPTS.contains(path));
-    quietly(Command::new("shellcheck").current_dir(barnabas_testkit::repository()).args(scripts))?;
+    run_quietly(
+        Command::new("shellcheck").current_dir(barnabas_testkit::repository()).args(scripts),
+    )?;
     Ok(Tally::ONE)
 }
 
 fn dependencies() -> Result<Tally> {
-    quietly(&mut deny::check()?)?;
+    run_quietly(&mut deny::check()?)?;
     Ok(Tally::ONE)
 }
 
 fn alerts() -> Result<Tally> {
     let mut tally = Tally::default();
-    tally.check("over made-up series", || quietly(&mut promtool::check()?));
+    tally.check("on synthetic series", || run_quietly(&mut promtool::check()?));
     tally.add(alerts::run(&artifacts::broker()?));
     Ok(tally)
 }
@@ -157,12 +159,12 @@ fn alerts() -> Result<Tally> {
 fn quick_tests() -> Result<Tally> {
     let mut cargo = artifacts::tests();
     cargo.arg("--").args(LONG_TESTS.iter().flat_map(|name| ["--skip", name]));
-    Ok(counted(&mut cargo, tested))
+    Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
 /// Tests that need Java, Go or git history are `#[ignore]`d, and count as skipped here.
 fn unit_tests() -> Result<Tally> {
-    Ok(counted(&mut artifacts::tests(), tested))
+    Ok(run_and_tally(&mut artifacts::tests(), parse_test_line))
 }
 
 fn external_tests() -> Result<Tally> {
@@ -176,7 +178,7 @@ fn all_tests() -> Result<Tally> {
 fn tests_with_tools(selection: &str) -> Result<Tally> {
     let mut cargo = artifacts::tests();
     cargo.args(["--", selection]).env("KAFKA_LIBS", clients::kafka_libs()?);
-    Ok(counted(&mut cargo, tested))
+    Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
 fn smoke_simulation() -> Result<Tally> {
@@ -197,8 +199,11 @@ fn simulation() -> Result<Tally> {
 /// Runs the seeds of `once`, then those of `twice` two times each to check determinism. Budgets
 /// are seconds of CPU for each job, so a slow machine runs fewer seeds.
 fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
-    let mut tally = counted(simulator(program, once).arg("--keep-going"), simulated);
-    tally.add(counted(simulator(program, twice).args(["--keep-going", "--twice"]), simulated));
+    let mut tally = run_and_tally(simulator(program, once).arg("--keep-going"), parse_seed_line);
+    tally.add(run_and_tally(
+        simulator(program, twice).args(["--keep-going", "--twice"]),
+        parse_seed_line,
+    ));
     tally
 }
 
@@ -210,7 +215,7 @@ fn bugs() -> Result<Tally> {
     let program = artifacts::optimized_simulator()?;
     let mut hunt = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
     hunt.arg("--memory").arg(own).arg("--memory").arg(known);
-    Ok(counted(&mut hunt, hunted))
+    Ok(run_and_tally(&mut hunt, parse_bug_line))
 }
 
 fn simulator(program: &Path, arguments: &[&str]) -> Command {
@@ -270,7 +275,7 @@ fn many_partitions() -> Result<Tally> {
     Ok(tally)
 }
 
-fn take_over() -> Result<Tally> {
+fn migration() -> Result<Tally> {
     migration::run(&artifacts::broker()?)?;
     Ok(Tally::ONE)
 }
@@ -280,8 +285,8 @@ fn access_control() -> Result<Tally> {
 }
 
 fn manifests() -> Result<Tally> {
-    let tally = counted(&mut checkov::check()?, hardened);
-    ensure!(tally.passed + tally.failed > 0, "checkov has found nothing to look at");
+    let tally = run_and_tally(&mut checkov::check()?, parse_checkov_line);
+    ensure!(tally.passed + tally.failed > 0, "checkov ran no checks");
     Ok(tally)
 }
 
@@ -300,7 +305,7 @@ fn exactly_once() -> Result<Tally> {
     frameworks::run(Setting { system: &system, is_short: true }, &[])
 }
 
-fn growth() -> Result<Tally> {
+fn scalability() -> Result<Tally> {
     scalability::run_beside_others(&artifacts::released_broker()?)?;
     Ok(Tally::ONE)
 }
@@ -313,31 +318,31 @@ fn dev_page() -> Result<Tally> {
 
 fn smoke_scenarios() -> Result<Tally> {
     let names: Vec<String> = SMOKE_SCENARIOS.iter().map(|&name| name.to_owned()).collect();
-    on_a_bed(&scenario::bed_name(), &names)
+    on_new_cluster(&scenario::bed_name(), &names)
 }
 
 fn scenarios() -> Result<Tally> {
     let [names, _] = scenario::parts();
-    on_a_bed(&scenario::bed_name(), &names)
+    on_new_cluster(&scenario::bed_name(), &names)
 }
 
 fn installations() -> Result<Tally> {
     let [_, names] = scenario::parts();
-    let mut tally = on_a_bed(&format!("install-{}", scenario::bed_name()), &names)?;
+    let mut tally = on_new_cluster(&format!("install-{}", scenario::bed_name()), &names)?;
     tally.add(up()?);
     Ok(tally)
 }
 
 fn up() -> Result<Tally> {
-    up::rehearse(&format!("up-{}", scenario::bed_name()))?;
+    up::smoke_test(&format!("up-{}", scenario::bed_name()))?;
     Ok(Tally::ONE)
 }
 
 /// Runs scenarios on a test cluster of their own.
-fn on_a_bed(name: &str, scenarios: &[String]) -> Result<Tally> {
-    let bed = Bed::up(name)?;
-    let outcome = scenario::run(&bed, scenarios);
-    bed.down();
+fn on_new_cluster(name: &str, scenarios: &[String]) -> Result<Tally> {
+    let local = Bed::up(name)?;
+    let outcome = scenario::run(&local, scenarios);
+    local.down();
     outcome
 }
 

@@ -8,11 +8,11 @@ use barnabas_testkit::artifacts;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::results::Tally;
 
-use super::output::{counted, tested};
+use super::output::{parse_test_line, run_and_tally};
 
 /// Programs that the tests must not need.
 const HIDDEN: [&str; 4] = ["java", "javac", "mvn", "go"];
-/// Runs a test program as `nobody`. It may read any file: the checkout may be in root's home.
+/// Runs a test binary as `nobody`. It may read any file: the checkout may be in root's home.
 const AS_NOBODY: [&str; 6] = [
     "setpriv",
     "--reuid=65534",
@@ -32,10 +32,10 @@ pub(super) fn run() -> Result<Tally> {
     cargo.args(["test", "--workspace", "--locked", "--no-fail-fast"]).env_remove("KAFKA_LIBS");
     cargo.arg("--config").arg(runner(shims.path(), rustix::process::geteuid().is_root())?);
     println!("  the first run compiles the workspace with the default profile, for many minutes");
-    Ok(counted(&mut cargo, tested))
+    Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
-/// The cargo setting that starts each test program with `shims` first on its path.
+/// The cargo setting that starts each test binary with `shims` first on its path.
 fn runner(shims: &Path, is_root: bool) -> Result<String> {
     let path = format!("PATH={}:{}", shims.display(), std::env::var("PATH").unwrap_or_default());
     let mut words = if is_root { AS_NOBODY.to_vec() } else { Vec::new() };

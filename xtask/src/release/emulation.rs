@@ -1,4 +1,4 @@
-//! The programs for 64-bit ARM, tried on a machine of another kind: QEMU runs them.
+//! Smoke-tests the arm64 binaries under QEMU.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,33 +15,30 @@ const QEMU: &str = "qemu-aarch64";
 const TOPIC: &str = "greetings";
 const LINE: &str = "hello from arm64\n";
 
-/// Has the broker out of the image take a record from the command line, if the release in a folder
-/// has both for 64-bit ARM.
-pub(super) fn run(folder: &Path) -> Result<()> {
-    let command_line = folder.join(command_line_file(Architecture::Arm64));
-    if !command_line.exists() {
+/// Sends a record through the image's broker with the CLI, if the release includes arm64.
+pub(super) fn run(dir: &Path) -> Result<()> {
+    let cli = dir.join(command_line_file(Architecture::Arm64));
+    if !cli.exists() {
         return Ok(());
     }
     if let Err(error) = packages::ensure(&[(QEMU, "qemu-user")]) {
-        println!("  the programs for arm64 are not tried: {error}");
+        println!("  skipped the arm64 smoke test: {error}");
         return Ok(());
     }
-    step("run the programs for arm64", || {
-        take_a_record(&folder.join(image_file("broker")), &command_line)
-    })
+    step("run the arm64 binaries", || round_trip(&dir.join(image_file("broker")), &cli))
 }
 
-fn take_a_record(image: &Path, command_line: &Path) -> Result<()> {
+fn round_trip(image: &Path, cli: &Path) -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let root = temporary.path().join("image");
     layout::unpack(image, Architecture::Arm64, &root)?;
     let mut unpack = Command::new("tar");
-    process::output(unpack.arg("-xzf").arg(command_line).arg("-C").arg(temporary.path()))?;
+    process::output(unpack.arg("-xzf").arg(cli).arg("-C").arg(temporary.path()))?;
 
-    let starter = temporary.path().join("broker");
+    let wrapper = temporary.path().join("broker");
     let program = root.join("barnabas-broker").display().to_string();
-    process::write_starter(&starter, "", [QEMU.to_owned(), program])?;
-    let mut broker = Broker::start(&starter, &temporary.path().join("node"), &[])?;
+    process::write_starter(&wrapper, "", [QEMU.to_owned(), program])?;
+    let mut broker = Broker::start(&wrapper, &temporary.path().join("node"), &[])?;
     let address = broker.bootstrap();
     let barnabas = |line: &str| {
         let mut command = Command::new(QEMU);

@@ -1,4 +1,4 @@
-//! What can be checked in a program for macOS without a Mac to run it.
+//! Static checks of macOS binaries, which need no Mac.
 
 use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::ensure;
@@ -8,59 +8,65 @@ use object::read::macho::{LoadCommandVariant, MachHeader};
 use object::{LittleEndian, ReadRef};
 use sha2::{Digest, Sha256};
 
-/// What every Mac has.
+/// Libraries that ship with macOS.
 const SYSTEM_LIBRARIES: [&str; 3] = [
     "/System/Library/Frameworks/CoreFoundation.framework/Versions/A/CoreFoundation",
     "/System/Library/Frameworks/Security.framework/Versions/A/Security",
     "/usr/lib/libSystem.B.dylib",
 ];
-/// No symbol is unknown, and each is taken from the library that the linker has found it in.
+/// Header flags: no undefined symbols, and each symbol bound to a specific library.
 const BOUND: u32 = macho::MH_NOUNDEFS | macho::MH_TWOLEVEL;
 /// `CSMAGIC_CODEDIRECTORY` of the kernel's `cs_blobs.h`, which has the layout of a signature.
 const CODE_DIRECTORY: usize = 0xfade_0c02;
 /// `CS_ADHOC`: there are hashes, but no signer.
 const AD_HOC: usize = 2;
 
-/// Fails unless this is a program for that processor which needs nothing but macOS.
-pub(super) fn check(program: &[u8], architecture: Architecture) -> Result<()> {
+/// Checks that this is an executable for `architecture` that needs only system libraries.
+pub(super) fn check(binary: &[u8], architecture: Architecture) -> Result<()> {
     let endian = LittleEndian;
-    let header = MachHeader64::<LittleEndian>::parse(program, 0).context("it is no Mach-O file")?;
+    let header = MachHeader64::<LittleEndian>::parse(binary, 0).context("not a Mach-O file")?;
     let processor = match architecture {
         Architecture::Amd64 => macho::CPU_TYPE_X86_64,
         Architecture::Arm64 => macho::CPU_TYPE_ARM64,
     };
-    ensure!(header.cputype(endian) == processor, "it is not for {}", architecture.name());
-    ensure!(header.filetype(endian) == macho::MH_EXECUTE, "it is no program");
-    ensure!(header.flags(endian) & BOUND == BOUND, "it has symbols without a library");
+    ensure!(header.cputype(endian) == processor, "the binary is not for {}", architecture.name());
+    ensure!(header.filetype(endian) == macho::MH_EXECUTE, "not an executable");
+    ensure!(header.flags(endian) & BOUND == BOUND, "the binary has symbols without a library");
     let mut is_signed = false;
-    let mut commands = header.load_commands(endian, program, 0)?;
+    let mut commands = header.load_commands(endian, binary, 0)?;
     while let Some(command) = commands.next()? {
         match command.variant()? {
             LoadCommandVariant::Dylib(library) => {
                 let name = String::from_utf8_lossy(command.string(endian, library.dylib.name)?);
-                ensure!(SYSTEM_LIBRARIES.contains(&&*name), "it loads {name}: a Mac may lack it");
+                ensure!(
+                    SYSTEM_LIBRARIES.contains(&&*name),
+                    "the binary loads {name}, which is not a system library"
+                );
             }
             LoadCommandVariant::LinkeditData(data) if command.cmd() == macho::LC_CODE_SIGNATURE => {
-                let parts = program.split_at_checked(usize::try_from(data.dataoff.get(endian))?);
+                let parts = binary.split_at_checked(usize::try_from(data.dataoff.get(endian))?);
                 let fits = parts.and_then(|(code, signature)| is_signature_of(code, signature));
-                ensure!(fits == Some(true), "its signature does not fit it: macOS would kill it");
+                ensure!(
+                    fits == Some(true),
+                    "the code signature does not match; macOS would kill the process"
+                );
                 is_signed = true;
             }
             _ => {}
         }
     }
     let may_run = is_signed || architecture == Architecture::Amd64;
-    ensure!(may_run, "it has no signature: macOS on arm64 would kill it");
+    ensure!(may_run, "no signature; macOS on arm64 would kill the process");
     Ok(())
 }
 
-/// Whether it is ad hoc, and has the hash of each page. A program is stripped after the linker has
-/// signed it, so the signature may be that of other bytes. None if the signature is cut short.
+/// Whether `signature` is ad hoc and matches every page of `code`. Stripping happens after signing
+/// and may invalidate it. Returns `None` if the signature is truncated.
 fn is_signature_of(code: &[u8], signature: &[u8]) -> Option<bool> {
     let number = |bytes: &[u8], at: u64| {
         usize::try_from(u32::from_be_bytes(*bytes.read_at::<[u8; 4]>(at).ok()?)).ok()
     };
-    // The first entry of the index says where the directory is.
+    // The first index entry holds the code directory's offset.
     let directory = signature.get(number(signature, 16)?..)?;
     let (kind, flags) = (number(directory, 0)?, number(directory, 12)?);
     let hashes = directory.get(number(directory, 16)?..)?;
@@ -80,41 +86,40 @@ mod tests {
         let header = [macho::MH_MAGIC_64, macho::CPU_TYPE_ARM64, 0, macho::MH_EXECUTE];
         let load = [macho::LC_LOAD_DYLIB, 80, 24, 0, 0, 0];
         let words = header.into_iter().chain([commands, 96, flags, 0]).chain(load);
-        let mut program: Vec<u8> =
-            words.flat_map(u32::to_le_bytes).chain(library.bytes()).collect();
-        program.resize(112, 0);
-        program.extend([macho::LC_CODE_SIGNATURE, 16, 256, 92].map(u32::to_le_bytes).concat());
-        program.resize(256, 0);
-        program
+        let mut binary: Vec<u8> = words.flat_map(u32::to_le_bytes).chain(library.bytes()).collect();
+        binary.resize(112, 0);
+        binary.extend([macho::LC_CODE_SIGNATURE, 16, 256, 92].map(u32::to_le_bytes).concat());
+        binary.resize(256, 0);
+        binary
     }
 
     fn signed(library: &str, flags: u32) -> Vec<u8> {
-        let mut program = unsigned(library, flags, 2);
-        let hash = Sha256::digest(&program);
+        let mut binary = unsigned(library, flags, 2);
+        let hash = Sha256::digest(&binary);
         let index = [0xfade_0cc0, 92, 1, 0, 20];
         let directory = [0xfade_0c02, 72, 0, 2, 40, 0, 0, 1, 256, 0x2002_000c];
-        program.extend(index.into_iter().chain(directory).flat_map(u32::to_be_bytes));
-        program.extend(hash);
-        program
+        binary.extend(index.into_iter().chain(directory).flat_map(u32::to_be_bytes));
+        binary.extend(hash);
+        binary
     }
 
     #[test]
-    fn what_a_mac_would_not_run_is_refused() {
+    fn rejects_binaries_that_macos_cannot_run() {
         let good = signed(SYSTEM, BOUND);
         check(&good, Architecture::Arm64).unwrap();
         let mut changed = good.clone();
         changed[200] = 1;
-        for (program, architecture, cause) in [
-            (b"\x7fELF".repeat(20), Architecture::Arm64, "no Mach-O"),
+        for (binary, architecture, cause) in [
+            (b"\x7fELF".repeat(20), Architecture::Arm64, "not a Mach-O"),
             (good.clone(), Architecture::Amd64, "not for amd64"),
             (signed(SYSTEM, 0), Architecture::Arm64, "without a library"),
             (signed("/opt/libz.dylib", BOUND), Architecture::Arm64, "loads /opt/libz.dylib"),
             (unsigned(SYSTEM, BOUND, 1), Architecture::Arm64, "no signature"),
-            (changed, Architecture::Arm64, "does not fit"),
-            (good[..270].to_vec(), Architecture::Arm64, "does not fit"),
+            (changed, Architecture::Arm64, "does not match"),
+            (good[..270].to_vec(), Architecture::Arm64, "does not match"),
         ] {
-            let said = check(&program, architecture).unwrap_err().to_string();
-            assert!(said.contains(cause), "{cause}: {said}");
+            let message = check(&binary, architecture).unwrap_err().to_string();
+            assert!(message.contains(cause), "{cause}: {message}");
         }
     }
 }

@@ -1,6 +1,5 @@
-//! A release is tried before anybody gets it: installed from nothing but its files, used and
-//! removed. Then the first release is upgraded to it. Who wants no files can have cargo install the
-//! same programs from the sources.
+//! Verifies a release before publication: installs it from its artifacts, exercises and uninstalls
+//! it, and tests upgrades to it. Also tests `cargo install` from source.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,35 +12,38 @@ use barnabas_testkit::{artifacts, ensure, process, repository};
 
 use super::emulation;
 
-/// Commands of this program that take the files of `BARNABAS_RELEASE`.
+/// Subcommands that use the artifacts in `BARNABAS_RELEASE`.
 const COMMANDS: [&[&str]; 2] = [&["scenarios", "release-install"], &["upgrade"]];
 
-/// Checks that this machine can do it.
+/// Checks the prerequisites of verification.
 ///
 /// # Errors
-/// When this process is not root's, or Go is missing.
+///
+/// Fails if the process is not root or the Kubernetes binaries are unavailable.
 pub(crate) fn check() -> Result<()> {
     test_cluster::ensure_root()?;
     binaries::check()
 }
 
-/// Tries the release in a folder, on test beds.
+/// Verifies the release in a directory on test clusters.
 ///
 /// # Errors
-/// When something does not work: what it is was printed.
-pub(crate) fn run(folder: &Path) -> Result<()> {
-    step("install broker and command line with cargo", install_from_sources)?;
-    emulation::run(folder)?;
+///
+/// Fails if any check fails. Details are printed.
+pub(crate) fn run(dir: &Path) -> Result<()> {
+    step("install the broker and the CLI with cargo", install_from_sources)?;
+    emulation::run(dir)?;
     for arguments in COMMANDS {
-        // This very program, also when its file was replaced.
+        // `/proc/PID/exe` works even if the executable has been replaced.
         let mut own = Command::new(format!("/proc/{}/exe", std::process::id()));
-        process::run(own.args(arguments).env("BARNABAS_RELEASE", folder))?;
+        process::run(own.args(arguments).env("BARNABAS_RELEASE", dir))?;
     }
     Ok(())
 }
 
-/// As docs/releases.md says, from the repository and from the checkout. The checkout comes last:
-/// from a repository, cargo moves the programs out of the folder where the next build expects them.
+/// Runs `cargo install` from git and from the checkout, as in docs/releases.md. The checkout is
+/// last because a git install moves the binaries out of the target directory, where the next build
+/// expects them.
 fn install_from_sources() -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let [repository_root, checkout_root] =
@@ -49,14 +51,17 @@ fn install_from_sources() -> Result<()> {
     let address = format!("file://{}", repository().display());
     let packages = ["--git", &address, "barnabas-broker", "barnabas-cli"];
     artifacts::install(&repository_root, &packages)?;
-    for folder in ["broker", "cli"] {
-        artifacts::install(&checkout_root, &["--path", folder])?;
+    for dir in ["broker", "cli"] {
+        artifacts::install(&checkout_root, &["--path", dir])?;
     }
     for root in [repository_root, checkout_root] {
         for name in ["barnabas-broker", "barnabas"] {
             let program = root.join("bin").join(name);
             let printed = process::output(Command::new(program).arg("--version"))?;
-            ensure!(printed == format!("{name} {VERSION}\n"), "{name} says it is {printed:?}");
+            ensure!(
+                printed == format!("{name} {VERSION}\n"),
+                "unexpected version of {name}: {printed:?}"
+            );
         }
     }
     Ok(())

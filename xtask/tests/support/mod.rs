@@ -1,6 +1,6 @@
-//! What the tests of the repository itself share.
+//! Helpers for the repository checks.
 
-#![expect(clippy::unwrap_used, clippy::expect_used, reason = "all of it is a test")]
+#![expect(clippy::unwrap_used, clippy::expect_used, reason = "test code")]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,8 +17,8 @@ pub(crate) fn workspace_packages() -> Vec<serde_json::Value> {
     metadata["packages"].as_array().unwrap().clone()
 }
 
-/// Of the cargo that runs the tests: checkouts share cargo's output.
+/// The repository root, resolved at run time because checkouts share a target directory.
 pub(crate) fn root() -> PathBuf {
-    let folder = std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests");
-    Path::new(&folder).parent().unwrap().to_path_buf()
+    let dir = std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests");
+    Path::new(&dir).parent().unwrap().to_path_buf()
 }

@@ -20,7 +20,8 @@ pub(super) fn replace(stage: &Stage<'_>, brokers: &[Broker]) -> Result<()> {
     let new = choose(stage, brokers, ("second-choice", 2_000_000))?;
     for broker in brokers {
         let answer = log_in(&old, broker);
-        let is_refused = matches!(&answer, Err(it) if it.to_string().contains("not let in"));
+        let is_refused =
+            matches!(&answer, Err(it) if it.to_string().contains("failed to authenticate"));
         ensure!(is_refused, "with the old password, {} answers {answer:?}", broker.pod);
     }
     new.send(TOPIC, "by the second choice\n")?;
