@@ -19,22 +19,22 @@ use barnabas_testkit::results::Tally;
 /// Each fault has its own brokers, and a Prometheus with the chart's alerts.
 pub fn run(broker: &Path) -> Tally {
     thread::scope(|scope| {
-        // It only waits, so it can do that beside the others.
+        // This test mostly waits, so it runs concurrently.
         let behind = scope.spawn(|| lag::run(broker));
-        let mut tally = one_after_the_other(broker);
-        tally.check("a group that falls behind, beside the others", || {
+        let mut tally = run_sequential(broker);
+        tally.check("consumer lag (concurrent)", || {
             behind.join().map_err(|_| Failure::new("its thread panicked"))?
         });
         tally
     })
 }
 
-fn one_after_the_other(broker: &Path) -> Tally {
+fn run_sequential(broker: &Path) -> Tally {
     let mut tally = Tally::default();
     tally.check("disks that are full or unreadable, and crashes", || disks::run(broker));
     tally.check("abandoned transactions, and an exceeded quota", || clients::run(broker));
-    tally.check("a leader that lacks records", || election::run(broker));
-    tally.check("a broker without a way to the controllers", || metadata::run(broker));
+    tally.check("unclean leader election", || election::run(broker));
+    tally.check("a broker that cannot reach the controllers", || metadata::run(broker));
     tally.check("more requests than a broker can process", || handlers::run(broker));
     tally
 }

@@ -1,5 +1,4 @@
-//! The command line `barnabas`: each command as a person types it, against our brokers and those of
-//! Apache Kafka.
+//! Runs every command of the `barnabas` CLI against Barnabas and Apache Kafka.
 
 mod authentication;
 mod client_config;
@@ -26,7 +25,7 @@ use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, ports};
 use serde_json::{Value, json};
 
-/// Everybody is ANONYMOUS, and may do everything. The first group does not wait for 50 partitions.
+/// All clients are ANONYMOUS super users. A small offsets topic speeds up the first group.
 const PROPERTIES: &[(&str, &str)] = &[
     ("offsets.topic.num.partitions", "3"),
     ("authorizer.class.name", AUTHORIZER),
@@ -40,8 +39,8 @@ const CHECKS: &[(&str, Check)] = &[
     ("status", status),
     ("produce, consume", records),
     ("group", groups),
-    ("group reset, with a member", members::keep_their_place),
-    ("group, of members that share", shares::lags),
+    ("group reset, with a member", members::rejects_reset),
+    ("share group", shares::lags),
     ("config", configs),
     ("acl", acls),
     ("user", users),
@@ -53,7 +52,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("bench", bench),
     ("forward", forward),
     ("topic copy", copy::copies),
-    ("report", report::gathers),
+    ("report", report::collects_bundle),
     ("--dry-run", dry_runs::change_nothing),
     ("why, restart, drain, uncordon", for_kubernetes),
     ("docs/cli.md", doc_examples::examples),
@@ -62,26 +61,28 @@ const CHECKS: &[(&str, Check)] = &[
     ("produce, with a bad line", input::bad_line),
     ("--properties, in other encodings", input::properties),
 ];
-/// How long a change may take until it shows, however busy the machine.
+/// Timeout for a change to become visible, generous for busy machines.
 const SHOWN_MAX: Duration = Duration::from_secs(60);
-/// How many starts are measured, while each takes longer than it may.
+/// Maximum number of attempts to start within the limit.
 const STARTS_MAX: usize = 500;
-/// How many starts of a program that does nothing show how fast the machine is.
-const STARTS_OF_NOTHING: usize = 40;
-/// How many times as long as the shortest of these a start may take where they are slow.
-const TIMES_NOTHING: u32 = 20;
+/// Number of runs of `true` that establish the machine's baseline.
+const BASELINE_STARTS: usize = 40;
+/// Startup limit on slow machines, as a multiple of the baseline.
+const BASELINE_FACTOR: u32 = 20;
 
-/// Somebody at a terminal.
+/// Runs the CLI against one cluster.
 struct Person<'a> {
     program: &'a Path,
     bootstrap: String,
 }
 
-/// Runs all commands against both.
+/// Runs all checks against both systems.
 pub fn run(program: &Path, broker: &Path) -> Tally {
     let mut tally = Tally::default();
     tally.check("README.md", || doc_examples::begin(program, broker));
-    tally.check("user config, taken by clients", || client_config::are_taken(program, broker));
+    tally.check("user config, accepted by clients", || {
+        client_config::clients_accept(program, broker)
+    });
     tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
     for system in [System::Barnabas(broker.to_owned()), System::Apache] {
         let start = || Cluster::start(&Plan::three(&system).with(PROPERTIES));
@@ -95,15 +96,15 @@ pub fn run(program: &Path, broker: &Path) -> Tally {
     tally
 }
 
-/// Starts the program until one start is short enough, for those before may have waited for the
-/// machine. Returns the shortest. A slow machine has a longer limit: there, a program that does
-/// nothing takes longer, too.
+/// Returns the binary's shortest startup time, retrying until it is within `limit` to filter out
+/// scheduling delays. The limit scales up on slow machines.
 ///
 /// # Errors
-/// When a program cannot be run, or no start is short enough.
+///
+/// Fails if the binary cannot be run or never starts within the limit.
 pub fn start_within(limit: Duration, program: &Path) -> Result<Duration> {
-    let nothing = shortest_start(Path::new("true"), STARTS_OF_NOTHING, Duration::ZERO)?;
-    let limit = limit.max(nothing * TIMES_NOTHING);
+    let baseline = shortest_start(Path::new("true"), BASELINE_STARTS, Duration::ZERO)?;
+    let limit = limit.max(baseline * BASELINE_FACTOR);
     let shortest = shortest_start(program, STARTS_MAX, limit)?;
     ensure!(
         shortest <= limit,
@@ -112,7 +113,7 @@ pub fn start_within(limit: Duration, program: &Path) -> Result<Duration> {
     Ok(shortest)
 }
 
-/// The shortest of so many starts. The first one that is short enough is the last.
+/// Returns the shortest of up to `times` starts, stopping at the first within `enough`.
 fn shortest_start(program: &Path, times: usize, enough: Duration) -> Result<Duration> {
     let mut shortest = Duration::MAX;
     for _ in 0..times {
@@ -158,7 +159,7 @@ fn names(table: &Value) -> Vec<&str> {
     table.as_array().into_iter().flatten().filter_map(|row| row["name"].as_str()).collect()
 }
 
-/// No broker is asked: where this person looks for one, nobody listens.
+/// Uses a closed port to check that no broker is contacted.
 fn version(person: &Person<'_>) -> Result<()> {
     let [port] = ports::free()?;
     let alone = Person { program: person.program, bootstrap: format!("127.0.0.1:{port}") };
@@ -179,7 +180,7 @@ fn topics(person: &Person<'_>) -> Result<()> {
     ensure!(names(&person.json("topic list")?) == ["orders"], "the topic is not listed");
     person
         .types("topic alter orders --partitions 4 --unset retention.ms --set segment.ms=60000")?;
-    until("the change is there", SHOWN_MAX, || {
+    until("the change is visible", SHOWN_MAX, || {
         let found = person.json("topic describe orders")?;
         let partitions = found["partitions"].as_array().map(Vec::len);
         let config = json!([{"topic": "orders", "config": "segment.ms", "value": "60000"}]);
@@ -188,7 +189,10 @@ fn topics(person: &Person<'_>) -> Result<()> {
     })?;
     ensure!(person.exit_code("topic create orders")? == Some(1), "a topic was created twice");
     ensure!(person.exit_code("topic describe missing")? == Some(3), "a missing topic was found");
-    ensure!(person.exit_code("topic create a --partitions many")? == Some(2), "many is a number");
+    ensure!(
+        person.exit_code("topic create a --partitions many")? == Some(2),
+        "a non-numeric count was accepted"
+    );
     person.types("status --wait 60")?;
     person.types("topic create other")?;
     person.types("topic delete other")?;
@@ -199,9 +203,9 @@ fn topics(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Brokers report how full their disks are, and who votes.
+/// Checks that `status` reports disk usage and voters.
 fn status(person: &Person<'_>) -> Result<()> {
-    until("all of it is known", SHOWN_MAX, || {
+    until("the status is complete", SHOWN_MAX, || {
         let found = person.json("status")?;
         let all = |table: &str| found[table].as_array().cloned().unwrap_or_default();
         let (brokers, voters) = (all("brokers"), all("quorum"));
@@ -229,11 +233,14 @@ fn records(person: &Person<'_>) -> Result<()> {
     ensure!(record["key"] == "a" && record["headers"][0]["name"] == "source", "read {record}");
     let last = person.types("consume records -e -o -1 --max 1")?;
     ensure!(last.lines().count() == 1, "read {last:?}");
-    ensure!(person.types("consume records -e -o @-1h")?.lines().count() == 4, "an hour is short");
+    ensure!(
+        person.types("consume records -e -o @-1h")?.lines().count() == 4,
+        "@-1h missed records"
+    );
     person.types("topic trim records --to end --dry-run")?;
     for beyond in ["5", "@2999-01-01"] {
         let code = person.exit_code(&format!("topic trim records --to {beyond}"))?;
-        ensure!(code == Some(1), "trimming to {beyond} ends with {code:?}");
+        ensure!(code == Some(1), "trimming to {beyond} exited with {code:?}");
     }
     let one = person.json("topic trim records --partition 0 --to start")?;
     ensure!(one.as_array().map(Vec::len) == Some(1), "trimmed {one}");
@@ -257,11 +264,11 @@ fn groups(person: &Person<'_>) -> Result<()> {
     ages(person, begun)?;
     let first = person.json("top groups --seconds 1 --max 1")?;
     let expected = json!([{"name": "readers", "state": "Empty", "lag": 2, "perSecond": 0}]);
-    ensure!(first == expected, "furthest behind is {first}");
+    ensure!(first == expected, "unexpected top group: {first}");
     let found = person.json("status --wait 60")?;
     let expected = json!({"group": "readers", "state": "Empty", "lag": 2});
-    ensure!(found["groups"][0] == expected, "furthest behind is, by the status, {found}");
-    until("the bytes of the topic are known", SHOWN_MAX, || {
+    ensure!(found["groups"][0] == expected, "unexpected top group in status: {found}");
+    until("the topic size is reported", SHOWN_MAX, || {
         let topics = person.json("top topics --seconds 1")?;
         let found = topics.as_array().into_iter().flatten().find(|topic| topic["name"] == "read");
         let is_known = found
@@ -272,17 +279,17 @@ fn groups(person: &Person<'_>) -> Result<()> {
     ages(person, begun)?;
     person.types("group reset readers --to end")?;
     let found = person.json("group describe readers")?;
-    ensure!(found["groups"][0]["lagSeconds"] == 0, "nothing is left, but not for 0 s: {found}");
+    ensure!(found["groups"][0]["lagSeconds"] == 0, "expected lagSeconds 0: {found}");
     let code = person.exit_code("topic delete read __consumer_offsets")?;
-    ensure!(code == Some(2), "deleting the offsets of all groups ends with {code:?}");
+    ensure!(code == Some(2), "deleting __consumer_offsets exited with {code:?}");
     person.types("topic delete read __consumer_offsets --internal --dry-run")?;
     person.types("group delete readers")?;
     ensure!(person.exit_code("group describe readers")? == Some(3), "the group is still there");
     Ok(())
 }
 
-/// The records that the group has not read get older, but not older than their topic. That their
-/// first ones were deleted does not matter.
+/// Checks that the time lag grows but never exceeds the topic's age, even if the first unread
+/// records were deleted.
 fn ages(person: &Person<'_>, begun: Instant) -> Result<()> {
     until("the records are 2 s old", SHOWN_MAX, || {
         let found = person.json("group describe readers")?;
@@ -296,7 +303,7 @@ fn ages(person: &Person<'_>, begun: Instant) -> Result<()> {
 
 fn configs(person: &Person<'_>) -> Result<()> {
     person.types("config alter broker default --set log.retention.ms=7200000")?;
-    until("the brokers have it", SHOWN_MAX, || {
+    until("the config is applied", SHOWN_MAX, || {
         let found = person.json("config describe broker default")?;
         let has_it = found.as_array().is_some_and(|all| {
             all.iter().any(|it| it["name"] == "log.retention.ms" && it["value"] == "7200000")
@@ -304,21 +311,21 @@ fn configs(person: &Person<'_>) -> Result<()> {
         Ok((!has_it).then(|| found.to_string()))
     })?;
     let wrong = "config alter broker default --set log.retention.ms=long --dry-run";
-    ensure!(person.exit_code(wrong)? == Some(1), "a retention of `long` would be taken");
+    ensure!(person.exit_code(wrong)? == Some(1), "a retention of `long` was accepted");
     Ok(())
 }
 
 fn acls(person: &Person<'_>) -> Result<()> {
     let rule = "alice --on topic:orders-* --operation read,write";
     person.types(&format!("acl create {rule}"))?;
-    until("the rules are there", SHOWN_MAX, || {
+    until("the ACLs exist", SHOWN_MAX, || {
         let found = person.json("acl list alice --on topic:orders-eu")?;
         let resources = found.as_array().into_iter().flatten();
         let count = resources.filter(|it| it["resource"] == "topic:orders-*").count();
         Ok((count != 2).then(|| found.to_string()))
     })?;
     person.types(&format!("acl delete {rule}"))?;
-    until("the rules are gone", SHOWN_MAX, || {
+    until("the ACLs are deleted", SHOWN_MAX, || {
         let found = person.json("acl list alice")?;
         Ok((found != json!([])).then(|| found.to_string()))
     })?;
@@ -330,7 +337,7 @@ fn users(person: &Person<'_>) -> Result<()> {
     ensure!(settings.contains("sasl.mechanism=SCRAM-SHA-256"), "printed {settings:?}");
     let brokers = format!("bootstrap.servers={}\n", person.bootstrap);
     ensure!(settings.contains(&brokers), "printed {settings:?}");
-    until("the user is there", SHOWN_MAX, || {
+    until("the user exists", SHOWN_MAX, || {
         let found = person.json("user list")?;
         let expected = json!([{"name": "bob", "mechanisms": ["SCRAM-SHA-256"]}]);
         Ok((found != expected).then(|| found.to_string()))
@@ -349,7 +356,7 @@ fn users(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Each benchmark counts what it sent, and leaves nothing behind but records in a topic of ours.
+/// Checks that each benchmark reports its record count and deletes its temporary topics.
 fn bench(person: &Person<'_>) -> Result<()> {
     let run = |line: &str| person.json(&format!("bench {line}")).map(|mut all| all[0].take());
     person.types("topic create measured --partitions 3")?;
@@ -362,14 +369,14 @@ fn bench(person: &Person<'_>) -> Result<()> {
     let found = run("consume --records 500")?;
     ensure!(found["records"] == 500, "consume without a topic: {found}");
     ensure!(person.exit_code("bench produce missing")? == Some(3), "a missing topic was found");
-    until("their topics are gone", SHOWN_MAX, || {
+    until("the benchmark topics are deleted", SHOWN_MAX, || {
         let topics = person.json("topic list")?.to_string();
         Ok(topics.contains("barnabas-bench").then_some(topics))
     })?;
     Ok(())
 }
 
-/// Through the ports, a client reaches the leader of each partition and the coordinator.
+/// Checks that forwarded ports reach every partition leader and the coordinator.
 fn forward(person: &Person<'_>) -> Result<()> {
     let [port] = ports::free()?;
     let mut command = person.command(&format!("forward --port {port}"));
@@ -387,10 +394,10 @@ fn forward(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// They are for clusters in Kubernetes: see the scenario `cli-restart-drain`.
+/// These commands require Kubernetes. The `cli-restart-drain` scenario covers them.
 fn for_kubernetes(person: &Person<'_>) -> Result<()> {
     for line in ["why", "why topic", "restart 1", "restart", "drain 1", "uncordon 1"] {
-        ensure!(person.exit_code(line)? == Some(2), "`{line}` is for a cluster without Kubernetes");
+        ensure!(person.exit_code(line)? == Some(2), "`{line}` must require Kubernetes");
     }
     Ok(())
 }
@@ -400,7 +407,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_machine_may_take_longer_to_start_a_program() {
+    fn startup_limit_scales_with_machine_speed() {
         assert!(start_within(Duration::ZERO, Path::new("true")).is_ok());
     }
 }

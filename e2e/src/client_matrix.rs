@@ -1,6 +1,6 @@
-//! The client matrix: unmodified clients of the field, each of which produces, consumes in a group,
-//! commits, seeks and administers against one broker. Then each produces and consumes once more for
-//! every way to authenticate, against a broker with security. Their programs are in `e2e/clients/`.
+//! The client matrix. Each unmodified third-party client produces, consumes in a group, commits,
+//! seeks and runs admin calls, then produces and consumes with every authentication mechanism. The
+//! client programs are in `e2e/clients/`.
 
 mod metrics;
 
@@ -18,7 +18,7 @@ use barnabas_testkit::{ensure, process};
 /// How long one client may take.
 const CLIENT_MAX: Duration = Duration::from_secs(1_800);
 
-/// What lets groups rebalance soon: members hear of it with their heartbeats.
+/// Broker configs for fast rebalances, which members detect through heartbeats.
 const QUICK: &[&str] = &[
     "group.initial.rebalance.delay.ms=0",
     "group.consumer.assignment.interval.ms=0",
@@ -26,7 +26,7 @@ const QUICK: &[&str] = &[
     "group.consumer.heartbeat.interval.ms=200",
 ];
 
-/// A client: its name, how its program is made ready to be run, and what it cannot do.
+/// A client's name, its build step and its unsupported authentication mechanisms.
 struct Client {
     name: &'static str,
     prepare: fn(&Path) -> Result<Command>,
@@ -34,9 +34,9 @@ struct Client {
 }
 
 const CLIENTS: &[Client] = &[
-    // It has no option for a token.
+    // kcat has no option for an OAuth token.
     Client { name: "kcat", prepare: clients::kcat, lacks: &[Way::OauthBearer] },
-    // The tools of `SECURITY` do that.
+    // Covered by `SECURITY`.
     Client { name: "java", prepare: clients::java, lacks: &Way::ALL },
     Client { name: "confluent-kafka", prepare: clients::confluent_kafka, lacks: &[] },
     Client { name: "aiokafka", prepare: clients::aiokafka, lacks: &[] },
@@ -46,30 +46,32 @@ const CLIENTS: &[Client] = &[
     Client { name: "rdkafka", prepare: clients::rdkafka, lacks: &[] },
 ];
 
-/// The client that also comes with a certificate of an unknown authority.
-const IMPOSTOR: &str = "kcat";
+/// The client that also presents a certificate from an untrusted CA.
+const UNTRUSTED_CLIENT: &str = "kcat";
 
-/// What Apache Kafka's tools are called that admit the users of the others, and so run always.
+/// Name of the check that creates users with Apache Kafka's tools. Always runs, because the other
+/// clients need those users.
 const SECURITY: &str = "java security";
 
-/// Where the clients find a broker.
+/// The broker that the clients run against.
 pub enum Target<'a> {
-    /// A broker process is started from this binary, with a fresh folder.
+    /// Starts a broker from this binary in a fresh directory.
     Binary(&'a Path),
-    /// A broker that is already there.
+    /// Uses a running broker.
     Bootstrap(&'a str),
 }
 
-/// What the clients are called.
+/// Returns the client names.
 pub fn names() -> impl Iterator<Item = &'static str> {
     CLIENTS.iter().map(|client| client.name)
 }
 
-/// Runs the clients whose name contains one of `only`, or all if it is empty, and prints a verdict
-/// for each. Only a broker that is started here has security.
+/// Runs the clients whose name contains one of `only` (all if empty) and prints each result.
+/// Security is tested only on a broker started here.
 ///
 /// # Errors
-/// When the broker with security does not start, or no client has such a name.
+///
+/// Fails if the secured broker does not start or no client matches.
 pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
     let with_own_broker: &[&str] = match target {
         Target::Binary(_) => &[metrics::NAME, SECURITY],
@@ -77,7 +79,7 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
     };
     let mut known = names().chain(with_own_broker.iter().copied());
     let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
-    ensure!(known.any(is_chosen), "no client has such a name");
+    ensure!(known.any(is_chosen), "no client matches");
     let folder = tempfile::tempdir()?;
     let matrix = Matrix {
         sources: barnabas_testkit::repository().join("e2e/clients"),
@@ -100,7 +102,7 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
     }
     for client in CLIENTS.iter().filter(|client| is_chosen(client.name)) {
         let folder = folder.path().join(client.name);
-        tally.check(client.name, || matrix.one(client, &folder));
+        tally.check(client.name, || matrix.run_client(client, &folder));
     }
     if let Some(secured) = matrix.secured {
         tally.check("no secrets in the log", || secured.end());
@@ -115,9 +117,8 @@ struct Matrix<'a> {
 }
 
 impl Matrix<'_> {
-    /// A broker of its own for each client, so that none builds on what another left behind. Only
-    /// the broker with security is there for all.
-    fn one(&self, client: &Client, folder: &Path) -> Result<()> {
+    /// Runs a client against its own broker, for isolation. Only the secured broker is shared.
+    fn run_client(&self, client: &Client, folder: &Path) -> Result<()> {
         let mut command = (client.prepare)(&self.sources).context("preparing")?;
         let mut broker = None;
         match self.target {
@@ -133,11 +134,11 @@ impl Matrix<'_> {
         if let Some(secured) = &self.secured {
             let ways = Way::ALL.into_iter().filter(|way| !client.lacks.contains(way));
             command.args(secured.security.files(&ways.collect::<Vec<_>>())?);
-            if client.name == IMPOSTOR {
+            if client.name == UNTRUSTED_CLIENT {
                 command.arg(secured.security.impostor_file()?);
             }
         }
-        let printed = bounded(&mut command, folder)?;
+        let printed = run_with_timeout(&mut command, folder)?;
         if let Some(mut broker) = broker {
             broker.terminate()?;
         }
@@ -146,7 +147,7 @@ impl Matrix<'_> {
     }
 }
 
-/// A broker that asks everybody who they are.
+/// A broker that requires authentication.
 struct Secured {
     security: Security,
     broker: Broker,
@@ -162,11 +163,11 @@ impl Secured {
         Ok(Self { security, broker })
     }
 
-    /// Lets the users in that clients are, and tries Apache Kafka's own tools.
+    /// Creates the clients' users and tests Apache Kafka's tools.
     fn administer(&self, sources: &Path, folder: &Path) -> Result<()> {
         let mut command = clients::java_security(sources).context("preparing")?;
         command.arg(self.security.admin_file()?).args(self.security.files(&Way::ALL)?);
-        show_last_line(&bounded(&mut command, folder)?);
+        show_last_line(&run_with_timeout(&mut command, folder)?);
         Ok(())
     }
 
@@ -178,13 +179,13 @@ impl Secured {
     }
 }
 
-/// The last line of a client says how many steps it took.
+/// A client's last line reports its step count.
 fn show_last_line(printed: &str) {
     println!("    {}", printed.lines().last().unwrap_or_default());
 }
 
-/// The output of a program that is killed when it takes too long.
-fn bounded(command: &mut Command, folder: &Path) -> Result<String> {
+/// Runs a command with a timeout and returns its output.
+fn run_with_timeout(command: &mut Command, folder: &Path) -> Result<String> {
     std::fs::create_dir_all(folder)?;
     let output = folder.join("client.log");
     let file = std::fs::File::create(&output)?;
@@ -210,11 +211,11 @@ fn bounded(command: &mut Command, folder: &Path) -> Result<String> {
     match status {
         Some(status) if status.success() => Ok(printed),
         Some(status) => Err(Failure::new(format!("{status}\n{}", failures(&printed)))),
-        None => Err(Failure::new(format!("no end after {CLIENT_MAX:?}\n{printed}"))),
+        None => Err(Failure::new(format!("timed out after {CLIENT_MAX:?}\n{printed}"))),
     }
 }
 
-/// The output without the steps that went well.
+/// Returns the output without the steps that passed.
 fn failures(printed: &str) -> String {
     let lines: Vec<&str> = printed.lines().filter(|line| !line.starts_with("ok ")).collect();
     lines.join("\n")

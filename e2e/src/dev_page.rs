@@ -1,5 +1,4 @@
-//! The page of `barnabas-broker dev` in a real browser: markup in records and in names of groups
-//! has to stay text.
+//! Checks in a real browser that the developer page escapes markup in records and group names.
 
 use std::fs::File;
 use std::net::TcpStream;
@@ -14,26 +13,27 @@ use barnabas_testkit::process::{self, Running};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{artifacts, ensure, ports};
 
-/// Each of them can do without a screen.
+/// Browsers that can run headless.
 const BROWSERS: [&str; 3] = ["chromium", SMALLEST, "google-chrome"];
-/// The program and the Debian package of the same name.
+/// Name of both the binary and its Debian package.
 const SMALLEST: &str = "chromium-headless-shell";
-/// Changes the title of a page that takes it for more than text.
+/// Changes the page title if it is not escaped.
 const MARKUP: &str = "<img src=x onerror=\"document.title='changed'\">\
      <script>document.title='changed'</script>";
 const TOPIC: &str = "markup";
-/// A value, a key, a header and a group.
+/// Occurrences of the markup: a value, a key, a header and a group.
 const PLACES: usize = 4;
 const START_MAX: Duration = Duration::from_secs(60);
-/// Seconds that the browser gets on a slow machine.
+/// Browser timeout in seconds.
 const BROWSER_MAX: &str = "120";
-/// Width and height of its window.
+/// Window width and height.
 const WINDOW: [u64; 2] = [1200, 900];
 
-/// Shows a browser a record and a group that are full of markup.
+/// Loads the page with a record and a group that contain markup.
 ///
 /// # Errors
-/// When there is no browser, or it takes any of it for markup.
+///
+/// Fails if there is no browser or the markup is not escaped.
 pub fn run(broker: &Path) -> Result<()> {
     let browser = browser().context(
         "nothing was checked: there is no Chromium on the path, install the package chromium",
@@ -60,18 +60,19 @@ pub fn run(broker: &Path) -> Result<()> {
     let url = format!("http://127.0.0.1:{page}/");
     let shown = browse(browser, folder.path(), WINDOW, "--dump-dom", &url)?;
     let is_text = shown.matches("&lt;img src=x").count() == PLACES && !shown.contains("<img");
-    ensure!(is_text && shown.contains("<title>Barnabas</title>"), "the page became:\n{shown}");
-    println!("ok    records and a group full of markup are text in {browser}");
+    ensure!(is_text && shown.contains("<title>Barnabas</title>"), "unexpected DOM:\n{shown}");
+    println!("ok    markup in records and group names is escaped in {browser}");
     let picture = artifacts::target().join("page.png");
-    take_picture(browser, folder.path(), WINDOW, &url, &picture)?;
-    println!("      what people see is in {}", picture.display());
+    take_screenshot(browser, folder.path(), WINDOW, &url, &picture)?;
+    println!("      screenshot: {}", picture.display());
     Ok(())
 }
 
 /// Installs a browser if this machine has none.
 ///
 /// # Errors
-/// When there is no package of it.
+///
+/// Fails if the package is unavailable.
 pub fn install_browser() -> Result<()> {
     if browser().is_some() {
         return Ok(());
@@ -84,9 +85,8 @@ pub(crate) fn browser() -> Option<&'static str> {
     BROWSERS.into_iter().find(|name| process::exists(name))
 }
 
-/// Writes what people see in a window of this width and height into a PNG file. The browser keeps
-/// its own files in `folder`.
-pub(crate) fn take_picture(
+/// Saves a PNG screenshot of `url`. The browser profile is kept in `dir`.
+pub(crate) fn take_screenshot(
     browser: &str,
     folder: &Path,
     window: [u64; 2],
@@ -95,12 +95,11 @@ pub(crate) fn take_picture(
 ) -> Result<()> {
     let action = format!("--screenshot={}", picture.display());
     browse(browser, folder, window, &action, url)?;
-    ensure!(picture.exists(), "{browser} makes no picture");
+    ensure!(picture.exists(), "{browser} wrote no screenshot");
     Ok(())
 }
 
-/// Does something with what a page has become after its script has run for a while, and returns
-/// what the browser prints.
+/// Loads a page, lets its scripts run, performs `action` and returns the browser's output.
 fn browse(
     browser: &str,
     folder: &Path,
@@ -109,7 +108,7 @@ fn browse(
     url: &str,
 ) -> Result<String> {
     let mut command = Command::new("timeout");
-    // Chromium refuses to run as root within its sandbox, and the tests are run by root.
+    // Chromium's sandbox does not support root, and the tests run as root.
     command
         .args([BROWSER_MAX, browser, "--headless", "--no-sandbox", "--disable-gpu"])
         .arg(format!("--user-data-dir={}", folder.join("browser").display()))

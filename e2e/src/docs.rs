@@ -1,5 +1,5 @@
-//! The manual, as somebody follows it who types its commands. Each block of commands belongs to one
-//! test, which types it as it stands there, or to none for a reason: [`rows`] has all of them.
+//! Runs the shell examples in the documentation verbatim. [`rows`] assigns each block to one test
+//! or gives the reason for skipping it.
 
 mod shell;
 mod table;
@@ -13,25 +13,25 @@ use std::fs;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{ensure, fail};
 
-/// The word after the first fence of commands.
+/// The fence language of command blocks.
 const COMMANDS: &str = "sh";
 
-/// A page, and how far a reader has followed it.
+/// A documentation page and one test's position in it.
 pub struct Page {
     name: &'static str,
     configurations: Vec<Block>,
-    /// Those that this reader is still to type.
+    /// The blocks that this test has yet to run.
     commands: VecDeque<Block>,
 }
 
-/// What stands between two fences.
+/// A fenced code block.
 #[derive(Clone, Debug)]
 pub struct Block {
-    /// Its first line on the page.
+    /// Line number of the first content line.
     pub line: usize,
-    /// The word after its first fence.
+    /// The fence language.
     pub language: String,
-    /// The lines between the fences, each with a newline at its end.
+    /// The content, with a trailing newline.
     pub text: String,
 }
 
@@ -39,7 +39,8 @@ impl Page {
     /// Opens a page, such as `docs/cli.md`.
     ///
     /// # Errors
-    /// When there is none, or the table does not fit it.
+    ///
+    /// Fails if the page is missing or does not match the table.
     pub fn open(name: &'static str, reader: Reader) -> Result<Self> {
         let path = barnabas_testkit::repository().join(name);
         let text = fs::read_to_string(&path).context(path.display())?;
@@ -53,38 +54,42 @@ impl Page {
         Ok(Self { name, configurations: others.collect(), commands: own.collect() })
     }
 
-    /// The first configuration or manifest that has this text.
+    /// Returns the first configuration or manifest that contains `part`.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if there is none.
     pub fn configuration(&self, part: &str) -> Result<&str> {
         let found = self.configurations.iter().find(|block| block.text.contains(part));
         let found = found.context(format!("{} has no configuration with {part}", self.name))?;
         Ok(found.text.as_str())
     }
 
-    /// Types the next block of the reader, which has this text, and returns what it prints.
+    /// Runs the next block and returns its output.
     ///
     /// # Errors
-    /// When another block is next, or a command fails.
+    ///
+    /// Fails if the block does not contain `part` or a command fails.
     pub fn run(&mut self, desk: &Desk, part: &str) -> Result<String> {
         let block = self.take(part)?;
         desk.run(&block.text).context(format!("{}:{}", self.name, block.line))
     }
 
-    /// The same with a block that goes on until somebody stops it.
+    /// Starts the next block in the background.
     ///
     /// # Errors
-    /// When another block is next.
+    ///
+    /// Fails if the block does not contain `part`.
     pub fn start(&mut self, desk: &Desk, part: &str) -> Result<Going> {
         let block = self.take(part)?;
         desk.start(&block.text).context(format!("{}:{}", self.name, block.line))
     }
 
-    /// The next block, which has this text, for somebody who types more in the same shell.
+    /// Returns the next block, so that the caller can add commands to it.
     ///
     /// # Errors
-    /// When another block is next.
+    ///
+    /// Fails if the block does not contain `part`.
     pub fn take(&mut self, part: &str) -> Result<Block> {
         let name = self.name;
         let next = self.commands.pop_front();
@@ -93,21 +98,23 @@ impl Page {
         Ok(block)
     }
 
-    /// The page must have no other commands for this reader.
+    /// Checks that the test has run all its blocks.
     ///
     /// # Errors
-    /// When it has.
+    ///
+    /// Fails if a block remains.
     pub fn end(&self) -> Result<()> {
         let next = self.commands.front().map(|block| block.line);
-        ensure!(next.is_none(), "{}:{} was not typed", self.name, next.unwrap_or(0));
+        ensure!(next.is_none(), "{}:{} was not run", self.name, next.unwrap_or(0));
         Ok(())
     }
 }
 
-/// Each block of commands of a page with what becomes of it.
+/// Pairs each command block of a page with its test coverage.
 ///
 /// # Errors
-/// When these rows are not those of the page.
+///
+/// Fails if `rows` do not match the page.
 pub fn fates(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Fate)>> {
     let table = "e2e/src/docs/table.rs";
     let mut rows = rows.iter();
@@ -115,7 +122,7 @@ pub fn fates(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Fate)>>
     for block in blocks(text).into_iter().filter(|block| block.language == COMMANDS) {
         let row = rows.next().filter(|(part, _)| block.text.contains(part));
         let Some((_, fate)) = row else {
-            fail!("{name}:{}: who types this? {table} has no row here", block.line)
+            fail!("{name}:{}: this block has no row in {table}", block.line)
         };
         found.push((block, *fate));
     }
@@ -125,7 +132,7 @@ pub fn fates(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Fate)>>
     Ok(found)
 }
 
-/// What stands between the fences of a page.
+/// Returns the fenced code blocks of a page.
 pub fn blocks(text: &str) -> Vec<Block> {
     let mut found = Vec::new();
     let mut open: Option<Block> = None;
@@ -157,7 +164,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_reader_follows_a_page_to_its_end() -> Result<()> {
+    fn runs_all_assigned_blocks() -> Result<()> {
         let folder = tempfile::tempdir()?;
         let desk = Desk::new(folder.path(), vec![("HOST", "here".to_owned())]);
         let mut page = Page::read("page.md", PAGE, &ROWS, Reader::Commands)?;
@@ -171,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_the_table_does_not_have_are_noticed() {
+    fn detects_blocks_missing_from_the_table() {
         let refusal = |rows: &[Row]| fates("page.md", PAGE, rows).err().map(|it| it.to_string());
         assert_eq!(refusal(&ROWS), None);
         let fewer = refusal(&ROWS[..2]).unwrap();
@@ -184,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn other_commands_than_expected_are_not_run() -> Result<()> {
+    fn does_not_run_unexpected_blocks() -> Result<()> {
         let folder = tempfile::tempdir()?;
         let desk = Desk::new(folder.path(), Vec::new());
         let rows = [("touch", Fate::Typed(Reader::Commands))];

@@ -1,6 +1,6 @@
-//! Faults on a cluster of processes on loopback, under a load that knows what must come of it.
-//! Each fault has a fresh cluster. What was acknowledged must be kept, whatever the machine; a
-//! figure that misses its goal is said, and fails when it is far off.
+//! Fault injection on a local cluster under a verifying load, with a fresh cluster per fault.
+//! Acknowledged records must always survive. A measurement that misses its goal is reported, and
+//! fails the test only if it is far off.
 
 mod controllers;
 mod leaders;
@@ -21,32 +21,32 @@ use serde::Serialize;
 /// The topic of the load and its partitions: two led by each of three brokers.
 const TOPIC: &str = "load";
 const PARTITIONS: i32 = 6;
-/// How long a cluster may take to be whole again after a fault.
+/// Timeout for the cluster to recover fully from a fault.
 const WHOLE_MAX: Duration = Duration::from_secs(60);
-/// How long sends may take to go on after a fault before the fault counts as not survived.
+/// Timeout for sends to resume after a fault.
 const RESUMED_MAX: Duration = Duration::from_secs(45);
-/// By what factor a goal may be missed before that is a failure: machines differ.
+/// Factor by which a goal may be missed, to allow for slower machines.
 const SLACK: f64 = 2.5;
 
-/// What a fault is done to.
+/// Options of a test run.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting<'a> {
-    /// Whose brokers.
+    /// The broker implementation under test.
     pub system: &'a System,
-    /// Few repetitions, for every change; otherwise enough for percentiles.
+    /// Runs few repetitions, for CI, instead of enough for percentiles.
     pub is_short: bool,
 }
 
-/// Something measured.
+/// A measurement and its goal.
 #[derive(Clone, Debug, Serialize)]
 pub struct Figure {
-    /// Of what.
+    /// Name of the measured quantity.
     pub name: String,
-    /// How much.
+    /// Measured value.
     pub value: f64,
-    /// Of what unit.
+    /// Unit of `value`.
     pub unit: &'static str,
-    /// What it is to be at most.
+    /// Target upper bound.
     pub goal: Option<f64>,
 }
 
@@ -66,7 +66,7 @@ const FAULTS: &[Fault] = &[
     Fault { name: "security", run: security::turn_on },
 ];
 
-/// What came of a fault.
+/// The result of one fault test.
 #[derive(Debug, Serialize)]
 struct Report {
     fault: &'static str,
@@ -76,21 +76,24 @@ struct Report {
     failure: Option<String>,
 }
 
-/// Runs the faults of these names (all, if there are none), prints their figures, and writes them
-/// as JSON.
+/// Runs the named faults (all if empty), prints their measurements and writes them as JSON.
 ///
 /// # Errors
-/// When there is no fault of a name, or the file cannot be written.
+///
+/// Fails if a name is unknown or the file cannot be written.
 pub fn run(setting: Setting<'_>, names: &[String], json: Option<&Path>) -> Result<Tally> {
     if let Some(name) = names.iter().find(|name| !FAULTS.iter().any(|f| f.name == **name)) {
         let known: Vec<&str> = FAULTS.iter().map(|fault| fault.name).collect();
-        return Err(Failure::new(format!("no fault {name}: there are {}", known.join(", "))));
+        return Err(Failure::new(format!(
+            "unknown fault {name}; expected one of {}",
+            known.join(", ")
+        )));
     }
     let chosen = |name: &str| names.is_empty() || names.iter().any(|n| n == name);
     let mut tally = Tally::default();
     let mut reports = Vec::new();
     for fault in FAULTS.iter().filter(|fault| chosen(fault.name)) {
-        reports.push(one(setting, fault, &mut tally));
+        reports.push(run_fault(setting, fault, &mut tally));
     }
     if let Some(path) = json {
         std::fs::write(path, serde_json::to_vec_pretty(&reports)?).context(path.display())?;
@@ -106,17 +109,17 @@ pub fn run(setting: Setting<'_>, names: &[String], json: Option<&Path>) -> Resul
 pub fn kill_leaders_untimed(setting: Setting<'_>) -> Result<()> {
     let mut figures = leaders::kill(setting)?;
     figures.iter_mut().filter(|figure| figure.unit == "s").for_each(|time| time.goal = None);
-    judge(setting, &figures)
+    check_goals(setting, &figures)
 }
 
-fn one(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
+fn run_fault(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     println!("  {} …", fault.name);
     let begun = Instant::now();
     let (mut figures, mut failure) = (Vec::new(), None);
     tally.check(fault.name, || {
         let outcome = (fault.run)(setting).and_then(|measured| {
             figures = measured;
-            judge(setting, &figures)
+            check_goals(setting, &figures)
         });
         failure = outcome.as_ref().err().map(ToString::to_string);
         outcome
@@ -125,8 +128,8 @@ fn one(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     Report { fault: fault.name, system: setting.system.name(), seconds, figures, failure }
 }
 
-/// Prints figures and holds ours to their goals. Apache Kafka runs for comparison: it has none.
-fn judge(setting: Setting<'_>, figures: &[Figure]) -> Result<()> {
+/// Prints measurements and checks their goals. Goals do not apply to Apache Kafka.
+fn check_goals(setting: Setting<'_>, figures: &[Figure]) -> Result<()> {
     for figure in figures {
         println!("    {figure}");
     }
@@ -148,7 +151,7 @@ impl Figure {
         Self::new(name, time.as_secs_f64(), "s", goal)
     }
 
-    /// Median, 99th percentile (of fewer than a hundred: the largest) and count of some times.
+    /// Returns the count, median and p99 (the maximum, below 100 samples) of `times`.
     fn spread(name: &str, times: &[Duration], goal: f64) -> Vec<Self> {
         let mut sorted = times.to_vec();
         sorted.sort_unstable();
@@ -175,8 +178,8 @@ impl std::fmt::Display for Figure {
     }
 }
 
-/// Starts a cluster, puts a load on it, does `work`, and judges the load: nothing that was
-/// acknowledged may be lost, doubled, out of order or changed.
+/// Runs `work` on a new cluster under load, then checks that no acknowledged record was lost,
+/// duplicated, reordered or modified.
 fn under_load<T>(
     plan: &Plan<'_>,
     patience: Patience,
@@ -193,8 +196,8 @@ fn under_load<T>(
     Ok((result, outcome))
 }
 
-/// What a load says, as figures.
-fn figures_of(outcome: &Outcome) -> Vec<Figure> {
+/// Converts a load's result to measurements.
+fn load_measurements(outcome: &Outcome) -> Vec<Figure> {
     #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
     let number = |name: &str, value: usize, goal| Figure::new(name, value as f64, "", goal);
     let verdict = &outcome.verdict;
@@ -214,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spread_of_few_shows_the_largest() {
+    fn p99_of_few_samples_is_the_maximum() {
         let times: Vec<Duration> = (1..=30).map(Duration::from_secs).collect();
         let [_, p50, p99] = &Figure::spread("x", &times, 2.5)[..] else { panic!() };
         assert!((p50.value - 16.0).abs() < 1e-9 && (p99.value - 30.0).abs() < 1e-9);

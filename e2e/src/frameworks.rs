@@ -1,5 +1,5 @@
-//! What people build on Kafka's clients, unmodified: each record has to arrive exactly once, also
-//! when a program or a broker is killed.
+//! Unmodified frameworks built on Kafka's clients. Each record must arrive exactly once, even if an
+//! application or a broker is killed.
 
 mod connect;
 mod copiers;
@@ -20,12 +20,11 @@ use barnabas_testkit::system::System;
 
 use crate::faults::Setting;
 
-/// How long anything may take that a case waits for: members that were killed are missed after 6 s,
-/// their transactions end after 10 s, and a JVM starts slowly.
+/// Timeout for every wait. Allows for 6 s sessions, 10 s transactions and JVM startup.
 const PATIENCE: Duration = Duration::from_secs(240);
 
-/// Settings of brokers. Transactions of the dead end soon after their timeout. Threads of Kafka
-/// Streams that were killed are missed soon. Tasks with a state have a standby.
+/// Broker configs that quickly abort timed-out transactions and expire killed Kafka Streams
+/// members, and give stateful tasks a standby.
 const SETTINGS: &[(&str, &str)] = &[
     ("offsets.topic.num.partitions", "5"),
     ("transaction.state.log.num.partitions", "5"),
@@ -36,11 +35,11 @@ const SETTINGS: &[(&str, &str)] = &[
     ("group.streams.heartbeat.interval.ms", "1000"),
     ("group.streams.num.standby.replicas", "1"),
 ];
-/// What a broker needs besides if it is alone.
+/// Additional configs for a single broker.
 const ALONE: &[(&str, &str)] =
     &[("transaction.state.log.replication.factor", "1"), ("transaction.state.log.min.isr", "1")];
 
-/// What is built on the clients.
+/// A framework test.
 struct Case {
     name: &'static str,
     run: fn(Setting<'_>) -> Result<()>,
@@ -56,19 +55,20 @@ const CASES: &[Case] = &[
     Case { name: "flink-pool", run: flink::run_pooling },
 ];
 
-/// What the cases are called.
+/// Returns the case names.
 pub fn names() -> impl Iterator<Item = &'static str> {
     CASES.iter().map(|case| case.name)
 }
 
-/// Runs the cases of these names (all, if there are none), each on a fresh cluster.
+/// Runs the named cases (all if empty), each on a fresh cluster.
 ///
 /// # Errors
-/// When there is no case of a name.
+///
+/// Fails if a name is unknown.
 pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
     let known: Vec<&str> = self::names().collect();
     let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
-    ensure!(unknown.is_none(), "no case {unknown:?}: there are {}", known.join(", "));
+    ensure!(unknown.is_none(), "unknown case {unknown:?}; expected one of {}", known.join(", "));
     let mut tally = Tally::default();
     for case in CASES.iter().filter(|c| names.is_empty() || names.iter().any(|n| n == c.name)) {
         println!("  {} …", case.name);
@@ -83,12 +83,12 @@ fn alone(system: &System) -> Result<Cluster> {
     Cluster::start(&Plan { system, brokers: 1, controllers, properties: &properties })
 }
 
-/// Three brokers: the others go on when one is killed.
+/// A three-broker cluster, which tolerates one failure.
 fn three(system: &System) -> Result<Cluster> {
     Cluster::start(&Plan::three(system).with(SETTINGS))
 }
 
-/// Appends records without keys to a partition, whose leader has to be there.
+/// Appends records without keys to a partition. Its leader must be available.
 fn write(cluster: &Cluster, topic: &str, partition: i32, values: &[String]) -> Result<()> {
     let partitions = cluster.topic(topic)?;
     let found = partitions.iter().find(|found| found.index == partition);

@@ -1,25 +1,22 @@
-//! How long a client waits at a server that has other clients, and at an equal one without them.
+//! Compares client latency on a loaded server with that on an identical idle one.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::Result;
 
-/// How long a client waits, from the shortest to the longest time.
+/// Latency samples in ascending order.
 pub(crate) struct Waits {
     what: &'static str,
-    /// At the server with other clients.
-    beside: Vec<Duration>,
-    /// At the one without any.
-    alone: Vec<Duration>,
+    /// Samples from the loaded server.
+    loaded: Vec<Duration>,
+    /// Samples from the idle server.
+    idle: Vec<Duration>,
 }
 
 impl Waits {
-    /// Does something at one server (0) and then at the other (1), each time after a pause. So
-    /// other work of the machine hits both.
-    ///
-    /// # Errors
-    /// When `work` fails.
+    /// Times `work` alternately on the loaded (0) and idle (1) server, so that background load
+    /// affects both. Sleeps for `pause` before each call.
     pub(crate) fn by_turns(
         what: &'static str,
         times: usize,
@@ -38,33 +35,32 @@ impl Waits {
         for waits in &mut waits {
             waits.sort_unstable();
         }
-        let [beside, alone] = waits;
-        Ok(Self { what, beside, alone })
+        let [loaded, idle] = waits;
+        Ok(Self { what, loaded, idle })
     }
 
-    /// How many times as long the client waits beside others, when the longest waits are left out:
-    /// one in `part` of them. So 2 compares the median, and 100 the 99th percentile. Chance decides
-    /// which server is asked while the machine does other work, so a higher percentile counts where
-    /// the client is alone.
+    /// Returns the ratio of loaded to idle latency, ignoring the slowest `1/part` of samples: 2
+    /// compares the median and 100 the p99. The idle side uses a higher percentile, because
+    /// background load hits either server at random.
     pub(crate) fn growth(&self, part: usize) -> f64 {
-        let longer = self.beside.len() / part;
-        all_but(longer, &self.beside).div_duration_f64(all_but(longer / 4, &self.alone))
+        let longer = self.loaded.len() / part;
+        all_but(longer, &self.loaded).div_duration_f64(all_but(longer / 4, &self.idle))
     }
 
-    /// Median and 99th percentile at both servers, and how many times as long they are beside
-    /// others. [`Waits::growth`] is lower: it compares with a higher percentile.
+    /// Formats median and p99 of both servers with their ratios. [`Self::slowdown`] is lower,
+    /// because it uses a higher baseline percentile.
     pub(crate) fn figures(&self) -> String {
         let figure = |(name, part): (&str, usize)| {
-            let [alone, beside] =
-                [&self.alone, &self.beside].map(|waits| all_but(waits.len() / part, waits));
-            let ratio = beside.div_duration_f64(alone);
-            format!("{name} {alone:.2?} alone, {beside:.2?} beside others ({ratio:.2} times)")
+            let [idle, loaded] =
+                [&self.idle, &self.loaded].map(|waits| all_but(waits.len() / part, waits));
+            let ratio = loaded.div_duration_f64(idle);
+            format!("{name} {idle:.2?} alone, {loaded:.2?} beside others ({ratio:.2} times)")
         };
         format!("{}: {}", self.what, [("median", 2), ("p99", 100)].map(figure).join(", "))
     }
 }
 
-/// The longest time when that many longer ones are left out.
+/// Returns the maximum after dropping the `longer` largest samples.
 fn all_but(longer: usize, sorted: &[Duration]) -> Duration {
     sorted[sorted.len() - 1 - longer]
 }
@@ -74,10 +70,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_waits_that_are_longer_beside_others_count() {
+    fn slowdown_detects_higher_latency_under_load() {
         let up_to = |last| (1..=last).map(Duration::from_millis).collect::<Vec<_>>();
-        let growth = |beside: Vec<Duration>, part| {
-            Waits { what: "an answer", beside, alone: up_to(200) }.growth(part)
+        let growth = |loaded: Vec<Duration>, part| {
+            Waits { what: "a request", loaded, idle: up_to(200) }.growth(part)
         };
         assert!(growth(up_to(200), 2) < 1.0 && growth(up_to(200), 100) <= 1.0);
         let slower = up_to(200).into_iter().map(|wait| wait * 10).collect::<Vec<_>>();
@@ -88,9 +84,9 @@ mod tests {
     }
 
     #[test]
-    fn figures_give_both_waits_and_their_ratio() {
-        let [alone, beside] = [2, 3].map(|ms| vec![Duration::from_millis(ms); 200]);
-        let figures = Waits { what: "an answer", beside, alone }.figures();
+    fn summary_shows_both_latencies_and_their_ratio() {
+        let [idle, loaded] = [2, 3].map(|ms| vec![Duration::from_millis(ms); 200]);
+        let figures = Waits { what: "a request", loaded, idle }.figures();
         let p99 = "p99 2.00ms alone, 3.00ms beside others (1.50 times)";
         assert!(figures.ends_with(p99), "{figures}");
     }

@@ -1,5 +1,5 @@
-//! A node's directory changes hands: Apache Kafka fills it, Barnabas goes on with it, and Apache
-//! Kafka takes it back. Clients must see the same each time, but for what they change themselves.
+//! Migrates a node's log directories from Apache Kafka to Barnabas and back. Clients must see the
+//! same data after each switch.
 
 mod old_records;
 mod outputs;
@@ -15,17 +15,18 @@ use barnabas_testkit::{clients, ensure, fail, progress};
 
 use self::server::{Running, Server};
 
-/// How long a client may take for one of its commands. One waits for the end of a transaction.
+/// Timeout for a client command, which may wait for a transaction to expire.
 const CLIENT_MAX: Duration = Duration::from_secs(1_800);
-/// The longest timeout of a transaction whose end is waited for.
+/// Upper bound on the timeout of a transaction that is left to expire.
 const TIMEOUT_MAX: Duration = Duration::from_secs(900);
-/// How many lines are shown that one dump has and the other has not.
+/// Maximum number of differing lines to print.
 const LINES_SHOWN: usize = 20;
 
-/// Moves a directory from Apache Kafka to the broker of this binary and back.
+/// Migrates log directories from Apache Kafka to `binary` and back.
 ///
 /// # Errors
-/// When something is lost or changed on the way, or a broker does not start.
+///
+/// Fails if data is lost or changed, or a broker does not start.
 pub fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let ours = System::Barnabas(binary.to_owned());
@@ -61,15 +62,15 @@ pub fn run(binary: &Path) -> Result<()> {
 fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
     let begun = Instant::now();
     let seen = dump(server)?;
-    // One of them is to expire on the next node. To stop this node takes less time than a dump.
+    // One transaction must expire on the next node. Stopping this node is faster than a dump.
     let timeout = (begun.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
     client(server, &["open", &timeout.as_millis().to_string()])?;
     node.terminate()?;
     Ok(seen)
 }
 
-/// Waits until the transactions that were left open have ended, and returns what is left of them.
-/// Meanwhile, the tools are compared on a node of their own.
+/// Waits for the open transactions to end and returns the resulting state. Concurrently compares
+/// tool output on a separate node.
 fn settle(server: &Server, ours: &System) -> Result<String> {
     println!("  Barnabas: the open transactions end; meanwhile, on another node:");
     let (tools, settled) = std::thread::scope(|scope| {
@@ -81,16 +82,19 @@ fn settle(server: &Server, ours: &System) -> Result<String> {
     settled
 }
 
-/// Checks what remains after transactions were left open so many times: the records behind them.
+/// Checks that `times` rounds of open transactions were aborted and later records survived.
 fn aborted(settled: &str, times: usize) -> Result<()> {
     let behind = settled.matches("behind it").count();
-    ensure!(behind == times, "a record behind a transaction is lost:\n{settled}");
+    ensure!(behind == times, "a record after a transaction was lost:\n{settled}");
     ensure!(!settled.contains("of the open"), "an open transaction was committed:\n{settled}");
-    ensure!(settled.contains("left-open 5\n"), "an offset of it was committed:\n{settled}");
+    ensure!(
+        settled.contains("left-open 5\n"),
+        "an open transaction's offset was committed:\n{settled}"
+    );
     Ok(())
 }
 
-/// What clients see.
+/// Dumps the client-visible state.
 fn dump(server: &Server) -> Result<String> {
     let dump = client(server, &["dump"])?;
     ensure!(dump.lines().count() > 1_000, "hardly anything was printed:\n{dump}");
@@ -101,13 +105,13 @@ fn dump(server: &Server) -> Result<String> {
 fn client(server: &Server, arguments: &[&str]) -> Result<String> {
     let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Takeover")?;
     java.arg(arguments[0]).arg(server.bootstrap()).args(&arguments[1..]);
-    bounded(&mut java, &server.folder().join("client")).map_err(|error| {
+    run_with_timeout(&mut java, &server.folder().join("client")).map_err(|error| {
         Failure::new(format!("Takeover.java {}: {error}{}", arguments.join(" "), server.tail()))
     })
 }
 
-/// The output of a program that is killed when it takes too long.
-fn bounded(command: &mut Command, output: &Path) -> Result<String> {
+/// Runs a command with a timeout and returns its output.
+fn run_with_timeout(command: &mut Command, output: &Path) -> Result<String> {
     let errors = output.with_extension("errors");
     let mut child = command
         .stdin(Stdio::null())
@@ -132,7 +136,7 @@ fn bounded(command: &mut Command, output: &Path) -> Result<String> {
     let errors = std::fs::read_to_string(errors)?;
     match status {
         Some(status) => Err(Failure::new(format!("{status}\n{errors}"))),
-        None => Err(Failure::new(format!("no end after {CLIENT_MAX:?}\n{errors}"))),
+        None => Err(Failure::new(format!("timed out after {CLIENT_MAX:?}\n{errors}"))),
     }
 }
 
@@ -147,5 +151,5 @@ fn compare(what: &str, before: &str, after: &str) -> Result<()> {
         lines.take(LINES_SHOWN).fold(String::new(), |text, line| format!("{text}\n  {line}"))
     };
     let (lost, added) = (only(before, after), only(after, before));
-    fail!("{what}: clients see something else\nbefore:{lost}\nafter:{added}")
+    fail!("{what}: the client-visible state differs\nbefore:{lost}\nafter:{added}")
 }

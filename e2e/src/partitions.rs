@@ -1,5 +1,5 @@
-//! What partitions cost: many of them on brokers that may open few files. Each gets records; the
-//! brokers are stopped, started, killed and started; then every record has to be there.
+//! Measures the cost of many partitions under a low open-file limit. Every record must survive a
+//! clean restart and a crash.
 
 mod records;
 mod replicated;
@@ -13,38 +13,38 @@ use std::time::{Duration, Instant};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{broker, ensure, usage};
 
-/// Partitions of a topic, and those that one request covers.
-const EACH: i32 = 1_000;
-/// What is measured while nothing happens.
+/// Partitions per topic and per request.
+const PARTITIONS_PER_TOPIC: i32 = 1_000;
+/// Duration of the idle measurement.
 const IDLE: Duration = Duration::from_secs(10);
-/// Until what follows the last request is done.
+/// Time for background work to finish after the last request.
 const SETTLED: Duration = Duration::from_secs(3);
-/// How long partitions may have no leader after a start.
+/// Timeout for partitions to get a leader after a start.
 const LED_MAX: Duration = Duration::from_secs(300);
 
-/// How many, and on what.
+/// Test parameters.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The broker binary.
     pub broker: PathBuf,
-    /// Partitions.
+    /// Number of partitions.
     pub count: i32,
-    /// Files that each broker may open.
+    /// Open-file limit per broker.
     pub files: u32,
     /// Three brokers, and three replicas of each partition.
     pub is_replicated: bool,
-    /// How long it may take to make them: on a slow machine there are fewer.
+    /// Time limit for creating partitions. A slow machine creates fewer.
     pub creation_max: Duration,
 }
 
 impl Options {
-    /// What the command does by itself.
+    /// Returns the command's defaults.
     pub fn new(broker: PathBuf, is_replicated: bool) -> Self {
         let count = if is_replicated { 10_000 } else { 100_000 };
         Self { broker, count, files: 4_096, is_replicated, creation_max: Duration::MAX }
     }
 
-    /// A tenth of it, for a broker of which nobody has raised the customary limit.
+    /// Uses a tenth of the partitions and the usual default open-file limit.
     pub fn tenth(broker: PathBuf, is_replicated: bool) -> Self {
         let all = Self::new(broker, is_replicated);
         let creation_max = Duration::from_secs(30);
@@ -52,10 +52,11 @@ impl Options {
     }
 }
 
-/// Makes the partitions, uses them and prints what that takes.
+/// Creates and exercises the partitions, and prints the cost.
 ///
 /// # Errors
-/// When a record is lost, a partition cannot be used, or the broker complains too much.
+///
+/// Fails if a record is lost, a partition is unusable or the broker logs too many warnings.
 pub fn run(options: &Options) -> Result<()> {
     ensure!(options.count > 0, "there is nothing to measure without partitions");
     let folder = tempfile::tempdir()?;
@@ -69,9 +70,9 @@ pub fn run(options: &Options) -> Result<()> {
     }
 }
 
-/// What is in the brokers.
+/// The expected contents of the brokers.
 struct Topics {
-    /// Partitions.
+    /// Number of partitions.
     count: i32,
     /// Records in each partition.
     rounds: i64,
@@ -81,24 +82,25 @@ impl Topics {
     /// The topics with their numbers of partitions.
     fn all(&self) -> impl Iterator<Item = (String, i32)> + use<> {
         let count = self.count;
-        let topics = (0..(count + EACH - 1) / EACH).map(move |topic| (topic, count - topic * EACH));
-        topics.map(|(topic, left)| (format!("many-{topic:04}"), left.min(EACH)))
+        let topics = (0..(count + PARTITIONS_PER_TOPIC - 1) / PARTITIONS_PER_TOPIC)
+            .map(move |topic| (topic, count - topic * PARTITIONS_PER_TOPIC));
+        topics.map(|(topic, left)| (format!("many-{topic:04}"), left.min(PARTITIONS_PER_TOPIC)))
     }
 
-    /// Has them made; only as many as can be in the time that there is.
+    /// Creates as many of the topics as fit in `time`.
     fn create(
         &mut self,
         time: Duration,
-        mut one: impl FnMut(&str, i32) -> Result<()>,
+        mut create_topic: impl FnMut(&str, i32) -> Result<()>,
     ) -> Result<()> {
         let begun = Instant::now();
         let mut made = 0;
         for (topic, size) in self.all() {
             if made > 0 && begun.elapsed() > time {
-                println!("  {made} partitions, as many as could be made in {time:?}");
+                println!("  {made} partitions, as many as could be created in {time:?}");
                 break;
             }
-            one(&topic, size)?;
+            create_topic(&topic, size)?;
             made += size;
         }
         self.count = made;
@@ -106,17 +108,17 @@ impl Topics {
     }
 }
 
-/// What the brokers have used so far.
+/// Tracks the brokers' resource usage.
 #[derive(Default)]
 struct Meter {
     /// Seconds of CPU by process.
     cpu: BTreeMap<u32, f64>,
-    /// Most files that one had open after a step.
+    /// Peak number of open files in a process, sampled after each step.
     files: usize,
 }
 
 impl Meter {
-    /// Prints how long a step took, and how much CPU of the processes that run after it.
+    /// Prints a step's duration and the CPU time used by the `running` processes.
     fn step(&mut self, what: &str, begun: Instant, running: &[u32]) -> Result<()> {
         let mut used = 0.0;
         for pid in running {
@@ -145,14 +147,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_topic_has_what_is_left() {
+    fn last_topic_gets_the_remainder() {
         let topics = Topics { count: 2_500, rounds: 0 };
         let sizes: Vec<i32> = topics.all().map(|(_, size)| size).collect();
         assert_eq!(sizes, [1_000, 1_000, 500]);
     }
 
     #[test]
-    fn a_slow_machine_makes_fewer() -> Result<()> {
+    fn creation_stops_at_the_time_limit() -> Result<()> {
         let mut topics = Topics { count: 2_500, rounds: 0 };
         topics.create(Duration::ZERO, |_, _| Ok(()))?;
         assert_eq!(topics.count, 1_000);

@@ -1,6 +1,6 @@
-//! Hostile input: peers that send absurd lengths or half requests, that write or read slowly, and a
-//! thousand idle connections. All the while an honest client goes on, and the broker's memory
-//! stays in bounds. Nor may anybody come to know a password.
+//! Hostile input: invalid lengths, partial requests, slow readers and writers, and 1,000 idle
+//! connections. The broker must keep serving a well-behaved client, bound its memory and leak no
+//! secrets.
 
 mod secrets;
 mod stalled;
@@ -21,22 +21,22 @@ use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::metadata::MetadataRequest;
 use barnabas_wire::{Request, encode_request};
 
-/// Growth of the broker's resident memory at most, in MiB.
+/// Maximum growth of the broker's resident memory.
 const GROWTH_MAX_MIB: f64 = 100.0;
-/// What the honest client waits for one answer at most.
-const HONEST_MAX: Duration = Duration::from_secs(2);
+/// Response timeout of the well-behaved client.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const IDLE_CONNECTIONS: usize = 1_000;
 const SLOW_READERS: usize = 50;
 const HALF_REQUESTS: usize = 200;
-/// Half requests by size in bytes, and how many of each: those that a broker reads without further
-/// ado, those of a producer, and the largest that it allows.
+/// Size in bytes and count of half-sent requests: small ones that are read immediately, typical
+/// produce requests, and the maximum size.
 const HALVES: [(usize, usize); 4] =
     [(64 << 10, 200), (1 << 20, 100), (20 << 20, 10), (100 << 20, 10)];
-/// How long a peer tries to send what the broker does not read.
+/// Write timeout for data that the broker does not read.
 const UNREAD: Duration = Duration::from_millis(100);
 const RANDOM_FRAMES: usize = 2_000;
 
-/// An attack on a broker: its name, and what it does while the honest client goes on.
+/// A named attack, which returns the connections to hold open.
 type Attack = (&'static str, fn(SocketAddr) -> Result<Vec<TcpStream>>);
 
 const ATTACKS: &[Attack] = &[
@@ -49,10 +49,11 @@ const ATTACKS: &[Attack] = &[
     ("1,000 idle connections", idle_connections),
 ];
 
-/// Attacks fresh brokers of this binary in every way, one after the other.
+/// Runs each attack in turn against fresh brokers.
 ///
 /// # Errors
-/// When the first broker does not start.
+///
+/// Fails if the first broker does not start.
 pub fn run(binary: &Path) -> Result<Tally> {
     let mut tally = Tally::default();
     attack(binary, &mut tally)?;
@@ -64,27 +65,27 @@ pub fn run(binary: &Path) -> Result<Tally> {
 fn attack(binary: &Path, tally: &mut Tally) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut broker = Broker::start(binary, folder.path(), &[])?;
-    let pid = broker.pid().context("the broker has ended")?;
-    let honest = Honest::start(broker.address());
+    let pid = broker.pid().context("the broker has exited")?;
+    let probe = ProbeClient::start(broker.address());
     let before = usage::resident_mib(pid)?;
     for (name, attack) in ATTACKS {
         tally.check(name, || {
-            let answered = honest.answered();
-            // The hostile connections stay open until the honest client was served beside them.
+            let responses = probe.responses();
+            // Hold the hostile connections open until the well-behaved client has been served.
             let _held = attack(broker.address())?;
-            honest.wait_for(answered + 20)?;
+            probe.wait_for(responses + 20)?;
             let growth = usage::resident_mib(pid)? - before;
             println!("    {growth:+.0} MiB");
             ensure!(growth <= GROWTH_MAX_MIB, "grew by {growth:.0} MiB, not {GROWTH_MAX_MIB}");
             Ok(())
         });
     }
-    tally.check("an honest client beside them", || {
-        let slowest = honest.stop()?;
-        println!("    its slowest answer took {slowest:?}");
+    tally.check("a concurrent well-behaved client", || {
+        let slowest = probe.stop()?;
+        println!("    slowest response: {slowest:?}");
         Ok(())
     });
-    tally.check("the broker ends in order", || broker.terminate());
+    tally.check("clean shutdown", || broker.terminate());
     Ok(())
 }
 
@@ -95,16 +96,16 @@ fn absurd_lengths(address: SocketAddr) -> Result<Vec<TcpStream>> {
     for length in [i32::MAX, i32::MIN, -1, 0, 1, 200 << 20, 99 << 20] {
         for body in [&b""[..], &[0, 3, 0, 9, 0, 0, 0, 1, 255, 255, 0, 255, 255, 255, 255, 15]] {
             let mut stream = connect(address)?;
-            // The broker may hang up before everything is written: that is a fair answer.
-            let _refused = stream.write_all(&length.to_be_bytes());
-            let _refused = stream.write_all(body);
+            // The broker may legitimately disconnect before the write completes.
+            let _closed = stream.write_all(&length.to_be_bytes());
+            let _closed = stream.write_all(body);
             held.push(stream);
         }
     }
     Ok(held)
 }
 
-/// Requests of which half is sent, of every size.
+/// Sends the first half of requests of each size.
 fn half_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
     let mut held = Vec::new();
     for (size, count) in HALVES {
@@ -113,7 +114,7 @@ fn half_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
             let mut stream = connect(address)?;
             stream.set_write_timeout(Some(UNREAD))?;
             stream.write_all(&i32::try_from(size)?.to_be_bytes())?;
-            // What has no room in the broker's memory stays in the socket.
+            // Data beyond the broker's memory budget stays in the socket.
             let _unread = stream.write_all(&half);
             held.push(stream);
         }
@@ -121,7 +122,7 @@ fn half_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
     Ok(held)
 }
 
-/// Large requests that end soon after they began.
+/// Announces large requests but sends only a few bytes.
 fn announced_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
     (0..HALF_REQUESTS)
         .map(|at| {
@@ -133,7 +134,7 @@ fn announced_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
         .collect()
 }
 
-/// Whole frames with random content behind every API's key.
+/// Sends complete frames with random bodies for every API key.
 fn random_frames(address: SocketAddr) -> Result<Vec<TcpStream>> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {
@@ -151,7 +152,7 @@ fn random_frames(address: SocketAddr) -> Result<Vec<TcpStream>> {
         }
         let mut stream = connect(address)?;
         stream.write_all(&i32::try_from(length)?.to_be_bytes())?;
-        let _refused = stream.write_all(&body);
+        let _closed = stream.write_all(&body);
     }
     Ok(Vec::new())
 }
@@ -168,7 +169,7 @@ fn slow_writers(address: SocketAddr) -> Result<Vec<TcpStream>> {
     Ok(writers)
 }
 
-/// Peers that ask a lot and take nothing of the answers.
+/// Peers that send many requests and never read the responses.
 fn slow_readers(address: SocketAddr) -> Result<Vec<TcpStream>> {
     let frame = frame(1, &ApiVersionsRequest::default(), 3)?;
     (0..SLOW_READERS)
@@ -176,7 +177,7 @@ fn slow_readers(address: SocketAddr) -> Result<Vec<TcpStream>> {
             let mut stream = connect(address)?;
             stream.set_write_timeout(Some(Duration::from_millis(200)))?;
             let burst = frame.repeat(500);
-            // The broker stops to read when its answers are not taken.
+            // The broker stops reading when its responses back up.
             while stream.write_all(&burst).is_ok() {}
             Ok(stream)
         })
@@ -187,44 +188,44 @@ fn idle_connections(address: SocketAddr) -> Result<Vec<TcpStream>> {
     (0..IDLE_CONNECTIONS).map(|_| connect(address)).collect()
 }
 
-/// A client that asks for metadata again and again, each time within [`HONEST_MAX`].
-struct Honest {
-    answered: Arc<AtomicUsize>,
+/// A well-behaved client that polls metadata and expects responses within [`PROBE_TIMEOUT`].
+struct ProbeClient {
+    responses: Arc<AtomicUsize>,
     stop: Arc<AtomicBool>,
     thread: thread::JoinHandle<Result<Duration>>,
 }
 
-impl Honest {
+impl ProbeClient {
     fn start(address: SocketAddr) -> Self {
-        let answered = Arc::new(AtomicUsize::new(0));
+        let responses = Arc::new(AtomicUsize::new(0));
         let stop = Arc::new(AtomicBool::new(false));
-        let (count, ended) = (Arc::clone(&answered), Arc::clone(&stop));
+        let (count, ended) = (Arc::clone(&responses), Arc::clone(&stop));
         let thread = thread::spawn(move || {
             let mut stream = connect(address)?;
             let mut slowest = Duration::ZERO;
             while !ended.load(Ordering::Relaxed) {
-                let asked = Instant::now();
-                ask(&mut stream)?;
-                // A new connection is served as well as an old one.
-                ask(&mut connect(address)?)?;
-                slowest = slowest.max(asked.elapsed());
+                let sent = Instant::now();
+                request_metadata(&mut stream)?;
+                // New connections must be served too.
+                request_metadata(&mut connect(address)?)?;
+                slowest = slowest.max(sent.elapsed());
                 count.fetch_add(1, Ordering::Relaxed);
                 thread::sleep(Duration::from_millis(10));
             }
             Ok(slowest)
         });
-        Self { answered, stop, thread }
+        Self { responses, stop, thread }
     }
 
-    fn answered(&self) -> usize {
-        self.answered.load(Ordering::Relaxed)
+    fn responses(&self) -> usize {
+        self.responses.load(Ordering::Relaxed)
     }
 
     fn wait_for(&self, count: usize) -> Result<()> {
         let deadline = Instant::now() + Duration::from_secs(20);
-        while self.answered() < count {
+        while self.responses() < count {
             if self.thread.is_finished() || Instant::now() > deadline {
-                return Err(Failure::new("the honest client was not served"));
+                return Err(Failure::new("the well-behaved client was not served"));
             }
             thread::sleep(Duration::from_millis(5));
         }
@@ -233,11 +234,11 @@ impl Honest {
 
     fn stop(self) -> Result<Duration> {
         self.stop.store(true, Ordering::Relaxed);
-        self.thread.join().map_err(|_| Failure::new("the honest client panicked"))?
+        self.thread.join().map_err(|_| Failure::new("the well-behaved client panicked"))?
     }
 }
 
-fn ask(stream: &mut TcpStream) -> Result<()> {
+fn request_metadata(stream: &mut TcpStream) -> Result<()> {
     stream.write_all(&frame(7, &MetadataRequest::default(), 9)?)?;
     let mut size = [0; 4];
     stream.read_exact(&mut size)?;
@@ -246,12 +247,12 @@ fn ask(stream: &mut TcpStream) -> Result<()> {
     if body.get(..4) == Some(&7_i32.to_be_bytes()) {
         return Ok(());
     }
-    Err(Failure::new("the honest client got somebody else's answer"))
+    Err(Failure::new("the response has the wrong correlation id"))
 }
 
 fn connect(address: SocketAddr) -> Result<TcpStream> {
-    let stream = TcpStream::connect_timeout(&address, HONEST_MAX)?;
-    stream.set_read_timeout(Some(HONEST_MAX))?;
+    let stream = TcpStream::connect_timeout(&address, PROBE_TIMEOUT)?;
+    stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }

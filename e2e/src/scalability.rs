@@ -1,6 +1,5 @@
-//! What else grows with users' work on one broker: connections, groups, members, transactional
-//! ids and configs. Each half of them has to cost the same. Then, what many groups cost whoever
-//! watches their lag.
+//! Checks that cost grows linearly with connections, groups, members, transactional ids and
+//! configs: the second half must cost about as much as the first. Also measures lag reporting.
 
 mod lag;
 
@@ -16,42 +15,44 @@ use barnabas_testkit::{ensure, usage};
 const CONNECTIONS: usize = 4_000;
 const GROUPS: usize = 10_000;
 const MEMBERS: usize = 1_000;
-/// One takes so little that fewer would not show.
+/// Each id is so cheap that fewer would not be measurable.
 const TRANSACTIONAL_IDS: usize = 50_000;
 const TOPICS: usize = 2_000;
 const TOPIC: &str = "used-by-groups";
-/// Connections that a process can have where nobody has raised the customary limit on open files.
-const CUSTOMARY: usize = 500;
+/// Number of connections that fit within the usual default open-file limit.
+const SHARED_CONNECTIONS_MAX: usize = 500;
 
-/// How many times as much CPU the second half of something may take as the first. It is three times
-/// as much where each one costs as much as there are others already.
+/// Maximum CPU ratio of the second half to the first. Quadratic cost gives a ratio of 3.
 const HALF_MAX: f64 = 2.5;
 /// Seconds of CPU that a broker may need for other work meanwhile.
 const OTHER_WORK: f64 = 0.5;
 
-/// Until what follows the last request is done.
+/// Time for background work to finish after the last request.
 const SETTLED: Duration = Duration::from_secs(1);
 const IDLE: Duration = Duration::from_secs(4);
 
-/// Makes some of each, and prints what they cost.
+/// Creates each kind of resource and prints its cost.
 ///
 /// # Errors
-/// When the broker refuses one, needs more and more for each, or is a released one that needs too
-/// much for the lag of groups.
+///
+/// Fails if a request is rejected, cost grows superlinearly, or a release build exceeds the limits
+/// for lag reporting.
 pub fn run(binary: &Path) -> Result<()> {
     grow_all(binary, false)
 }
 
-/// The same on a machine that does other work, too: with fewer connections, and no limits on time.
+/// Like [`run`] for a busy machine, with fewer connections and no time limits.
 ///
 /// # Errors
-/// When the broker refuses one, needs more and more for each, or does not know the lag of groups.
+///
+/// Fails if a request is rejected, cost grows superlinearly or lag is not reported.
 pub fn run_beside_others(binary: &Path) -> Result<()> {
     grow_all(binary, true)
 }
 
-fn grow_all(binary: &Path, is_beside_others: bool) -> Result<()> {
-    let connected = |count: usize| if is_beside_others { count.min(CUSTOMARY) } else { count };
+fn grow_all(binary: &Path, is_shared: bool) -> Result<()> {
+    let connected =
+        |count: usize| if is_shared { count.min(SHARED_CONNECTIONS_MAX) } else { count };
     let folder = tempfile::tempdir()?;
     // All members are to be in the first generation.
     let properties = ["group.initial.rebalance.delay.ms=3000"];
@@ -96,21 +97,21 @@ fn grow_all(binary: &Path, is_beside_others: bool) -> Result<()> {
         connection.create_topic(&format!("configured-{index}"), 1, &configs)
     })?;
     drop(broker);
-    lag::run(binary, is_beside_others)
+    lag::run(binary, is_shared)
 }
 
-/// Makes so many of something, prints what that takes, and compares both halves.
+/// Creates `count` resources, prints the cost and compares the two halves.
 fn grow(
     broker: &Broker,
     what: &str,
     count: usize,
-    mut one: impl FnMut(usize) -> Result<()>,
+    mut create: impl FnMut(usize) -> Result<()>,
 ) -> Result<()> {
-    let pid = broker.pid().context("the broker does not run")?;
+    let pid = broker.pid().context("the broker is not running")?;
     let before = usage::resident_mib(pid)?;
     let mut half = |range: std::ops::Range<usize>| {
         let (begun, used) = (Instant::now(), usage::cpu_seconds(pid)?);
-        range.into_iter().try_for_each(&mut one).context(what)?;
+        range.into_iter().try_for_each(&mut create).context(what)?;
         let used = usage::cpu_seconds(pid)? - used;
         Ok::<_, barnabas_testkit::error::Failure>((begun.elapsed().as_secs_f64(), used))
     };
@@ -128,7 +129,7 @@ fn grow(
     Ok(())
 }
 
-/// Whether what the halves of something cost does not grow with its number.
+/// Whether the cost per resource stays about constant.
 fn is_steady(first_cpu: f64, second_cpu: f64) -> bool {
     second_cpu <= first_cpu * HALF_MAX + OTHER_WORK
 }
@@ -138,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cost_that_grows_with_the_number_is_distinguished_from_other_work() {
+    fn distinguishes_quadratic_cost_from_noise() {
         let cost = |range: std::ops::Range<u32>| range.map(f64::from).sum::<f64>();
         assert!(!is_steady(cost(0..100), cost(100..200)));
         assert!(is_steady(10.0, 12.0) && is_steady(0.0, 0.4));

@@ -1,5 +1,5 @@
-//! Scenarios on real pods: what a person or a failure does, and what must be true after it. Each
-//! has a namespace of its own; all share one Kubernetes and one operator.
+//! Scenarios that apply user actions and failures to real pods. Each has its own namespace; all
+//! share one Kubernetes cluster and one operator.
 
 mod aliases;
 mod auth_probe;
@@ -67,120 +67,155 @@ use barnabas_testkit::results::Tally;
 use barnabas_testkit::test_cluster::Bed;
 
 use context::Stage;
-use scheduler::Company;
+use scheduler::Isolation;
 
 struct Scenario {
     name: &'static str,
-    company: Company,
+    isolation: Isolation,
     run: fn(&Stage<'_>) -> Result<()>,
 }
 
-/// These share the machine, the longest first.
+/// Scenarios that share the machine, longest first.
 const QUEUE: &[Scenario] = &[
-    Scenario { name: "enable-security", company: Company::ROUGH, run: enable_security::run },
-    Scenario { name: "controller-scaling", company: Company::ROUGH, run: controller_scaling::run },
+    Scenario {
+        name: "enable-security",
+        isolation: Isolation::DISRUPTIVE,
+        run: enable_security::run,
+    },
+    Scenario {
+        name: "controller-scaling",
+        isolation: Isolation::DISRUPTIVE,
+        run: controller_scaling::run,
+    },
     Scenario {
         name: "replica-reassignment",
-        company: Company::ROUGH,
+        isolation: Isolation::DISRUPTIVE,
         run: replica_reassignment::run,
     },
     Scenario {
         name: "certificate-renewal",
-        company: Company::ROUGH,
+        isolation: Isolation::DISRUPTIVE,
         run: certificate_renewal::run,
     },
     Scenario {
         name: "full-cluster-crash",
-        company: Company::PATIENT,
+        isolation: Isolation::TOLERANT,
         run: full_cluster_crash::run,
     },
-    Scenario { name: "operator-crash", company: Company::EXACT, run: operator_crash::run },
-    Scenario { name: "volume-loss", company: Company::PATIENT, run: volume_loss::run },
-    Scenario { name: "pod-failure", company: Company::PATIENT, run: pod_failure::run },
+    Scenario {
+        name: "operator-crash",
+        isolation: Isolation::SOLE_DISRUPTOR,
+        run: operator_crash::run,
+    },
+    Scenario { name: "volume-loss", isolation: Isolation::TOLERANT, run: volume_loss::run },
+    Scenario { name: "pod-failure", isolation: Isolation::TOLERANT, run: pod_failure::run },
     Scenario {
         name: "manifest-validation",
-        company: Company::PATIENT,
+        isolation: Isolation::TOLERANT,
         run: manifest_validation::run,
     },
     Scenario {
         name: "broken-image-rollout",
-        company: Company::SHARED,
+        isolation: Isolation::SHARED,
         run: broken_image_rollout::run,
     },
-    Scenario { name: "cli-restart-drain", company: Company::SHARED, run: cli_restart_drain::run },
-    Scenario { name: "doc-examples", company: Company::SHARED, run: doc_examples::run },
-    Scenario { name: "monitoring", company: Company::SHARED, run: monitoring::run },
-    Scenario { name: "broker-scaling", company: Company::SHARED, run: broker_scaling::run },
-    Scenario { name: "user-access", company: Company::SHARED, run: user_access::run },
-    Scenario { name: "external-access", company: Company::SHARED, run: external_access::run },
+    Scenario {
+        name: "cli-restart-drain",
+        isolation: Isolation::SHARED,
+        run: cli_restart_drain::run,
+    },
+    Scenario { name: "doc-examples", isolation: Isolation::SHARED, run: doc_examples::run },
+    Scenario { name: "monitoring", isolation: Isolation::SHARED, run: monitoring::run },
+    Scenario { name: "broker-scaling", isolation: Isolation::SHARED, run: broker_scaling::run },
+    Scenario { name: "user-access", isolation: Isolation::SHARED, run: user_access::run },
+    Scenario { name: "external-access", isolation: Isolation::SHARED, run: external_access::run },
     Scenario {
         name: "single-node-scale-up",
-        company: Company::SHARED,
+        isolation: Isolation::SHARED,
         run: single_node_scale_up::run,
     },
-    Scenario { name: "custom-ca", company: Company::SHARED, run: custom_ca::run },
-    Scenario { name: "namespace-removal", company: Company::SHARED, run: namespace_removal::run },
-    Scenario { name: "multi-tenancy", company: Company::SHARED, run: multi_tenancy::run },
-    Scenario { name: "volume-expansion", company: Company::SHARED, run: volume_expansion::run },
+    Scenario { name: "custom-ca", isolation: Isolation::SHARED, run: custom_ca::run },
+    Scenario {
+        name: "namespace-removal",
+        isolation: Isolation::SHARED,
+        run: namespace_removal::run,
+    },
+    Scenario { name: "multi-tenancy", isolation: Isolation::SHARED, run: multi_tenancy::run },
+    Scenario { name: "volume-expansion", isolation: Isolation::SHARED, run: volume_expansion::run },
     Scenario {
         name: "encryption-in-transit",
-        company: Company::SHARED,
+        isolation: Isolation::SHARED,
         run: encryption_in_transit::run,
     },
-    Scenario { name: "topic-lifecycle", company: Company::SHARED, run: topic_lifecycle::run },
-    Scenario { name: "cluster-recreation", company: Company::SHARED, run: cluster_recreation::run },
+    Scenario { name: "topic-lifecycle", isolation: Isolation::SHARED, run: topic_lifecycle::run },
+    Scenario {
+        name: "cluster-recreation",
+        isolation: Isolation::SHARED,
+        run: cluster_recreation::run,
+    },
     Scenario {
         name: "service-account-auth",
-        company: Company::SHARED,
+        isolation: Isolation::SHARED,
         run: service_account_auth::run,
     },
-    Scenario { name: "container-images", company: Company::PATIENT, run: container_images::run },
-    Scenario { name: "name-collision", company: Company::SHARED, run: name_collision::run },
-    Scenario { name: "password-rotation", company: Company::SHARED, run: password_rotation::run },
+    Scenario {
+        name: "container-images",
+        isolation: Isolation::TOLERANT,
+        run: container_images::run,
+    },
+    Scenario { name: "name-collision", isolation: Isolation::SHARED, run: name_collision::run },
+    Scenario {
+        name: "password-rotation",
+        isolation: Isolation::SHARED,
+        run: password_rotation::run,
+    },
     // A busy machine may hold another election, and the active controller has to restart last.
-    Scenario { name: "rolling-restart", company: Company::ALONE, run: rolling_restart::run },
-    Scenario { name: "zone-failure", company: Company::ALONE, run: zone_failure::run },
+    Scenario { name: "rolling-restart", isolation: Isolation::ALONE, run: rolling_restart::run },
+    Scenario { name: "zone-failure", isolation: Isolation::ALONE, run: zone_failure::run },
 ];
 
-/// These take many minutes: they run only when they are named.
-const LONG: &[Scenario] =
-    &[Scenario { name: "user-scalability", company: Company::ALONE, run: user_scalability::run }];
+/// Slow scenarios that run only when named.
+const LONG: &[Scenario] = &[Scenario {
+    name: "user-scalability",
+    isolation: Isolation::ALONE,
+    run: user_scalability::run,
+}];
 
-/// These compare times or hold them to limits, so they run alone, after all of [`QUEUE`].
+/// Timing-sensitive scenarios, which run alone after [`QUEUE`].
 const LAST: &[Scenario] = &[
-    Scenario { name: "tenant-isolation", company: Company::ALONE, run: tenant_isolation::run },
+    Scenario { name: "tenant-isolation", isolation: Isolation::ALONE, run: tenant_isolation::run },
     Scenario {
         name: "operator-performance",
-        company: Company::ALONE,
+        isolation: Isolation::ALONE,
         run: operator_performance::run,
     },
 ];
 
-/// These replace and remove the operator: nobody else can be on their Kubernetes.
+/// Scenarios that replace or uninstall the operator and need exclusive use of the cluster.
 const INSTALLATIONS: &[Scenario] = &[
-    Scenario { name: "chart-lifecycle", company: Company::ALONE, run: chart_lifecycle::run },
-    Scenario { name: "release-install", company: Company::ALONE, run: release_install::run },
+    Scenario { name: "chart-lifecycle", isolation: Isolation::ALONE, run: chart_lifecycle::run },
+    Scenario { name: "release-install", isolation: Isolation::ALONE, run: release_install::run },
 ];
 
-/// These begin with the operator of an earlier release, so each needs its own test cluster.
+/// Scenarios that start from an earlier operator release, each on its own test cluster.
 const UPGRADES: &[Scenario] = &[
-    Scenario { name: "upgrade", company: Company::ALONE, run: release_upgrade::from_0_1_0 },
+    Scenario { name: "upgrade", isolation: Isolation::ALONE, run: release_upgrade::from_0_1_0 },
     Scenario {
         name: "upgrade-and-enable-security",
-        company: Company::ALONE,
+        isolation: Isolation::ALONE,
         run: release_upgrade::from_0_1_0_with_security,
     },
     Scenario {
         name: "upgrade-from-0-2-0",
-        company: Company::ALONE,
+        isolation: Isolation::ALONE,
         run: release_upgrade::from_0_2_0,
     },
 ];
 
-/// How much of the operator's log is shown of a scenario that failed.
+/// Operator log lines printed for a failed scenario.
 const LOG_LINES: usize = 30;
 
-/// The name of the bed that scenarios run on.
+/// The name of the test cluster that scenarios run on.
 pub fn bed_name() -> String {
     format!(
         "test-{}",
@@ -188,22 +223,26 @@ pub fn bed_name() -> String {
     )
 }
 
-/// The names of all scenarios but the long ones, in two parts with a bed each: those that share an
-/// operator, and those that replace and remove it.
+/// Returns all but the long scenarios in two groups, one per test cluster: scenarios that share an
+/// operator, and scenarios that replace it.
 pub fn parts() -> [Vec<String>; 2] {
     let names = |part: &[Scenario]| part.iter().map(|one| one.name.to_owned()).collect::<Vec<_>>();
     [[names(QUEUE), names(LAST)].concat(), names(INSTALLATIONS)]
 }
 
-/// Installs the operator on a bed and runs the scenarios of these names, or all but the long ones.
+/// Installs the operator and runs the named scenarios, or all but the long ones.
 ///
 /// # Errors
-/// When there is no scenario of a name, or the operator cannot be installed.
+///
+/// Fails if a name is unknown or the operator cannot be installed.
 pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
     let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
     let known = known_names();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(Failure::new(format!("no scenario {name}: there are {}", known.join(", "))));
+        return Err(Failure::new(format!(
+            "unknown scenario {name}; expected one of {}",
+            known.join(", ")
+        )));
     }
     let binaries = Binaries::build()?;
     let kubernetes = Kubernetes::of(bed);
@@ -215,7 +254,7 @@ pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
     let queued = QUEUE.iter().filter(is_chosen).chain(LONG.iter().filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
-    let mut tally = side_by_side(bed, &kubernetes, queued.clone());
+    let mut tally = run_concurrently(bed, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
@@ -230,24 +269,30 @@ fn known_names() -> Vec<&'static str> {
     [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten().map(|one| one.name).collect()
 }
 
-/// Runs scenarios as [`scheduler`] says, until none is left.
-fn side_by_side(bed: &Bed, kubernetes: &Kubernetes, mut waiting: Vec<&'static Scenario>) -> Tally {
+/// Runs scenarios concurrently, as [`scheduler`] permits.
+fn run_concurrently(
+    bed: &Bed,
+    kubernetes: &Kubernetes,
+    mut waiting: Vec<&'static Scenario>,
+) -> Tally {
     let is_shared = waiting.len() > 1;
-    let room = scheduler::room(available_parallelism().map_or(1, NonZero::get));
-    let company = |of: &[&Scenario]| of.iter().map(|one| one.company).collect::<Vec<_>>();
+    let capacity = scheduler::capacity(available_parallelism().map_or(1, NonZero::get));
+    let isolation = |of: &[&Scenario]| of.iter().map(|one| one.isolation).collect::<Vec<_>>();
     let mut running: Vec<&Scenario> = Vec::new();
     let mut tally = Tally::default();
     let (ends, ended) = mpsc::channel();
     std::thread::scope(|scope| {
         loop {
-            while let Some(index) = scheduler::next(room, &company(&running), &company(&waiting)) {
+            while let Some(index) =
+                scheduler::next(capacity, &isolation(&running), &isolation(&waiting))
+            {
                 let scenario = waiting.remove(index);
                 running.push(scenario);
                 let ends = ends.clone();
                 scope.spawn(move || {
                     let outcome = one(bed, kubernetes, scenario, is_shared);
-                    // Somebody listens until all have ended.
-                    let _heard = ends.send((scenario.name, outcome));
+                    // The receiver outlives all scenarios.
+                    let _sent = ends.send((scenario.name, outcome));
                 });
             }
             if running.is_empty() {
@@ -261,12 +306,13 @@ fn side_by_side(bed: &Bed, kubernetes: &Kubernetes, mut waiting: Vec<&'static Sc
     tally
 }
 
-/// Upgrades from earlier releases, each time on a new bed.
+/// Tests upgrades from earlier releases, each on a new test cluster.
 ///
 /// # Errors
-/// When a release cannot be built, or a bed does not come up.
+///
+/// Fails if a release cannot be built or a test cluster does not start.
 pub fn upgrade() -> Result<Tally> {
-    // A bed does not have to share the machine with builds.
+    // Build first, so that builds do not compete with the test cluster.
     EarlierRelease::build(V0_1_0)?;
     EarlierRelease::build(V0_2_0)?;
     Binaries::build()?;
@@ -283,7 +329,7 @@ pub fn upgrade() -> Result<Tally> {
     Ok(tally)
 }
 
-/// Runs a scenario and prints what came of it.
+/// Runs a scenario and prints its result.
 fn one(bed: &Bed, kubernetes: &Kubernetes, scenario: &Scenario, is_shared: bool) -> Tally {
     println!("  {} …", scenario.name);
     let run = || {
@@ -295,7 +341,7 @@ fn one(bed: &Bed, kubernetes: &Kubernetes, scenario: &Scenario, is_shared: bool)
         });
         tally
     };
-    // One that panics has failed, and the others go on.
+    // A panic fails only this scenario.
     let panicked = |_| Tally::failure(&format!("{} panicked", scenario.name));
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(panicked)
 }
@@ -310,17 +356,17 @@ fn in_namespace(
     kubernetes.restricted_namespace(&namespace)?;
     let stage = Stage { bed, kubernetes: kubernetes.clone(), namespace, is_shared };
     let outcome = (scenario.run)(&stage);
-    let left = leave(&stage);
+    let cleaned = clean_up(&stage);
     outcome?;
-    left
+    cleaned
 }
 
-/// Ends the brokers of a scenario: the next one is not to share the machine with them. The rest of
-/// the namespace goes while others run, see [`await_removal`].
+/// Stops a scenario's brokers to free the machine. The rest of the namespace is deleted in the
+/// background; see [`await_removal`].
 ///
-/// Kubernetes looks only half a pod's grace period later whether a namespace is empty: the pods go
-/// first, and without grace.
-fn leave(stage: &Stage<'_>) -> Result<()> {
+/// Pods are force-deleted first, because Kubernetes waits half a grace period before it rechecks
+/// whether a namespace is empty.
+fn clean_up(stage: &Stage<'_>) -> Result<()> {
     stage.kubectl(&["delete", "kafkaclusters", "--all", "--timeout=120s"])?;
     stage.kubectl(&["delete", "pods", "--all", "--grace-period=0", "--force"])?;
     let arguments = ["delete", "namespace", &stage.namespace, "--wait=false"];
@@ -333,7 +379,7 @@ fn await_removal(kubernetes: &Kubernetes, namespace: &str) -> Result<()> {
     kubernetes.kubectl(&["wait", &namespace, "--for=delete", "--timeout=180s"]).map(|_| ())
 }
 
-/// What the operator said last of a scenario, or of anything if it said nothing of this one.
+/// Returns the operator's last log lines about a scenario, or the log tail if there are none.
 fn operator_log(kubernetes: &Kubernetes, scenario: &str) -> String {
     let arguments = ["logs", "-n", deployment::SYSTEM, "-l", OPERATOR_LABEL, "--tail=1000"];
     let log = kubernetes.kubectl(&arguments).unwrap_or_else(|error| error.to_string());

@@ -1,5 +1,5 @@
-//! Test suites of clients, run against our broker: librdkafka's own tests and those of the rdkafka
-//! crate. What is left out is listed with its reason in `e2e/clients/*/left-out.txt`.
+//! Runs the test suites of librdkafka and the rdkafka crate against the broker. Skipped tests are
+//! listed with reasons in `e2e/clients/*/left-out.txt`.
 
 mod librdkafka;
 mod rdkafka;
@@ -10,7 +10,7 @@ use std::path::Path;
 
 use barnabas_testkit::error::{Context, Failure, Result};
 
-/// One of the suites.
+/// A client test suite.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Suite {
     /// The tests of librdkafka 2.16.0, in C.
@@ -19,35 +19,35 @@ pub enum Suite {
     Rdkafka,
 }
 
-/// How a suite went.
+/// The result of a suite.
 #[derive(Debug, Default)]
-pub struct Verdict {
+pub struct SuiteReport {
     /// Tests that passed.
     pub passed: usize,
-    /// Tests that did not, each with its reason.
+    /// Failed tests, each with its reason.
     pub failed: Vec<String>,
     /// Tests that were not run.
     pub left_out: usize,
 }
 
-/// Runs a suite against fresh brokers of this binary. `only` picks tests by parts of their
-/// names; without any, all are run.
+/// Runs a suite against fresh brokers. `only` filters tests by substring; empty runs all.
 ///
 /// # Errors
-/// When the suite cannot be built or one of its tests failed.
+///
+/// Fails if the suite cannot be built or a test fails.
 pub fn run(suite: Suite, binary: &Path, only: &[String]) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let verdict = match suite {
+    let report = match suite {
         Suite::Librdkafka => librdkafka::run(binary, folder.path(), only)?,
         Suite::Rdkafka => rdkafka::run(binary, folder.path(), only)?,
     };
-    for failure in &verdict.failed {
+    for failure in &report.failed {
         println!("FAIL  {failure}");
     }
-    let failed = verdict.failed.len();
-    println!("{suite:?}: {} left out", verdict.left_out);
-    println!("{} passed, {failed} failed", verdict.passed);
-    if failed > 0 || verdict.passed == 0 {
+    let failed = report.failed.len();
+    println!("{suite:?}: {} left out", report.left_out);
+    println!("{} passed, {failed} failed", report.passed);
+    if failed > 0 || report.passed == 0 {
         return Err(Failure::new("the suite failed"));
     }
     Ok(())

@@ -18,37 +18,38 @@ use crate::faults::Setting;
 /// How long the quorum may take to follow a change of its voters.
 const VOTERS_MAX: Duration = Duration::from_secs(30);
 
-/// What is tried on a cluster.
-struct Trial {
+/// A named test.
+struct ToolTest {
     name: &'static str,
     run: fn(Setting<'_>) -> Result<()>,
 }
 
-const TRIALS: &[Trial] = &[
-    Trial { name: "admin", run: admin },
-    Trial { name: "voters", run: voters },
-    Trial { name: "verifiable", run: verifiable::run },
-    Trial { name: "configuration", run: configuration::run },
-    Trial { name: "security", run: security::run },
+const TESTS: &[ToolTest] = &[
+    ToolTest { name: "admin", run: admin },
+    ToolTest { name: "voters", run: voters },
+    ToolTest { name: "verifiable", run: verifiable::run },
+    ToolTest { name: "configuration", run: configuration::run },
+    ToolTest { name: "security", run: security::run },
 ];
 
-/// What the trials are called.
+/// Returns the test names.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    TRIALS.iter().map(|trial| trial.name)
+    TESTS.iter().map(|test| test.name)
 }
 
-/// Runs the trials of these names (all, if there are none), each on a fresh cluster.
+/// Runs the named tests (all if empty), each on a fresh cluster.
 ///
 /// # Errors
-/// When there is no trial of a name.
+///
+/// Fails if a name is unknown.
 pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
     let known: Vec<&str> = self::names().collect();
     let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
-    ensure!(unknown.is_none(), "no trial {unknown:?}: there are {}", known.join(", "));
+    ensure!(unknown.is_none(), "unknown test {unknown:?}; expected one of {}", known.join(", "));
     let mut tally = Tally::default();
-    for trial in TRIALS.iter().filter(|t| names.is_empty() || names.iter().any(|n| n == t.name)) {
-        println!("  java {} …", trial.name);
-        tally.check(&format!("java {}", trial.name), || (trial.run)(setting));
+    for test in TESTS.iter().filter(|t| names.is_empty() || names.iter().any(|n| n == t.name)) {
+        println!("  java {} …", test.name);
+        tally.check(&format!("java {}", test.name), || (test.run)(setting));
     }
     Ok(tally)
 }
@@ -89,7 +90,7 @@ fn remove_and_add(cluster: &Cluster) -> Result<()> {
     })?;
     cluster.create("with-two-voters", 1, &[])?;
     process::output(add(&bootstrap, other)?.arg("add-controller"))?;
-    until("three voters are there again", VOTERS_MAX, || {
+    until("the quorum has three voters again", VOTERS_MAX, || {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 3).then(|| format!("{quorum:?}")))
     })?;
@@ -104,7 +105,7 @@ fn quorum(bootstrap: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// The tool reads from the node's own file who it is.
+/// The tool reads the node's identity from its properties file.
 fn add(bootstrap: &str, node: &Node) -> Result<Command> {
     let mut command = quorum(bootstrap)?;
     command.arg("--command-config").arg(node.properties());

@@ -1,4 +1,4 @@
-//! Producers that begin transactions and end, and a client that wants far more than its quota.
+//! Alerts for abandoned transactions and for a client far over its quota.
 
 use std::iter;
 use std::path::Path;
@@ -19,18 +19,17 @@ const PROPERTIES: &[&str] =
     &["transaction.state.log.num.partitions=1", "transaction.state.log.min.isr=1"];
 
 const TIMED_OUT: &str = "kafka_server_transaction_coordinator_metrics_transaction_timeout_count";
-/// More than the alert bears.
+/// Above the alert threshold.
 const TRANSACTIONS: usize = 15;
 const TRANSACTION_TIMEOUT_MS: i32 = 500;
 
 const THROTTLED: &str = "kafka_server_request_throttle_time_ms_total";
-/// A record for which a client with a quota has to wait a few seconds, and one for which it has to
-/// wait a quarter of an hour, bytes.
+/// Record sizes in bytes that throttle a client for a few seconds and for 15 minutes.
 const RECORDS: [usize; 2] = [20_000, 900_000];
-/// How long it may take until the quota holds and Prometheus sees that.
+/// Timeout for the quota to take effect and appear in Prometheus.
 const LIMITED_MAX: Duration = Duration::from_secs(30);
 
-/// Both alerts look back for so long that nobody waits here for their end.
+/// Does not wait for the alerts to resolve, because their windows are too long.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let broker = Broker::start(binary, folder.path(), PROPERTIES)?;
@@ -48,17 +47,16 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     quotas::limit(&mut client, iter::once(None))?;
     let [short, long] = RECORDS;
-    until("a client has to wait", LIMITED_MAX, || {
+    until("a client is throttled", LIMITED_MAX, || {
         send(&broker, short)?;
         thread::sleep(Duration::from_secs(1));
-        Ok(prometheus.ask(THROTTLED)?.is_empty().then(|| "nobody had to".to_owned()))
+        Ok(prometheus.ask(THROTTLED)?.is_empty().then(|| "no client was throttled".to_owned()))
     })?;
     send(&broker, long)?;
     prometheus.until_raised("KafkaClientsThrottled")
 }
 
-/// Sends a record over a connection of its own: the broker reads nothing more from one that has to
-/// wait.
+/// Sends a record on a new connection, because the broker mutes throttled connections.
 fn send(broker: &Broker, bytes: usize) -> Result<()> {
     let record = kafka::batch(kafka::now_ms(), [vec![0; bytes].as_slice()]);
     Connection::open(&broker.bootstrap())?.produce(TOPIC, 0, record).map(|_| ())

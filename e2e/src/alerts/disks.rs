@@ -1,5 +1,5 @@
-//! A broker with two log directories: the volume of one gets full, then that directory cannot be
-//! read. The broker is killed before and after that, and then once more.
+//! Log directory alerts: one of two directories fills up, then becomes unreadable. The broker is
+//! killed three times.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,17 +18,17 @@ use barnabas_wire::ErrorCode;
 use super::kubelet::{Kubelet, NAMESPACE};
 
 const TOPIC: &str = "orders";
-/// Half of them are in each directory.
+/// Split evenly between the two directories.
 const PARTITIONS: i32 = 4;
 /// The size of the volume, as `mount` takes it.
 const SIZE: &str = "size=64m";
-/// Leaves less of it than a broker keeps for itself.
+/// Leaves less free space than the broker reserves.
 const FILLER_BYTES: usize = 60 << 20;
 const MOSTLY_FREE: &str =
     "kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes > 0.5";
-/// How many times the processor time of a start a process uses before it is killed: on a busy
-/// machine, one start takes several times as much as another.
-const OF_A_START: f64 = 10.0;
+/// CPU time to consume before a kill, as a multiple of startup CPU time, which varies widely on a
+/// busy machine.
+const STARTUP_CPU_FACTOR: f64 = 10.0;
 /// How long a broker may take to notice a change.
 const NOTICED_MAX: Duration = Duration::from_secs(30);
 
@@ -36,7 +36,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let volume = Volume::mount(folder.path().join("volume"))?;
     let logs = volume.0.join("logs");
-    // The metadata is in the first one.
+    // The first directory holds the metadata log.
     let dirs = format!("log.dirs={},{}", folder.path().join("data").display(), logs.display());
     let mut broker = Broker::start(binary, folder.path(), &[&dirs])?;
     let target = Target::node(broker.http().to_string(), [NAMESPACE, "alone", "alone-0"]);
@@ -45,15 +45,15 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     let mut client = Connection::open(&broker.bootstrap())?;
     client.create_topic(TOPIC, PARTITIONS, &[])?;
-    // Prometheus predicts from what it has seen, also if that is less than six hours.
+    // Prometheus extrapolates even from less than six hours of samples.
     prometheus.until_shown(MOSTLY_FREE)?;
     let filler = volume.0.join("filler");
     fs::write(&filler, vec![0_u8; FILLER_BYTES]).context("the filler")?;
-    refuses_records(&mut client, true)?;
+    rejects_records(&mut client, true)?;
     prometheus.until_raised("KafkaDiskFull")?;
     prometheus.until_raised("KafkaDiskFillsUp")?;
     fs::remove_file(&filler)?;
-    refuses_records(&mut client, false)?;
+    rejects_records(&mut client, false)?;
     prometheus.until_ended("KafkaDiskFull")?;
     prometheus.until_ended("KafkaDiskFillsUp")?;
 
@@ -68,7 +68,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
         fs::remove_file(&logs)?;
         Ok(fs::rename(&aside, &logs)?)
     })?;
-    // While the broker is away, there is no alert either.
+    // The alert is also absent while the broker is down.
     prometheus.until_shown("kafka_log_logmanager_offlinelogdirectorycount == 0")?;
     prometheus.until_ended("KafkaLogDirOffline")?;
 
@@ -76,8 +76,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_raised("KafkaNodeRestarts")
 }
 
-/// Waits until some partitions refuse records for want of space, or none.
-fn refuses_records(client: &mut Connection, is_expected: bool) -> Result<()> {
+/// Waits until some partitions reject records for lack of space, or until none do.
+fn rejects_records(client: &mut Connection, is_expected: bool) -> Result<()> {
     let what = if is_expected { "some partitions are full" } else { "no partition is full" };
     until(what, NOTICED_MAX, || {
         let mut full = Vec::new();
@@ -89,20 +89,20 @@ fn refuses_records(client: &mut Connection, is_expected: bool) -> Result<()> {
                 full.push(partition);
             }
         }
-        Ok((full.is_empty() == is_expected).then(|| format!("full are {full:?}")))
+        Ok((full.is_empty() == is_expected).then(|| format!("full partitions: {full:?}")))
     })
     .map(|_| ())
 }
 
-/// Kills the broker, changes something, and starts it again. Prometheus notices that only if the
-/// processor time falls: before its end, the old process has to use more than a new one does.
+/// Kills the broker, applies `change` and restarts it. Prometheus detects a restart by a drop in
+/// CPU time, so the old process must first use more than the new one will.
 fn crash(
     broker: &mut Broker,
     prometheus: &Prometheus,
     change: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
-    let pid = broker.pid().context("the broker does not run")?;
-    let enough = OF_A_START * usage::cpu_seconds(pid)?;
+    let pid = broker.pid().context("the broker is not running")?;
+    let enough = STARTUP_CPU_FACTOR * usage::cpu_seconds(pid)?;
     let mut client = Connection::open(&broker.bootstrap())?;
     while usage::cpu_seconds(pid)? < enough {
         client.brokers()?;
@@ -114,7 +114,7 @@ fn crash(
     broker.restart()
 }
 
-/// A small volume in memory, until this is dropped.
+/// A small tmpfs volume, unmounted on drop.
 struct Volume(PathBuf);
 
 impl Volume {
@@ -129,7 +129,7 @@ impl Volume {
 
 impl Drop for Volume {
     fn drop(&mut self) {
-        // It goes when nobody uses it any more.
+        // A lazy unmount completes once the volume is unused.
         let _detached = process::output(Command::new("umount").arg("-l").arg(&self.0));
     }
 }

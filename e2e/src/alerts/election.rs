@@ -1,4 +1,4 @@
-//! The only replica in sync goes, and the other one leads although it may lack records.
+//! Unclean leader election: the last in-sync replica fails and an out-of-sync replica takes over.
 
 use std::fs;
 use std::path::Path;
@@ -10,11 +10,11 @@ use barnabas_testkit::prometheus::{Prometheus, Target};
 use barnabas_testkit::system::System;
 
 const TOPIC: &str = "careless";
-/// With more replicas to be in sync, the one that was stopped would be known to have everything.
+/// With a higher `min.insync.replicas`, the stopped replica would remain an eligible leader.
 const CONFIGS: [(&str, &str); 2] =
     [("unclean.leader.election.enable", "true"), ("min.insync.replicas", "1")];
 const ELECTIONS: &str = "kafka_controller_controllerstats_uncleanleaderelections_total";
-/// How long a broker may be missed, and another one elected.
+/// Timeout for detecting a broker failure and electing a new leader.
 const ELECTED_MAX: Duration = Duration::from_secs(60);
 
 /// The third broker has no replica: with it, the controllers keep their majority.
@@ -45,7 +45,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 fn target(node: &Node) -> Result<Target> {
     let settings = fs::read_to_string(node.properties())?;
     let address = settings.lines().find_map(|line| line.strip_prefix("barnabas.http.listener="));
-    let address = address.context("a node that shows no metrics")?;
+    let address = address.context("the node has no metrics listener")?;
     let pod = format!("three-{}", node.id());
     Ok(Target::node(address.to_owned(), ["here", "three", &pod]))
 }

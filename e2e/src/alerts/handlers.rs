@@ -1,4 +1,4 @@
-//! Clients that ask for more than the only thread of a broker can do.
+//! Saturates the request handlers of a single-threaded broker.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,10 +13,10 @@ use bytes::Bytes;
 
 const ALERT: &str = "KafkaHandlersBusy";
 const IDLE: &str = "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent";
-/// Has the broker run as on a machine with one processor.
+/// Runs the broker as on a single-CPU machine.
 const ONE_THREAD: &str = "export TOKIO_WORKER_THREADS=1";
 const CLIENTS: usize = 4;
-/// Of each client. While it reads answers, requests of others wait at the broker.
+/// Connections per client, so that requests stay queued while the client reads responses.
 const CONNECTIONS: usize = 8;
 const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// `ConfigResource.Type` of a broker.
@@ -32,10 +32,10 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let prometheus = Prometheus::of_alerts(&[target])?;
     prometheus.until_shown(&format!("{IDLE} > 0.5"))?;
 
-    let (address, question) = (broker.bootstrap(), question()?);
+    let (address, expensive_request) = (broker.bootstrap(), expensive_request()?);
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
-        let client = || ask(&address, &question, &is_over);
+        let client = || flood(&address, &expensive_request, &is_over);
         let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
         let raised = prometheus.until_raised(ALERT);
         is_over.store(true, Ordering::Relaxed);
@@ -47,8 +47,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_ended(ALERT)
 }
 
-/// A request for which the broker describes all its configs, and answers with one.
-fn question() -> Result<Bytes> {
+/// A request for which the broker computes all its configs but returns only one.
+fn expensive_request() -> Result<Bytes> {
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
         resource_name: "1".to_owned(),
@@ -62,13 +62,13 @@ fn question() -> Result<Bytes> {
     kafka::frame(&request, DESCRIBE_CONFIGS_VERSION)
 }
 
-/// Asks over all its connections at the same time, again and again.
-fn ask(address: &str, question: &[u8], is_over: &AtomicBool) -> Result<()> {
+/// Sends the request on all connections concurrently, in a loop.
+fn flood(address: &str, expensive_request: &[u8], is_over: &AtomicBool) -> Result<()> {
     let connections = (0..CONNECTIONS).map(|_| Connection::open(address));
     let mut connections = connections.collect::<Result<Vec<_>>>()?;
     while !is_over.load(Ordering::Relaxed) {
         for connection in &mut connections {
-            connection.send(question)?;
+            connection.send(expensive_request)?;
         }
         for connection in &mut connections {
             connection.receive_bytes()?;

@@ -1,5 +1,4 @@
-//! What Kubernetes would report to Prometheus about the volume of a broker. The bytes are those of
-//! a real file system, which the kubelet asks in the same way.
+//! Fake kubelet volume metrics, read from a real file system as the kubelet does.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,9 +11,9 @@ use tokio::runtime::Runtime;
 
 /// The namespace of the broker.
 pub(super) const NAMESPACE: &str = "here";
-/// Named after the pod of the broker: by that, the alert knows whose it is.
+/// Named after the broker's pod, which is how the alert links the two.
 const CLAIM: &str = "data-alone-0";
-/// The answer ends with its connection.
+/// HTTP response head. Closing the connection terminates the body.
 const HEAD: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\
     Connection: close\r\n\r\n";
 
@@ -25,7 +24,7 @@ pub(super) struct Kubelet {
 }
 
 impl Kubelet {
-    /// Shows the volume that is mounted at this path.
+    /// Serves metrics for the volume mounted at `volume`.
     pub(super) fn start(volume: &Path) -> Result<Self> {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         let runtime = runtime.worker_threads(1).enable_all().build()?;
@@ -35,7 +34,7 @@ impl Kubelet {
         runtime.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 // Prometheus repeats a scrape that fails.
-                tokio::spawn(answer(stream, volume.clone()));
+                tokio::spawn(respond(stream, volume.clone()));
             }
         });
         Ok(Self { address, _runtime: runtime })
@@ -47,9 +46,9 @@ impl Kubelet {
     }
 }
 
-async fn answer(stream: TcpStream, volume: PathBuf) -> io::Result<()> {
+async fn respond(stream: TcpStream, volume: PathBuf) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
-    // A connection that ends with unread bytes is reset, and its answer is lost.
+    // Closing with unread bytes resets the connection and loses the response.
     let mut request = String::new();
     while stream.read_line(&mut request).await? > "\r\n".len() {}
     let text = format!("{HEAD}{}", metrics(&volume)?);

@@ -1,5 +1,5 @@
-//! A group that reads nothing, and then everything. Its alert takes ten minutes, so the rule counts
-//! seconds here where the chart has minutes.
+//! The consumer lag alert. The chart's rule takes ten minutes to fire, so this test scales its
+//! minutes down to seconds.
 
 use std::fs;
 use std::path::Path;
@@ -14,10 +14,10 @@ const TOPIC: &str = "orders";
 const GROUP: &str = "billing";
 const ALERT: &str = "KafkaConsumerLagGrows";
 const AGE: &str = "kafka_consumergroup_lag_seconds";
-/// What follows [`AGE`] in the chart's rule, and what follows it here.
+/// The text after [`AGE`] in the chart's rule, and its replacement.
 const TIMES: [(&str, &str); 2] = [(") > 600\n", ") > 10\n"), (")[15m:1m]", ")[15s:1s]")];
 
-/// Most of its time, this waits for the broker's next look at its groups.
+/// Mostly waits for the broker's next lag computation.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let broker = Broker::start(binary, folder.path(), &["offsets.topic.num.partitions=1"])?;
@@ -33,12 +33,12 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_raised(ALERT)?;
 
     client.commit(GROUP, TOPIC, 0, offset + 1)?;
-    // While the broker does not answer, there is no alert either.
+    // The alert is also absent while the broker is unresponsive.
     prometheus.until_shown(&format!("{AGE} == 0"))?;
     prometheus.until_ended(ALERT)
 }
 
-/// The chart's alerts with these times.
+/// Returns the chart's alerts with [`TIMES`] applied.
 fn in_seconds() -> Result<String> {
     let file = prometheus::alerts();
     let mut rules = fs::read_to_string(&file).context(file.display())?;
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rule_of_the_chart_has_the_times_that_are_shortened() -> Result<()> {
+    fn chart_rule_contains_the_replaced_durations() -> Result<()> {
         in_seconds().map(|_| ())
     }
 }

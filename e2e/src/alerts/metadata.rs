@@ -13,7 +13,7 @@ use super::quotas;
 
 const ALERT: &str = "KafkaMetadataBehind";
 const END: &str = "kafka_server_raftmetrics_log_end_offset";
-/// More records than the alert bears.
+/// Number of metadata records, above the alert threshold.
 const QUOTAS: usize = 1_500;
 
 /// The first broker is the only controller. It advertises only the address of the [`Proxy`].
@@ -42,7 +42,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     quotas::limit(&mut Connection::open(&first.bootstrap())?, ids)?;
     prometheus.until_raised(ALERT)?;
     let _proxy = Proxy::listen(entrance, controller)?;
-    // Without metrics of the second one, there would be no alert either.
+    // The alert would also be absent without the second broker's metrics.
     prometheus.until_shown(&format!("count({END} > {QUOTAS}) == 2"))?;
     prometheus.until_ended(ALERT)
 }

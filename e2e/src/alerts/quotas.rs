@@ -9,11 +9,10 @@ use barnabas_wire::api::alter_client_quotas::{
 };
 
 const ALTER_QUOTAS_VERSION: i16 = 1;
-/// Bytes a second that a client may send.
+/// Produce quota in bytes per second.
 const RATE: f64 = 1_000.0;
 
-/// Limits the clients of these ids. `None` stands for all that have no quota of their own. Each
-/// quota is a record of the metadata.
+/// Sets a quota for each client id, where `None` is the default. Each writes a metadata record.
 pub(super) fn limit(
     connection: &mut Connection,
     ids: impl Iterator<Item = Option<String>>,
@@ -25,7 +24,7 @@ pub(super) fn limit(
     let request = AlterClientQuotasRequest { entries: entries.collect(), validate_only: false };
     for entry in connection.request(&request, ALTER_QUOTAS_VERSION)?.entries {
         let code = entry.error_code;
-        ensure!(code == ErrorCode::NONE, "a quota is refused: {code:?}");
+        ensure!(code == ErrorCode::NONE, "failed to set a quota: {code:?}");
     }
     Ok(())
 }

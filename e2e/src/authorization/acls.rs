@@ -1,5 +1,4 @@
-//! Which ACL decides where several are about one topic: both systems get the same ones, and have to
-//! let the same users do the same.
+//! Precedence of overlapping ACLs on a topic, which must match Apache Kafka's.
 
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{Connection, PRODUCE_VERSION, batch, now_ms, produce_request};
@@ -9,23 +8,23 @@ use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::permission::{Kind, Operation};
-use super::response::said;
+use super::response::summary;
 use super::server::{ADMIN, Server, Side};
 use super::transactional;
 use super::users::{NOBODY, add_acls};
 
 const METADATA_VERSION: i16 = 12;
-/// Where the users come from.
+/// The address that clients connect from.
 const HERE: &str = "127.0.0.1";
-/// Where nobody comes from: an address of examples (RFC 5737).
+/// A documentation address (RFC 5737) that no client uses.
 const ELSEWHERE: &str = "192.0.2.1";
 
-/// The answers that users get under one set of ACLs.
+/// The responses under one ACL set.
 #[derive(PartialEq, Eq)]
-pub(super) struct SetAnswers {
-    /// What the set is called.
+pub(super) struct SetResponses {
+    /// Name of the set.
     set: &'static str,
-    said: String,
+    summary: String,
 }
 
 /// An ACL about the topic of its set, or about its transactional id.
@@ -45,18 +44,18 @@ enum Permission {
     Allow = 3,
 }
 
-/// What an ACL names.
+/// The resource pattern of an ACL.
 #[derive(Clone, Copy)]
 enum Resource {
-    /// The topic, by the whole name.
+    /// The literal topic name.
     Topic,
-    /// Topics, by the beginning of the name.
+    /// A prefix of the topic name.
     Prefix,
-    /// Topics, by a prefix that begins as the name does, and goes on.
+    /// A prefix that extends the topic name and so does not match.
     LongerPrefix,
     /// All topics, by `*`.
     Everything,
-    /// The transactional id, which is called as the topic.
+    /// The transactional id, which has the same name as the topic.
     Id,
 }
 
@@ -66,12 +65,12 @@ const fn acl(permission: Permission, operation: Operation, resource: Resource) -
 }
 
 impl Acl {
-    /// The same for `User:*`.
+    /// Applies the ACL to `User:*`.
     const fn for_all(self) -> Self {
         Self { is_for_all: true, ..self }
     }
 
-    /// The same for clients at one host.
+    /// Restricts the ACL to one client host.
     const fn only_at(self, host: &'static str) -> Self {
         Self { host, ..self }
     }
@@ -118,7 +117,7 @@ const SETS: &[(&str, &[Acl])] = &[
     ("deny another host", &[acl(Allow, Write, Topic), acl(Deny, Write, Topic).only_at(ELSEWHERE)]),
     ("deny one of all users", &[acl(Allow, Write, Topic).for_all(), acl(Deny, Write, Topic)]),
     ("deny all users", &[acl(Allow, Write, Topic), acl(Deny, Write, Topic).for_all()]),
-    ("deny, and allow nobody", &[acl(Deny, Write, Topic)]),
+    ("deny without any allow", &[acl(Deny, Write, Topic)]),
     ("allow only other topics", &[acl(Allow, Write, LongerPrefix)]),
     ("allow an id to its owner", &[acl(Allow, Write, Topic).for_all(), acl(Allow, Write, Id)]),
 ];
@@ -132,7 +131,7 @@ fn user(set: usize) -> String {
     format!("set{set}")
 }
 
-/// No other topic begins like this.
+/// A prefix that matches only this set's topic.
 fn prefix(set: usize) -> String {
     format!("set{set}.")
 }
@@ -141,15 +140,15 @@ fn topic(set: usize) -> String {
     prefix(set) + "topic"
 }
 
-/// Creates topics and ACLs; returns the answers to the user of each set and to somebody else.
-pub(super) fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
+/// Creates topics and ACLs, and returns the responses for each set's user and for another user.
+pub(super) fn query(server: &Server) -> Result<Vec<SetResponses>> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for set in 0..SETS.len() {
         admin.create_topic(&topic(set), 1, &[])?;
         // Waits for the leader.
         admin.produce(&topic(set), 0, batch(now_ms(), [&b"a record"[..]]))?;
     }
-    // An ACL for all topics leaves none without any, so those sets have to wait for the others.
+    // A wildcard ACL covers every topic, so those sets run last.
     let (last, first): (Vec<_>, Vec<_>) = SETS
         .iter()
         .enumerate()
@@ -162,19 +161,19 @@ pub(super) fn ask(server: &Server) -> Result<Vec<SetAnswers>> {
         }
         add_acls(server, creations)?;
         for (set, (name, _)) in sets {
-            answers.push(SetAnswers { set: name, said: ask_about(server, set)? });
+            answers.push(SetResponses { set: name, summary: query_set(server, set)? });
         }
     }
     Ok(answers)
 }
 
-fn ask_about(server: &Server, set: usize) -> Result<String> {
-    let own = ask_as(server, &user(set), &topic(set))?;
-    let others = ask_as(server, NOBODY, &topic(set))?;
-    Ok(format!("its user: {own}; somebody else: {others}"))
+fn query_set(server: &Server, set: usize) -> Result<String> {
+    let own = query_as(server, &user(set), &topic(set))?;
+    let others = query_as(server, NOBODY, &topic(set))?;
+    Ok(format!("set's user: {own}; other user: {others}"))
 }
 
-fn ask_as(server: &Server, user: &str, topic: &str) -> Result<String> {
+fn query_as(server: &Server, user: &str, topic: &str) -> Result<String> {
     let mut connection = server.connect(Side::Broker, Some(user))?;
     let described = describe(&mut connection, topic)?;
     let produced = produce(&mut connection, topic)?;
@@ -182,7 +181,7 @@ fn ask_as(server: &Server, user: &str, topic: &str) -> Result<String> {
     Ok(format!("{described} {produced} in a transaction: {in_transaction}"))
 }
 
-/// The answer lists every operation that is allowed.
+/// The response lists the authorized operations.
 fn describe(connection: &mut Connection, topic: &str) -> Result<String> {
     let topic =
         MetadataRequestTopic { name: Some(topic.to_owned()), ..MetadataRequestTopic::default() };
@@ -192,32 +191,31 @@ fn describe(connection: &mut Connection, topic: &str) -> Result<String> {
         include_topic_authorized_operations: true,
         ..MetadataRequest::default()
     };
-    Ok(said(&connection.request(&request, METADATA_VERSION)?))
+    Ok(summary(&connection.request(&request, METADATA_VERSION)?))
 }
 
 fn produce(connection: &mut Connection, topic: &str) -> Result<String> {
     let request = produce_request(topic, 0, batch(now_ms(), [&b"x"[..]]));
-    Ok(said(&connection.request(&request, PRODUCE_VERSION)?))
+    Ok(summary(&connection.request(&request, PRODUCE_VERSION)?))
 }
 
-/// With the transactional id of the set.
+/// Uses the set's transactional id.
 fn produce_in_transaction(connection: &mut Connection, topic: &str) -> Result<String> {
     let request = transactional::produce([(topic.to_owned(), Uuid::ZERO)], Some(topic));
-    Ok(said(&connection.request(&request, PRODUCE_VERSION)?))
+    Ok(summary(&connection.request(&request, PRODUCE_VERSION)?))
 }
 
-/// Compares the answers for each set, and prints those that differ, or all. `what` distinguishes
-/// these answers from others about the same sets.
+/// Compares the responses per set and prints those that differ, or all. `what` labels the output.
 pub(super) fn compare(
     what: &str,
-    theirs: &[SetAnswers],
-    ours: &[SetAnswers],
+    theirs: &[SetResponses],
+    ours: &[SetResponses],
     print: bool,
 ) -> Tally {
     let mut tally = Tally::default();
     for (theirs, ours) in theirs.iter().zip(ours) {
         let (set, is_equal) = (theirs.set, theirs == ours);
-        let (theirs, ours) = (&theirs.said, &ours.said);
+        let (theirs, ours) = (&theirs.summary, &ours.summary);
         let answers = format!("{what} ({set})\n  Apache Kafka  {theirs}\n  Barnabas      {ours}");
         if print || !is_equal {
             println!("{answers}");

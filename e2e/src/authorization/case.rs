@@ -1,4 +1,4 @@
-//! A row of the matrix: a request, and the rights that it needs.
+//! A row of the matrix: a request and the permissions it requires.
 
 use std::fmt::Debug;
 
@@ -8,22 +8,22 @@ use barnabas_wire::{ApiKey, Listeners, Request};
 
 use super::permission::Right;
 use super::resources::Place;
-use super::response::said;
+use super::response::summary;
 use super::server::{Server, Side};
 
-type Ask = Box<dyn Fn(&mut Connection, &Place, i16) -> Result<String>>;
+type Query = Box<dyn Fn(&mut Connection, &Place, i16) -> Result<String>>;
 type Prepare = fn(&Server) -> Result<()>;
 
 /// One request.
 pub(super) struct Row {
     pub api: ApiKey,
     pub version: i16,
-    /// Enough to get another answer than somebody without any; none for what everybody may ask.
+    /// Permissions sufficient to change the response. Empty if the request requires none.
     pub rights: &'static [Right],
-    /// What sets it apart from other rows of the API.
+    /// Label that distinguishes rows of the same API.
     pub what: &'static str,
     prepare: Option<Prepare>,
-    ask: Ask,
+    query: Query,
 }
 
 /// A request in the newest version of its API.
@@ -32,32 +32,32 @@ where
     R: Request,
     R::Response: Debug,
 {
-    let ask = move |connection: &mut Connection, place: &Place, version| {
+    let query = move |connection: &mut Connection, place: &Place, version| {
         let frame = kafka::frame(&request(place), version)?;
         let answer = connection.send(&frame).and_then(|()| connection.receive::<R>(version));
-        Ok(answer.map_or_else(|_| "no answer".to_owned(), |response| said(&response)))
+        Ok(answer.map_or_else(|_| "no response".to_owned(), |response| summary(&response)))
     };
     let version = R::KEY.latest_stable_version();
-    Row { api: R::KEY, version, rights, what: "", prepare: None, ask: Box::new(ask) }
+    Row { api: R::KEY, version, rights, what: "", prepare: None, query: Box::new(query) }
 }
 
 impl Row {
-    /// The same in another version.
+    /// Sets the API version.
     pub(super) fn at(self, version: i16) -> Self {
         Self { version, ..self }
     }
 
-    /// The same with a name for its difference to other rows.
+    /// Sets the label.
     pub(super) fn called(self, what: &'static str) -> Self {
         Self { what, ..self }
     }
 
-    /// The same after a change that earlier rows must not see.
+    /// Adds a setup step whose effects earlier rows must not see.
     pub(super) fn after(self, prepare: Prepare) -> Self {
         Self { prepare: Some(prepare), ..self }
     }
 
-    /// Changes what has to be changed before anybody asks.
+    /// Runs the setup step, if any.
     pub(super) fn prepare(&self, server: &Server) -> Result<()> {
         self.prepare.map_or(Ok(()), |prepare| prepare(server))
     }
@@ -71,8 +71,8 @@ impl Row {
         }
     }
 
-    /// Sends the request and returns what the answer says about rights.
-    pub(super) fn ask(&self, connection: &mut Connection, place: &Place) -> Result<String> {
-        (self.ask)(connection, place, self.version)
+    /// Sends the request and returns the authorization-related parts of the response.
+    pub(super) fn query(&self, connection: &mut Connection, place: &Place) -> Result<String> {
+        (self.query)(connection, place, self.version)
     }
 }

@@ -1,4 +1,4 @@
-//! The rows of the matrix, in the order in which they are asked: some change what later ones name.
+//! The rows of the matrix in execution order. Some modify resources that later rows use.
 
 mod cluster;
 mod configs;
@@ -13,7 +13,6 @@ mod transactions;
 
 use super::case::Row;
 
-/// Every row.
 pub(super) fn all() -> Vec<Row> {
     let rows = [
         data::rows(),

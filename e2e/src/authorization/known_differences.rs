@@ -1,22 +1,22 @@
-//! Differences to Apache Kafka that are decisions.
+//! Intentional differences from Apache Kafka.
 
 use barnabas_wire::ApiKey;
 
 use super::server::Side;
 use super::users::User;
 
-/// What we say instead of something that Apache Kafka says.
+/// A substitution that turns Apache Kafka's response into ours.
 struct Difference {
     api: ApiKey,
     side: Side,
-    /// The user who gets this answer; none for everybody.
+    /// The affected user, or `None` for all users.
     user: Option<User>,
     theirs: &'static str,
     ours: &'static str,
 }
 
-/// A node of the quorum that gets nonsense says so before it looks at the cluster.
-const NONSENSE: Difference = Difference {
+/// Quorum nodes reject a malformed request before they check the cluster id.
+const MALFORMED: Difference = Difference {
     api: ApiKey::Vote,
     side: Side::Controller,
     user: None,
@@ -25,13 +25,13 @@ const NONSENSE: Difference = Difference {
 };
 
 const DIFFERENCES: &[Difference] = &[
-    NONSENSE,
-    Difference { api: ApiKey::BeginQuorumEpoch, ..NONSENSE },
-    Difference { api: ApiKey::EndQuorumEpoch, ..NONSENSE },
-    Difference { api: ApiKey::FetchSnapshot, ..NONSENSE },
-    Difference { api: ApiKey::AddRaftVoter, ..NONSENSE },
-    Difference { api: ApiKey::AddRaftVoter, side: Side::Broker, ..NONSENSE },
-    // A refusal is reported once, not again for each partition.
+    MALFORMED,
+    Difference { api: ApiKey::BeginQuorumEpoch, ..MALFORMED },
+    Difference { api: ApiKey::EndQuorumEpoch, ..MALFORMED },
+    Difference { api: ApiKey::FetchSnapshot, ..MALFORMED },
+    Difference { api: ApiKey::AddRaftVoter, ..MALFORMED },
+    Difference { api: ApiKey::AddRaftVoter, side: Side::Broker, ..MALFORMED },
+    // A denial is reported once, not per partition.
     Difference {
         api: ApiKey::Fetch,
         side: Side::Controller,
@@ -48,7 +48,7 @@ const DIFFERENCES: &[Difference] = &[
         theirs: "{user=\"\" ",
         ours: "{user=\"somebody\" ",
     },
-    // The epoch of the broker is looked at, whatever is asked.
+    // The broker epoch is always validated.
     Difference {
         api: ApiKey::AlterPartition,
         side: Side::Controller,
@@ -56,8 +56,8 @@ const DIFFERENCES: &[Difference] = &[
         theirs: "error_code=NONE",
         ours: "error_code=STALE_BROKER_EPOCH",
     },
-    // This user has ClusterAction, as brokers do. They have to know of every transaction, because
-    // they end those that nobody coordinates.
+    // This user has ClusterAction, like a broker. Brokers must see every transaction in order to
+    // end those without a coordinator.
     Difference {
         api: ApiKey::ListTransactions,
         side: Side::Broker,
@@ -65,7 +65,7 @@ const DIFFERENCES: &[Difference] = &[
         theirs: "error_code=NONE",
         ours: "error_code=NONE {transactional_id=\"orders\"}",
     },
-    // A topic that is created on demand is there with the answer.
+    // An auto-created topic already exists when the response is sent.
     Difference {
         api: ApiKey::Metadata,
         side: Side::Broker,
@@ -82,8 +82,8 @@ const DIFFERENCES: &[Difference] = &[
     },
 ];
 
-/// Whether the answers can be compared. Apache Kafka's controllers fail to describe credentials and
-/// delegation tokens. What ApiVersions lists are the APIs that there are, not rights.
+/// Whether the responses are comparable. Apache Kafka's controllers fail to describe credentials
+/// and delegation tokens, and ApiVersions lists supported APIs regardless of ACLs.
 pub(super) fn is_comparable(api: ApiKey, side: Side) -> bool {
     match api {
         ApiKey::ApiVersions => false,
@@ -94,10 +94,10 @@ pub(super) fn is_comparable(api: ApiKey, side: Side) -> bool {
     }
 }
 
-/// What we have to answer a user to whom Apache Kafka answers `theirs`.
+/// Returns our expected response, given Apache Kafka's.
 pub(super) fn expected(api: ApiKey, side: Side, user: User, theirs: &str) -> String {
     let known = DIFFERENCES.iter().filter(|known| {
         known.api == api && known.side == side && known.user.is_none_or(|only| only == user)
     });
-    known.fold(theirs.to_owned(), |said, known| said.replace(known.theirs, known.ours))
+    known.fold(theirs.to_owned(), |summary, known| summary.replace(known.theirs, known.ours))
 }

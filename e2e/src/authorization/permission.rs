@@ -1,8 +1,8 @@
-//! Rights, as ACLs give them.
+//! Permissions granted by ACLs.
 
 use barnabas_wire::api::create_acls::AclCreation;
 
-/// What somebody may do (`AclOperation`).
+/// Kafka's `AclOperation`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Operation {
     All = 2,
@@ -20,7 +20,7 @@ pub(super) enum Operation {
     DescribeTokens = 14,
 }
 
-/// To what (`ResourceType`).
+/// Kafka's `ResourceType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Topic = 2,
@@ -37,7 +37,7 @@ use Operation::{
     DescribeTokens, IdempotentWrite, Read, Write,
 };
 
-/// An operation on everything of a kind.
+/// An operation on all resources of a type.
 pub(super) type Right = (Operation, Kind);
 
 const ALL: &[Right] = &[
@@ -68,23 +68,23 @@ const ALL: &[Right] = &[
     (DescribeTokens, User),
 ];
 
-/// Every right that gives none of `these`.
+/// Returns every permission that implies none of `these`.
 pub(super) fn others(these: &[Right]) -> Vec<Right> {
-    let gives_one = |right: &Right| these.iter().any(|wanted| gives(*right, *wanted));
-    ALL.iter().filter(|right| !gives_one(right)).copied().collect()
+    let implies_any = |granted: &Right| these.iter().any(|wanted| implies(*granted, *wanted));
+    ALL.iter().filter(|granted| !implies_any(granted)).copied().collect()
 }
 
-/// Does an ACL for `right` allow `wanted`, too? (`StandardAuthorizerData.IMPLIES_DESCRIBE`)
-fn gives(right: Right, wanted: Right) -> bool {
+/// Whether an ACL for `granted` also allows `wanted` (`StandardAuthorizerData.IMPLIES_DESCRIBE`).
+fn implies(granted: Right, wanted: Right) -> bool {
     let implied = match wanted.0 {
-        Describe => [Read, Write, Delete, Alter].contains(&right.0),
-        DescribeConfigs => right.0 == AlterConfigs,
+        Describe => [Read, Write, Delete, Alter].contains(&granted.0),
+        DescribeConfigs => granted.0 == AlterConfigs,
         _ => false,
     };
-    right.1 == wanted.1 && (right.0 == wanted.0 || implied)
+    granted.1 == wanted.1 && (granted.0 == wanted.0 || implied)
 }
 
-/// The ACL that gives a user a right.
+/// Builds the ACL that grants a permission to `user`.
 pub(super) fn acl(user: &str, (operation, kind): Right) -> AclCreation {
     const LITERAL: i8 = 3;
     const ALLOW: i8 = 3;
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_all_other_rights_cannot_do_it() {
+    fn others_excludes_implying_permissions() {
         let others = others(&[(Describe, Topic)]);
         assert!(!others.contains(&(Describe, Topic)) && !others.contains(&(Write, Topic)));
         assert!(others.contains(&(Create, Topic)) && others.contains(&(Read, Group)));

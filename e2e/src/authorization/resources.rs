@@ -1,10 +1,10 @@
-//! What there is to ask for.
+//! The resources that requests refer to.
 
 use barnabas_wire::{SecretBytes, Uuid};
 
-/// A topic that exists from the beginning to the end.
+/// A topic that exists throughout the test.
 pub(super) const TOPIC: &str = "t";
-/// A topic that nobody has created.
+/// A nonexistent topic.
 pub(super) const ABSENT: &str = "absent";
 /// Topics that rows delete, by name and by id.
 pub(super) const DOOMED: [&str; 2] = ["doomed", "doomed-by-id"];
@@ -12,28 +12,28 @@ pub(super) const DOOMED: [&str; 2] = ["doomed", "doomed-by-id"];
 pub(super) const GROUP: &str = "g";
 /// A group that a row deletes.
 pub(super) const DOOMED_GROUP: &str = "doomed-group";
-/// Who owns a delegation token, and asks for nothing.
+/// The owner of a delegation token. Sends no requests.
 pub(super) const TOKEN_OWNER: &str = "owner";
 
-/// What each cluster makes up itself.
+/// Identifiers that each cluster generates.
 pub(super) struct Place {
-    /// That of [`TOPIC`].
+    /// Id of [`TOPIC`].
     pub topic: Uuid,
-    /// That of the topic to delete by id.
+    /// Id of the topic that is deleted by id.
     pub doomed: Uuid,
-    /// What proves that somebody has the token of [`TOKEN_OWNER`].
+    /// HMAC of [`TOKEN_OWNER`]'s token.
     pub token: SecretBytes,
 }
 
 impl Place {
-    /// The id of a topic, which no topic has if it is not [`TOPIC`].
+    /// Returns the id of [`TOPIC`], or an unknown id for any other name.
     pub(super) fn id(&self, topic: &str) -> Uuid {
         const UNKNOWN: Uuid = Uuid([9; 16]);
         if topic == TOPIC { self.topic } else { UNKNOWN }
     }
 }
 
-/// [`TOPIC`] and [`ABSENT`]: a user who may not see topics gets the same answer for both.
+/// [`TOPIC`] and [`ABSENT`], which an unauthorized user must be unable to tell apart.
 pub(super) fn both() -> [String; 2] {
     [TOPIC, ABSENT].map(str::to_owned)
 }

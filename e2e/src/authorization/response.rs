@@ -1,9 +1,9 @@
-//! What an answer says about rights: error codes, allowed operations, and what is named at all.
-//! Offsets, ids and messages may differ.
+//! Reduces a response to error codes, authorized operations and resource names. Offsets, ids and
+//! messages may differ between the systems.
 
 use std::fmt::Debug;
 
-/// Fields that are compared. All others belong to one broker, or to one moment.
+/// The compared fields. All others depend on the broker or on timing.
 const COMPARED: &[&str] = &[
     "api_key",
     "authorized_operations",
@@ -34,16 +34,15 @@ const COMPARED: &[&str] = &[
     "user",
 ];
 
-/// The compared fields of a message, in braces for each member of a list. Members are sorted: their
-/// order says nothing.
-pub(super) fn said(message: &impl Debug) -> String {
+/// Formats the compared fields of a message. List elements are sorted and enclosed in braces.
+pub(super) fn summary(message: &impl Debug) -> String {
     let text = format!("{message:#?}");
     block(&mut text.lines().skip(1), "", false)
 }
 
-/// What the lines say up to the end of a struct, a list or an option: the value of `field`.
+/// Summarizes the value of `field`, consuming lines to the end of its struct, list or option.
 fn block<'a>(lines: &mut impl Iterator<Item = &'a str>, field: &str, is_list: bool) -> String {
-    let mut said = Vec::new();
+    let mut summary = Vec::new();
     while let Some(line) = lines.next() {
         let line = line.trim().trim_end_matches(',');
         if matches!(line, "}" | "]" | ")") {
@@ -56,19 +55,19 @@ fn block<'a>(lines: &mut impl Iterator<Item = &'a str>, field: &str, is_list: bo
         if value.ends_with(['{', '[', '(']) {
             let inner = block(lines, name, value.ends_with('['));
             if is_list {
-                said.push(format!("{{{inner}}}"));
+                summary.push(format!("{{{inner}}}"));
             } else if !inner.is_empty() {
-                said.push(inner);
+                summary.push(inner);
             }
         } else if COMPARED.contains(&name) {
             let value = value.trim_start_matches("ErrorCode(").trim_end_matches(')');
-            said.push(format!("{name}={value}"));
+            summary.push(format!("{name}={value}"));
         }
     }
     if is_list {
-        said.sort_unstable();
+        summary.sort_unstable();
     }
-    said.join(" ")
+    summary.join(" ")
 }
 
 fn is_name(text: &str) -> bool {
@@ -84,7 +83,7 @@ mod tests {
 
     #[test]
     fn names_and_codes_are_compared_and_messages_are_not() {
-        let refused = DeletableTopicResult {
+        let denied = DeletableTopicResult {
             name: Some("t".to_owned()),
             error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             error_message: Some("name: no".to_owned()),
@@ -92,9 +91,9 @@ mod tests {
         };
         let hidden = DeletableTopicResult::default();
         let response =
-            DeleteTopicsResponse { responses: vec![refused, hidden], throttle_time_ms: 7 };
+            DeleteTopicsResponse { responses: vec![denied, hidden], throttle_time_ms: 7 };
         assert_eq!(
-            said(&response),
+            summary(&response),
             "{name=\"\" error_code=NONE} {name=\"t\" error_code=TOPIC_AUTHORIZATION_FAILED}"
         );
     }

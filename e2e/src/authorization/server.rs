@@ -14,19 +14,18 @@ use barnabas_testkit::system::{self, System};
 use barnabas_testkit::{fail, ports, process};
 use tempfile::TempDir;
 
-/// The user that may do everything: the node itself is one, too.
+/// The super user, also used by the node itself.
 pub(super) const ADMIN: &str = "admin";
 /// The cluster id that both systems are given.
 pub(super) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
-/// Of all users.
+/// Shared by all users.
 const PASSWORD: &str = "a-password";
 const PATIENCE: Duration = Duration::from_secs(120);
-/// No answer takes as long, unless there is none.
 const ANSWER_MAX: Duration = Duration::from_secs(20);
 const HEAP: &str = "-Xmx512m";
 
-/// Whom a listener serves.
+/// The listener type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
     /// Clients and brokers.
@@ -35,17 +34,17 @@ pub(super) enum Side {
     Controller,
 }
 
-/// The node, which ends with its owner.
+/// A running node, killed on drop.
 pub(super) struct Server {
     child: Child,
     folder: TempDir,
-    /// With SASL and without, for clients and for controllers.
+    /// SASL and plaintext ports for clients, then for controllers.
     ports: [u16; 4],
 }
 
 impl Server {
-    /// Starts a node that knows these users, and waits until it accepts connections. `more` are
-    /// lines that its properties have beside those of all nodes.
+    /// Starts a node with `users` and waits until it accepts connections. `more` holds additional
+    /// property lines.
     pub(super) fn start(system: &System, users: &[String], more: &str) -> Result<Self> {
         let folder = TempDir::with_prefix("barnabas-rights-")?;
         let ports = ports::free()?;
@@ -72,7 +71,7 @@ impl Server {
         Ok(server)
     }
 
-    /// A connection of a user, or of nobody.
+    /// Connects as `user`, or anonymously.
     pub(super) fn connect(&self, side: Side, user: Option<&str>) -> Result<Connection> {
         let [users, open, controllers, open_controllers] = self.ports;
         let port = match (side, user) {
@@ -90,7 +89,7 @@ impl Server {
         Ok(connection)
     }
 
-    /// What it printed last.
+    /// Returns the tail of the node's log.
     pub(super) fn log(&self) -> String {
         let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
         let last: Vec<&str> = log.lines().rev().take(15).collect();
@@ -100,7 +99,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have exited already.
         let _ended = self.child.kill();
         let _ended = self.child.wait();
     }

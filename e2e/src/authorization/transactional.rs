@@ -1,5 +1,5 @@
-//! Records of a transaction, for a partition that no topic has. A user who may write them gets the
-//! answer that the partition is unknown. Nothing is written, and no coordinator is asked.
+//! Transactional records for a nonexistent partition. An authorized user gets an unknown-partition
+//! error, so nothing is written and no coordinator is contacted.
 
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_testkit::kafka::now_ms;
@@ -9,8 +9,7 @@ use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicPro
 /// All topics have fewer partitions.
 const PARTITION: i32 = 99;
 
-/// A request to write them to topics, each with its name and id, as the producer with a
-/// transactional id.
+/// Builds a transactional Produce request for `topics`, given as names and ids.
 pub(super) fn produce(
     topics: impl IntoIterator<Item = (String, Uuid)>,
     transactional_id: Option<&str>,

@@ -1,4 +1,4 @@
-//! Who asks, and what there is to ask for.
+//! Creates the test users and resources.
 
 use std::time::Duration;
 
@@ -20,45 +20,44 @@ use super::permission::{Right, acl, others};
 use super::resources::{DOOMED, DOOMED_GROUP, GROUP, Place, TOKEN_OWNER, TOPIC};
 use super::server::{ADMIN, Server, Side};
 
-/// Who has no right of its own.
+/// A user without ACLs.
 pub(super) const NOBODY: &str = "nobody";
 
-/// How long ACLs may take until they count.
+/// Timeout for ACLs to take effect.
 const SETTLED_MAX: Duration = Duration::from_secs(30);
 const NEWEST_METADATA: i16 = 13;
 const NEWEST_ACLS: i16 = 3;
 const NEWEST_TOKENS: i16 = 3;
-/// In a filter: whatever it is.
+/// Filter value that matches anything.
 const ANY: i8 = 1;
 
-/// Somebody with more or fewer rights.
+/// The permission level of a test user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum User {
     /// Not authenticated.
     Anonymous,
-    /// Without any right.
+    /// Has no permissions.
     Nobody,
-    /// With every right but those that the request needs.
+    /// Has every permission except the required ones.
     Wrong,
-    /// With those that the request needs, and no others.
+    /// Has exactly the required permissions.
     Right,
     /// A super user.
     Admin,
 }
 
 impl User {
-    /// Everybody, in an order in which requests do nothing until somebody may.
+    /// All users, unauthorized ones first, so that they see the state before a request succeeds.
     pub(super) const ALL: [Self; 5] =
         [Self::Anonymous, Self::Nobody, Self::Wrong, Self::Right, Self::Admin];
 }
 
-/// The users of all rows: rows with the same rights share theirs.
+/// The users of all rows. Rows with the same permissions share users.
 pub(super) struct Users {
     rights: Vec<&'static [Right]>,
 }
 
 impl Users {
-    /// Those that these rows need.
     pub(super) fn of(rows: &[Row]) -> Self {
         let mut rights: Vec<_> = rows.iter().map(|row| row.rights).collect();
         rights.sort_unstable();
@@ -66,7 +65,7 @@ impl Users {
         Self { rights }
     }
 
-    /// The user of a row by name; none who does not authenticate.
+    /// Returns the user name for a row, or `None` for the anonymous user.
     pub(super) fn name(&self, row: &Row, user: User) -> Option<String> {
         let number = self.rights.iter().position(|rights| *rights == row.rights).unwrap_or(0);
         match user {
@@ -78,7 +77,7 @@ impl Users {
         }
     }
 
-    /// Everybody but the super user.
+    /// All user names except the super user.
     pub(super) fn names(&self) -> Vec<String> {
         let some = (0..self.rights.len()).flat_map(|number| [wrong(number), right(number)]);
         some.chain([NOBODY.to_owned()]).collect()
@@ -102,7 +101,7 @@ fn right(number: usize) -> String {
     format!("right{number}")
 }
 
-/// Creates what rows ask for, and the ACLs of the users.
+/// Creates the resources that rows refer to, and the users' ACLs.
 pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for topic in [TOPIC, DOOMED[0], DOOMED[1]] {
@@ -113,7 +112,7 @@ pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
         admin.commit(group, TOPIC, 0, 1)?;
     }
     wait_for_producer_ids(&mut admin)?;
-    // Before the ACLs: who knows them knows the token.
+    // Created first, so that a node that has applied the ACLs also has the token.
     let token = create_token(&mut admin)?;
     add_acls(server, users.acls())?;
     let topics = [TOPIC, DOOMED[1]].map(|name| MetadataRequestTopic {
@@ -129,18 +128,18 @@ pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
     Ok(Place { topic: id(TOPIC)?, doomed: id(DOOMED[1])?, token })
 }
 
-/// The first one makes Apache Kafka ask its controller for a block of ids.
+/// The first request makes Apache Kafka fetch a block of ids from its controller.
 fn wait_for_producer_ids(admin: &mut Connection) -> Result<()> {
     let request =
         InitProducerIdRequest { transactional_id: None, ..InitProducerIdRequest::default() };
-    until("somebody gets a producer id", SETTLED_MAX, || {
+    until("a producer id is allocated", SETTLED_MAX, || {
         let code = admin.request(&request, 4)?.error_code;
         Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))
     })?;
     Ok(())
 }
 
-/// The super user may renew the token, which no right allows.
+/// Lists the super user as a renewer, because no ACL can grant renewal.
 fn create_token(admin: &mut Connection) -> Result<SecretBytes> {
     const USER: &str = "User";
     let renewer =
@@ -153,12 +152,12 @@ fn create_token(admin: &mut Connection) -> Result<SecretBytes> {
     };
     let created = admin.request(&request, NEWEST_TOKENS)?;
     let code = created.error_code;
-    ensure!(code == ErrorCode::NONE, "a delegation token is refused: {code:?}");
+    ensure!(code == ErrorCode::NONE, "failed to create a delegation token: {code:?}");
     Ok(created.hmac)
 }
 
-/// Creates ACLs that there are not yet, and waits until they count. Each side of a node has an
-/// authorizer of its own, which learns of them by itself.
+/// Creates new ACLs and waits until the broker's and the controller's authorizers have both applied
+/// them.
 pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<()> {
     let mut sides = [
         server.connect(Side::Broker, Some(ADMIN))?,
@@ -168,9 +167,9 @@ pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<(
     let count = count_acls(broker)? + creations.len();
     let response = broker.request(&CreateAclsRequest { creations }, NEWEST_ACLS)?;
     let refused = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(refused.is_none(), "an ACL is refused: {refused:?}");
+    ensure!(refused.is_none(), "failed to create an ACL: {refused:?}");
     for side in &mut sides {
-        until("all ACLs are known", SETTLED_MAX, || {
+        until("all ACLs are applied", SETTLED_MAX, || {
             let known = count_acls(side)?;
             Ok((known != count).then(|| format!("{known} of {count}")))
         })?;

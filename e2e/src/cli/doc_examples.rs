@@ -1,4 +1,4 @@
-//! The examples of the manual, as they stand there.
+//! Runs the documentation's examples verbatim.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -15,20 +15,20 @@ use tempfile::TempDir;
 
 use super::{Person, SHOWN_MAX};
 use crate::docs::{Desk, Page, Reader};
-use crate::quickstart::{Budget, beside_budget};
+use crate::quickstart::{Budget, format_with_budget};
 
-/// What `cargo` does in the README, without compiling anything: `run` starts the program at `$0`
-/// with what is behind `--`, and `install` has nothing to do.
+/// A stub for `cargo` that compiles nothing: `run` executes `$0` with the arguments after `--`, and
+/// `install` is a no-op.
 const CARGO: &str = "until [ $# = 0 ] || [ \"$1\" = -- ]; do shift; done; \
      [ $# = 0 ] || { shift; exec \"$0\" \"$@\"; }";
 
-/// What the page asks the broker for, to show the records of the README.
+/// The developer page's request for the README's records.
 const RECORDS: &[u8] = b"GET /api/topics/greetings/records HTTP/1.1\r\nHost: localhost\r\n\
     Connection: close\r\n\r\n";
 
 const DEV_READY: Budget = ("`barnabas-broker dev` is ready", 1);
 const RECORD_SHOWN: Budget = ("a record is on its page", 5);
-/// How often they are measured. The shortest time counts: others may have waited for the machine.
+/// Number of measurements. The shortest is used, to filter out scheduling delays.
 const TRIES: usize = 3;
 
 /// The first commands of the README: a broker that needs no configuration, and a topic.
@@ -39,12 +39,12 @@ pub(super) fn begin(program: &Path, broker: &Path) -> Result<()> {
         shortest = [shortest[0].min(times[0]), shortest[1].min(times[1])];
     }
     for (time, budget) in shortest.into_iter().zip([DEV_READY, RECORD_SHOWN]) {
-        println!("  {}", beside_budget(time, budget));
+        println!("  {}", format_with_budget(time, budget));
     }
     Ok(())
 }
 
-/// Returns when the broker was ready, and when its page had a record, counted from its start.
+/// Returns the times from broker start until it is ready and until its page shows a record.
 fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     let folder = TempDir::with_prefix("barnabas-manual-")?;
     let [port, page_port] = ports::free()?;
@@ -74,12 +74,12 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     // Only this broker has no access control.
     let person = Person { program, bootstrap: format!("127.0.0.1:{port}") };
     let code = person.exit_code("acl create a --on topic:greetings --operation read --dry-run")?;
-    ensure!(code == Some(1), "the dry run of a rule that would be refused ends with {code:?}");
+    ensure!(code == Some(1), "the dry run of an unsupported ACL exited with {code:?}");
     page.end()?;
     Ok([ready, shown])
 }
 
-/// Those of `docs/cli.md`.
+/// Runs the examples of `docs/cli.md`.
 pub(super) fn examples(person: &Person<'_>) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-manual-")?;
     let desk = Desk::new(folder.path(), Vec::new());
@@ -88,7 +88,7 @@ pub(super) fn examples(person: &Person<'_>) -> Result<()> {
     let mut page = Page::open("docs/cli.md", Reader::Commands)?;
     let greetings = page.run(&desk, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
-    // What the next examples take for granted. `topics` has made the topic.
+    // Prerequisites of the next examples. `topics` has created the topic.
     person.pipes("produce orders", "a refund\nan order\n")?;
     person.types("group reset billing --topic orders --to start")?;
     let found = page.run(&desk, "--grep refund")?;
@@ -99,7 +99,7 @@ pub(super) fn examples(person: &Person<'_>) -> Result<()> {
     page.end()
 }
 
-/// The profile of the page is this cluster, and its port a free one.
+/// Points the documented profile at this cluster and substitutes a free port.
 fn forwards(person: &Person<'_>, page: &mut Page) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
     let folder = TempDir::with_prefix("barnabas-manual-")?;

@@ -1,4 +1,4 @@
-//! `--dry-run` of the changes that the other checks only make.
+//! `--dry-run` for the commands that other checks only run for real.
 
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
@@ -7,14 +7,14 @@ use serde_json::json;
 
 use super::{Person, SHOWN_MAX, names};
 
-/// What is there before.
+/// Setup commands.
 const REAL: [&str; 4] = [
     "topic create rehearsed --partitions 1 --set retention.ms=3600000",
     "group reset rehearsers --topic rehearsed --to start",
     "acl create carol --on topic:rehearsed --operation read",
     "user create carol --mechanism scram-sha-256",
 ];
-/// No two of them undo each other.
+/// Dry-run commands. None would undo another.
 const DRY: [&str; 9] = [
     "topic alter rehearsed --partitions 2 --set retention.ms=7200000",
     "config alter topic rehearsed --set segment.ms=60000",
@@ -27,20 +27,21 @@ const DRY: [&str; 9] = [
     "topic delete rehearsed",
 ];
 
-/// Each succeeds, and all stays as it was.
+/// Checks that each dry run succeeds and changes nothing.
 pub(super) fn change_nothing(person: &Person<'_>) -> Result<()> {
     for line in REAL {
         person.types(line)?;
     }
     let printed = person.pipes("produce rehearsed --dry-run", "never sent\n")?;
-    ensure!(printed.contains("would be sent"), "a dry run says {printed:?}");
+    ensure!(printed.contains("would be sent"), "a dry run printed {printed:?}");
     for line in DRY {
-        // The broker that is asked may not know yet what the line is about.
+        // The broker may not have the resource's metadata yet.
         until(line, SHOWN_MAX, || person.types(&format!("{line} --dry-run")).map(|_| None))?;
     }
     // A broker that has this topic has all changes that were made before.
     person.types("topic create after-the-rehearsal")?;
-    until("all is as before", SHOWN_MAX, || compare_with_before(person).map(|()| None)).map(|_| ())
+    until("nothing has changed", SHOWN_MAX, || compare_with_before(person).map(|()| None))
+        .map(|_| ())
 }
 
 fn compare_with_before(person: &Person<'_>) -> Result<()> {
@@ -53,7 +54,7 @@ fn compare_with_before(person: &Person<'_>) -> Result<()> {
     let groups = person.json("group list")?;
     ensure!(names(&groups).contains(&"rehearsers"), "the groups are {groups}");
     let rules = person.json("acl list carol")?;
-    ensure!(rules.as_array().map(Vec::len) == Some(1), "the rules are {rules}");
+    ensure!(rules.as_array().map(Vec::len) == Some(1), "the ACLs are {rules}");
     let users = person.json("user list")?;
     let carol = json!({"name": "carol", "mechanisms": ["SCRAM-SHA-256"]});
     let has_carol = users.as_array().is_some_and(|all| all.contains(&carol));

@@ -40,7 +40,7 @@ pub(super) fn json(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Nothing of a bad file is sent. After a pipe, the error says where to resume.
+/// A bad file sends nothing. With a pipe, the error reports where to resume.
 pub(super) fn bad_line(person: &Person<'_>) -> Result<()> {
     person.types("topic create resumed --partitions 1")?;
     let (produce, bad) = ("produce resumed -K ,", "a,1\n\nb,2\nc\nd,4\n");

@@ -10,8 +10,8 @@ use barnabas_testkit::test_cluster::packages;
 
 use super::{Person, SHOWN_MAX};
 
-/// A member would not notice that its group was moved, and go on from where it is.
-pub(super) fn keep_their_place(person: &Person<'_>) -> Result<()> {
+/// Resetting an active group must fail, because its members would ignore the new offsets.
+pub(super) fn rejects_reset(person: &Person<'_>) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
     person.types("topic create followed --partitions 1")?;
     let mut kcat = Command::new("kcat");
@@ -24,7 +24,7 @@ pub(super) fn keep_their_place(person: &Person<'_>) -> Result<()> {
     })?;
     let moved = person.types("group reset followers --topic followed --to start");
     let refusal = moved.err().map(|error| error.to_string()).unwrap_or_default();
-    let says_why = refusal.contains("followers has a member: stop it first");
-    ensure!(says_why, "a group with a member was moved, or refused without the reason: {refusal}");
+    let has_reason = refusal.contains("followers has a member: stop it first");
+    ensure!(has_reason, "expected the reset to fail because the group has a member: {refusal}");
     Ok(())
 }

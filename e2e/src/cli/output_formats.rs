@@ -1,4 +1,4 @@
-//! The forms in which commands print what they found.
+//! CLI output formats.
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use super::{Person, SHOWN_MAX};
 
-/// Read by somebody else's parser, YAML says the same as JSON.
+/// Checks that YAML output parses to the same value as JSON output.
 pub(super) fn yaml(person: &Person<'_>) -> Result<()> {
     person.types("topic create yaml --partitions 2 --set retention.ms=3600000")?;
     for line in ["topic describe yaml", "config describe topic yaml --all"] {
@@ -37,7 +37,7 @@ pub(super) fn yaml(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// The operator's types take what is printed, and nothing is created.
+/// Checks that printed manifests parse as the CRD types and that nothing is created.
 pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
     let print = |line: &str| {
         let mut command = Command::new(person.program);
@@ -57,7 +57,7 @@ pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// What is printed for Java is a file for this program.
+/// Checks that the CLI accepts the Java properties it prints.
 pub(super) fn settings(person: &Person<'_>) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-settings-")?;
     let file = folder.path().join("client.properties");
@@ -67,17 +67,17 @@ pub(super) fn settings(person: &Person<'_>) -> Result<()> {
     let script = person.types("user config --for kafkajs")?;
     let first = person.bootstrap.split(',').next().unwrap_or_default();
     ensure!(script.contains(&format!("\"{first}\"")), "{first} is not in {script}");
-    ensure!(person.exit_code("user config alice")? == Some(3), "it knows somebody's password");
+    ensure!(person.exit_code("user config alice")? == Some(3), "printed another user's password");
     Ok(())
 }
 
-/// A shell gets the topics and groups of the cluster that the words before name.
+/// Checks shell completion of topics and groups from the cluster given in earlier arguments.
 pub(super) fn names(person: &Person<'_>) -> Result<()> {
     person.types("topic create completed --partitions 1")?;
     person.types("group reset completers --topic completed --to start")?;
     let lines = [("topic describe compl", "completed"), ("group delete compl", "completers")];
     for (line, name) in lines {
-        // Without an answer in a second, there is nothing to complete.
+        // Completion returns nothing if the broker takes over a second.
         until(line, SHOWN_MAX, || {
             let mut command = Command::new(person.program);
             command.args(["complete", "--", "--bootstrap", &person.bootstrap]);
@@ -88,10 +88,10 @@ pub(super) fn names(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// On a terminal, and in a pipe.
+/// Checks `--watch` on a terminal and in a pipe.
 pub(super) fn watch(person: &Person<'_>) -> Result<()> {
     let (program, bootstrap) = (person.program.display(), &person.bootstrap);
-    // A shell that stays would get Ctrl-C, too, and some fail then.
+    // Without `exec`, the shell also receives Ctrl-C, and some shells then fail.
     let line = format!("exec '{program}' -b {bootstrap} status --watch");
     let mut terminal = Command::new("script");
     terminal.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
@@ -106,24 +106,24 @@ pub(super) fn watch(person: &Person<'_>) -> Result<()> {
     screen.read_to_end(&mut rest).context("screen")?;
     let rest = String::from_utf8_lossy(&rest);
     ensure!(rest.contains("\x1b[?1049l"), "the terminal is not restored: {rest:?}");
-    ensure!(running.0.wait()?.success(), "Ctrl-C is taken for a failure");
+    ensure!(running.0.wait()?.success(), "nonzero exit status after Ctrl-C");
 
     let mut command = person.command("status --watch --output json");
     let mut running = Running(command.stdout(Stdio::piped()).spawn().context("status")?);
     let mut pipe = running.0.stdout.take().context("no pipe")?;
     let text = read_twice(&mut pipe, "underReplicated")?;
-    ensure!(!text.contains('\x1b'), "a pipe gets what is for terminals: {text:?}");
+    ensure!(!text.contains('\x1b'), "escape sequences in a pipe: {text:?}");
     signal_process(running.0.id(), Signal::INT);
-    ensure!(running.0.wait()?.success(), "an interruption is taken for a failure");
+    ensure!(running.0.wait()?.success(), "nonzero exit status after SIGINT");
     Ok(())
 }
 
-/// Reads until a text was there twice.
+/// Reads until `text` has appeared twice.
 fn read_twice(from: &mut impl Read, text: &str) -> Result<String> {
     let (mut seen, mut buffer) = (String::new(), [0; 4096]);
     while seen.matches(text).count() < 2 {
         let size = from.read(&mut buffer).context("the output")?;
-        ensure!(size > 0, "it ended by itself: {seen:?}");
+        ensure!(size > 0, "unexpected end of output: {seen:?}");
         seen.push_str(&String::from_utf8_lossy(&buffer[..size]));
     }
     Ok(seen)

@@ -9,8 +9,8 @@ use tempfile::TempDir;
 
 use super::{Person, names};
 
-/// Without Kubernetes, the archive has all that Kafka says.
-pub(super) fn gathers(person: &Person<'_>) -> Result<()> {
+/// Checks that the bundle contains the Kafka state when there is no Kubernetes.
+pub(super) fn collects_bundle(person: &Person<'_>) -> Result<()> {
     person.types("topic create reported --partitions 2")?;
     let folder = TempDir::with_prefix("barnabas-report-")?;
     let path = folder.path().join("report.tar.gz");
@@ -27,8 +27,8 @@ pub(super) fn gathers(person: &Person<'_>) -> Result<()> {
     let topics: Value = serde_json::from_str(&process::output(&mut tar)?).context("topics")?;
     let partitions = topics["partitions"].as_array().into_iter().flatten();
     let count = partitions.filter(|partition| partition["topic"] == "reported").count();
-    ensure!(count == 2, "of the topic, the report has {count} partitions");
+    ensure!(count == 2, "the report lists {count} partitions for the topic");
     ensure!(person.exit_code(&line)? == Some(2), "a report replaced another file");
-    ensure!(person.exit_code("top tenants")? == Some(2), "brokers know no tenants");
+    ensure!(person.exit_code("top tenants")? == Some(2), "`top tenants` must require Kubernetes");
     Ok(())
 }

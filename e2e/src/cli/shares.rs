@@ -1,4 +1,4 @@
-//! Groups whose members share partitions.
+//! Share groups.
 
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
@@ -16,14 +16,14 @@ use super::{Person, SHOWN_MAX};
 const GROUP: &str = "sharers";
 const TOPIC: &str = "shared";
 
-/// A group that begins at the second of three records has two left.
+/// A group that starts at the second of three records has a lag of two.
 pub(super) fn lags(person: &Person<'_>) -> Result<()> {
     person.types(&format!("topic create {TOPIC} --partitions 1"))?;
     person.pipes(&format!("produce {TOPIC}"), "a\nb\nc\n")?;
-    until("the group begins", SHOWN_MAX, || {
+    until("the start offset is set", SHOWN_MAX, || {
         let mut refusals = Vec::new();
         for address in person.bootstrap.split(',') {
-            match begin(address)? {
+            match set_start_offset(address)? {
                 ErrorCode::NONE => return Ok(None),
                 refusal => refusals.push(refusal.to_string()),
             }
@@ -40,12 +40,12 @@ pub(super) fn lags(person: &Person<'_>) -> Result<()> {
         "lagSeconds": age,
         "type": "share",
     }]);
-    ensure!(age.is_some() && found["groups"] == expected, "described is {found}");
+    ensure!(age.is_some() && found["groups"] == expected, "unexpected description: {found}");
     let all = person.json("top groups --seconds 1")?;
     let expected = json!({"name": GROUP, "state": "Empty", "lag": 2, "perSecond": 0});
     ensure!(all.as_array().is_some_and(|all| all.contains(&expected)), "top has {all}");
     let reset = format!("group reset {GROUP} --to end");
-    ensure!(person.exit_code(&reset)? == Some(1), "a share group was moved");
+    ensure!(person.exit_code(&reset)? == Some(1), "a share group was reset");
     person.types(&format!("group delete {GROUP}"))?;
     let describe = format!("group describe {GROUP}");
     ensure!(person.exit_code(&describe)? == Some(3), "the group is still there");
@@ -53,8 +53,8 @@ pub(super) fn lags(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Asks a broker, which may be the coordinator, to let the group begin at the second record.
-fn begin(address: &str) -> Result<ErrorCode> {
+/// Sets the group's start offset to 1 through a broker that may be the coordinator.
+fn set_start_offset(address: &str) -> Result<ErrorCode> {
     let partition = AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 1 };
     let topic = AlterShareGroupOffsetsRequestTopic {
         topic_name: TOPIC.to_owned(),

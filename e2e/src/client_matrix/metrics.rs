@@ -1,4 +1,4 @@
-//! Metrics of a producer of Apache Kafka (KIP-714), which the broker has to pass on to a collector.
+//! Checks that the broker forwards a Java producer's metrics (KIP-714) to a collector.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
@@ -14,24 +14,23 @@ use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::process::Running;
 use barnabas_testkit::{ensure, fail};
 
-/// What the check is called.
 pub(super) const NAME: &str = "java metrics";
 
-/// How long the first metrics may take: a JVM starts slowly.
+/// Timeout for the first metrics, allowing for JVM startup.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How the names of the metrics begin that producers are asked for.
-const ASKED_FOR: &str = "org.apache.kafka.producer.";
-/// What the broker says of the client beside them.
+/// Prefix of the subscribed metric names.
+const METRIC_PREFIX: &str = "org.apache.kafka.producer.";
+/// Client labels that the broker adds.
 const LABELS: [&str; 4] = ["client_software_name", "apache-kafka-java", "client_id", "producer-1"];
 
-/// Starts a broker, a producer and a collector, and waits until metrics have come all the way.
+/// Starts a broker, a producer and a collector, and waits until the collector receives metrics.
 pub(super) fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
     let collector = TcpListener::bind("127.0.0.1:0")?;
     collector.set_nonblocking(true)?;
     let endpoint = format!("barnabas.telemetry.otlp.endpoint=http://{}", collector.local_addr()?);
     let mut broker = Broker::start(binary, folder, &[endpoint.as_str()])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
-    for (name, value) in [("interval.ms", "200"), ("metrics", ASKED_FOR)] {
+    for (name, value) in [("interval.ms", "200"), ("metrics", METRIC_PREFIX)] {
         connection.set_client_metrics_config("producers", name, value)?;
     }
     let log = folder.join("producer.log");
@@ -42,7 +41,7 @@ pub(super) fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
     })?;
     drop((producer, collector));
     broker.terminate()?;
-    println!("    {} metrics", metrics.matches(ASKED_FOR).count());
+    println!("    {} metrics", metrics.matches(METRIC_PREFIX).count());
     Ok(())
 }
 
@@ -57,7 +56,7 @@ fn start_producer(sources: &Path, bootstrap: &str, log: &Path) -> Result<Running
     Ok(Running(java.spawn().context("java")?))
 }
 
-/// The first request with metrics and labels, as text where it is text.
+/// Returns the first request that contains the metrics and labels, as lossy UTF-8.
 fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<String> {
     let begun = Instant::now();
     let mut last = String::new();
@@ -69,31 +68,34 @@ fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<Stri
             }
             Err(error) => return Err(error.into()),
         }
-        if last.contains(ASKED_FOR) && LABELS.iter().all(|label| last.contains(label)) {
+        if last.contains(METRIC_PREFIX) && LABELS.iter().all(|label| last.contains(label)) {
             return Ok(last);
         }
         let ended = producer.0.try_wait()?;
-        ensure!(ended.is_none(), "the producer has ended: {ended:?}");
+        ensure!(ended.is_none(), "the producer exited: {ended:?}");
     }
-    fail!("the collector has no metrics of the producer after {PATIENCE:?}, but: {last:?}")
+    fail!("no producer metrics after {PATIENCE:?}; last request: {last:?}")
 }
 
-/// Reads a request as a collector does, and answers that it is taken.
+/// Reads an OTLP request and responds with 200.
 fn take(mut stream: &TcpStream) -> Result<String> {
     stream.set_read_timeout(Some(PATIENCE))?;
     let mut reader = BufReader::new(stream);
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
-        ensure!(reader.read_line(&mut head)? > 0, "the request ends within its head: {head:?}");
+        ensure!(reader.read_line(&mut head)? > 0, "truncated request head: {head:?}");
     }
-    ensure!(head.starts_with("POST /v1/metrics HTTP/1.1\r\n"), "no metrics, but: {head}");
+    ensure!(head.starts_with("POST /v1/metrics HTTP/1.1\r\n"), "unexpected request: {head}");
     let head = head.to_ascii_lowercase();
-    ensure!(head.contains("content-type: application/x-protobuf\r\n"), "another type: {head}");
+    ensure!(
+        head.contains("content-type: application/x-protobuf\r\n"),
+        "wrong content type: {head}"
+    );
     let length = head.lines().find_map(|line| line.strip_prefix("content-length:"));
     let length: u64 = length.context("a request without a length")?.trim().parse()?;
     let mut body = Vec::new();
     reader.take(length).read_to_end(&mut body)?;
-    ensure!(body.len() as u64 == length, "{} of {length} bytes have come", body.len());
+    ensure!(body.len() as u64 == length, "received {} of {length} bytes", body.len());
     stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")?;
     Ok(String::from_utf8_lossy(&body).into_owned())
 }

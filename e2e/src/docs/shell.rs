@@ -1,4 +1,4 @@
-//! Where commands of the manual are typed.
+//! The shell environment for documentation examples.
 
 use std::fs;
 use std::net::TcpStream;
@@ -16,11 +16,11 @@ use barnabas_testkit::test_cluster::Bed;
 use rustix::process::Signal;
 use tempfile::NamedTempFile;
 
-/// Seconds after which the commands of a block count as stuck.
+/// Timeout for a block, in seconds.
 const BLOCK_MAX: &str = "300";
-/// Seconds that they have to end when they are asked to.
+/// Grace period after SIGTERM, in seconds.
 const END_MAX: &str = "120";
-/// How long commands may take until they show what is expected.
+/// Timeout for expected output.
 const SHOWN_MAX: Duration = Duration::from_secs(120);
 /// Apache Kafka's tools, and the classes that they run.
 const TOOLS: &[(&str, &str)] = &[
@@ -36,26 +36,26 @@ const TOOLS: &[(&str, &str)] = &[
     ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
 ];
 
-/// A folder that has the programs and the files of commands.
+/// A working directory with the executables and files that examples use.
 pub struct Desk {
     folder: PathBuf,
-    /// What the reader puts in the place of something on the page.
-    own: Vec<(&'static str, String)>,
+    /// Substitutions for placeholders in the page.
+    substitutions: Vec<(&'static str, String)>,
 }
 
 impl Desk {
-    /// Works in this folder. Each text of the first column is replaced by that of the second, one
-    /// after the other.
-    pub fn new(folder: &Path, own: Vec<(&'static str, String)>) -> Self {
-        Self { folder: folder.to_owned(), own }
+    /// Creates a shell in `dir`. The `(from, to)` substitutions are applied in order.
+    pub fn new(folder: &Path, substitutions: Vec<(&'static str, String)>) -> Self {
+        Self { folder: folder.to_owned(), substitutions }
     }
 
-    /// Gives a program the name by which the page calls it.
+    /// Installs a wrapper script under the name that the page uses.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    ///
+    /// Fails if the script cannot be written.
     pub fn install(&self, name: &str, program: &Command) -> Result<()> {
-        // By this name, a program would find the file that is written here, and start it for ever.
+        // Resolve the name first, or the wrapper would call itself forever.
         let found = process::find(name);
         let words = std::iter::once(program.get_program()).chain(program.get_args());
         let words = words.map(|word| match &found {
@@ -65,36 +65,40 @@ impl Desk {
         process::write_starter(&self.folder.join(name), "", words)
     }
 
-    /// The same for a program that looks at its own name, or for a folder.
+    /// Installs a symlink, for a directory or a binary that inspects its own name.
     ///
     /// # Errors
-    /// When there is a file of this name.
+    ///
+    /// Fails if the name exists.
     pub fn link(&self, name: &str, path: &Path) -> Result<()> {
         symlink(std::path::absolute(path)?, self.folder.join(name)).context(name)
     }
 
-    /// Installs kubectl, or helm, for whoever looks after the Kubernetes of a bed.
+    /// Installs kubectl or helm with the test cluster's admin kubeconfig.
     ///
     /// # Errors
-    /// As [`Desk::install`].
+    ///
+    /// See [`Self::install`].
     pub fn install_for(&self, bed: &Bed, name: &str) -> Result<()> {
         let mut program = Command::new("env");
         program.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
         self.install(name, program.arg(bed.programs().join(name)))
     }
 
-    /// Installs the tools of Apache Kafka.
+    /// Installs Apache Kafka's tools.
     ///
     /// # Errors
-    /// When Maven cannot fetch them.
+    ///
+    /// Fails if Maven cannot fetch them.
     pub fn install_kafka_tools(&self) -> Result<()> {
         self.install_tools(&|| Command::new("java"))
     }
 
-    /// The same in the network of a bed.
+    /// Installs Apache Kafka's tools to run in the test cluster's network.
     ///
     /// # Errors
-    /// As [`Desk::install_kafka_tools`].
+    ///
+    /// See [`Self::install_kafka_tools`].
     pub fn install_kafka_tools_in(&self, bed: &Bed) -> Result<()> {
         self.install_tools(&|| bed.inside("java"))
     }
@@ -110,26 +114,29 @@ impl Desk {
         Ok(())
     }
 
-    /// Writes a file that commands name.
+    /// Writes a file that the examples refer to.
     ///
     /// # Errors
-    /// When it cannot be written.
+    ///
+    /// Fails if the file cannot be written.
     pub fn write(&self, name: &str, text: &str) -> Result<()> {
-        fs::write(self.folder.join(name), self.filled_in(text)).context(name)
+        fs::write(self.folder.join(name), self.substitute(text)).context(name)
     }
 
-    /// Types commands, and returns what they print. The first that fails ends them.
+    /// Runs commands and returns their output.
     ///
     /// # Errors
-    /// When one fails.
+    ///
+    /// Fails at the first failing command.
     pub fn run(&self, commands: &str) -> Result<String> {
         process::output(&mut self.shell(commands))
     }
 
-    /// Types commands of which the last one goes on until somebody stops it.
+    /// Starts commands in the background. The last one runs until it is stopped.
     ///
     /// # Errors
-    /// When there is no shell.
+    ///
+    /// Fails if the shell cannot be spawned.
     pub fn start(&self, commands: &str) -> Result<Going> {
         let output = NamedTempFile::new()?;
         let printed = output.reopen()?;
@@ -142,30 +149,31 @@ impl Desk {
         let others = std::env::var("PATH").unwrap_or_default();
         let mut shell = Command::new("timeout");
         shell.args(["-k", END_MAX, BLOCK_MAX, "bash", "-euo", "pipefail", "-c"]);
-        shell.arg(self.filled_in(commands));
+        shell.arg(self.substitute(commands));
         shell.env("PATH", format!("{}:{others}", self.folder.display()));
         shell.current_dir(&self.folder);
         shell
     }
 
-    fn filled_in(&self, text: &str) -> String {
+    fn substitute(&self, text: &str) -> String {
         let replace = |text: String, (from, to): &(&str, String)| text.replace(from, to);
-        self.own.iter().fold(text.to_owned(), replace)
+        self.substitutions.iter().fold(text.to_owned(), replace)
     }
 }
 
-/// Commands that go on. They end with their owner.
+/// Background commands, stopped on drop.
 pub struct Going {
-    /// It is `timeout`, which ends all that it has started when it is asked to end.
+    /// The `timeout` process, which forwards SIGTERM to its descendants.
     shell: Child,
     output: NamedTempFile,
 }
 
 impl Going {
-    /// Waits until a text was printed.
+    /// Waits until the output contains `text`.
     ///
     /// # Errors
-    /// When it is not for long.
+    ///
+    /// Fails on timeout.
     pub fn prints(&self, text: &str) -> Result<()> {
         let shown = until(&format!("`{text}` is printed"), SHOWN_MAX, || {
             let printed = self.printed();
@@ -174,10 +182,11 @@ impl Going {
         shown.map(|_| ())
     }
 
-    /// Waits until a port of this host is open.
+    /// Waits until a local port is open.
     ///
     /// # Errors
-    /// When it is not for long.
+    ///
+    /// Fails on timeout.
     pub fn listens(&self, port: u16) -> Result<()> {
         let open = until(&format!("port {port} is open"), SHOWN_MAX, || {
             let refused = TcpStream::connect(("127.0.0.1", port)).err();
@@ -186,18 +195,19 @@ impl Going {
         open.map(|_| ())
     }
 
-    /// Asks the last command to end.
+    /// Stops the last command with SIGTERM.
     ///
     /// # Errors
-    /// When it ends with another status than 0.
+    ///
+    /// Fails if its exit status is nonzero.
     pub fn end(mut self) -> Result<()> {
         let status = self.stop()?;
-        ensure!(status.success(), "the command ended with {status}: {}", self.printed());
+        ensure!(status.success(), "the command exited with {status}: {}", self.printed());
         Ok(())
     }
 
     fn stop(&mut self) -> std::io::Result<ExitStatus> {
-        // The id of a process that has ended may be somebody else's by now.
+        // The PID of an exited process may have been reused.
         if self.shell.try_wait()?.is_none() {
             signal_process(self.shell.id(), Signal::TERM);
         }
@@ -242,28 +252,28 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_go_on_end_with_their_owner() -> Result<()> {
+    fn background_commands_stop_on_drop() -> Result<()> {
         let folder = tempfile::tempdir()?;
         let desk = Desk::new(folder.path(), Vec::new());
         // The shell writes the file itself: `timeout` would end another program, too.
         // It sends SIGTERM twice, and the second one would interrupt a trap on EXIT.
-        let going = desk.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
-        going.prints("begun")?;
+        let job = desk.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
+        job.prints("begun")?;
         assert!(!folder.path().join("ended").exists());
-        drop(going);
+        drop(job);
         assert!(folder.path().join("ended").exists());
         Ok(())
     }
 
     #[test]
-    fn a_command_that_goes_on_has_to_end_well() -> Result<()> {
+    fn background_command_must_exit_cleanly() -> Result<()> {
         let folder = tempfile::tempdir()?;
         let desk = Desk::new(folder.path(), Vec::new());
-        for (status, is_well) in [(0, true), (3, false)] {
+        for (status, is_clean) in [(0, true), (3, false)] {
             let script = format!("trap \"exit {status}\" TERM; echo begun; sleep 1000 & wait");
-            let going = desk.start(&format!("sh -c '{script}'"))?;
-            going.prints("begun")?;
-            assert_eq!(going.end().is_ok(), is_well);
+            let job = desk.start(&format!("sh -c '{script}'"))?;
+            job.prints("begun")?;
+            assert_eq!(job.end().is_ok(), is_clean);
         }
         Ok(())
     }

@@ -1,18 +1,18 @@
-//! Who types which commands of the manual.
+//! Assigns each command block in the documentation to a test.
 
 use self::Fate::{LeftOut, Typed};
 use self::Reader::{
     Commands, Configuration, Kubernetes, Outside, Release, Security, ServiceAccounts,
 };
 
-/// A test that types commands of the manual.
+/// A test that runs documentation examples.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
     /// The stage `cli`.
     Commands,
-    /// The trial `configuration` of the stage `tools`.
+    /// The `configuration` test of the stage `tools`.
     Configuration,
-    /// The trial `security` of the stage `tools`.
+    /// The `security` test of the stage `tools`.
     Security,
     /// The scenario `doc-examples`.
     Kubernetes,
@@ -24,16 +24,16 @@ pub enum Reader {
     Release,
 }
 
-/// What becomes of a block of commands.
+/// Whether a command block is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// This reader types it.
+    /// Run by this test.
     Typed(Reader),
-    /// Nobody does, for this reason.
+    /// Skipped for this reason.
     LeftOut(&'static str),
 }
 
-/// A part of a block of commands, and what becomes of the block.
+/// A substring that identifies a block, and the block's coverage.
 pub type Row = (&'static str, Fate);
 
 const COMPILES: Fate = LeftOut("it compiles for minutes: the trial of `make release` does it");
@@ -194,7 +194,7 @@ pub fn rows(page: &str) -> &'static [Row] {
     PAGES.iter().find(|(name, _)| *name == page).map_or(&[], |(_, rows)| *rows)
 }
 
-/// The pages that the table knows.
+/// The pages listed in the table.
 pub fn pages() -> impl Iterator<Item = &'static str> {
     PAGES.iter().map(|(name, _)| *name)
 }

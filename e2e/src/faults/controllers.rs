@@ -1,4 +1,4 @@
-//! The active controller is killed, with controllers that are no brokers.
+//! Kills the active controller in a cluster with dedicated controllers.
 
 use std::time::{Duration, Instant};
 
@@ -6,12 +6,12 @@ use barnabas_testkit::cluster::{Cluster, Controllers, Plan, until};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::load::{Load, Patience};
 
-use super::{Figure, Setting, WHOLE_MAX, figures_of, under_load};
+use super::{Figure, Setting, WHOLE_MAX, load_measurements, under_load};
 
 /// How long the load is watched after a kill.
 const WATCHED: Duration = Duration::from_secs(3);
 
-/// Topics can be created again soon, and records flow as if nothing had happened.
+/// Checks that topic creation recovers quickly and producers are unaffected.
 pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let kills = if setting.is_short { 3 } else { 12 };
     let plan = Plan { controllers: Controllers::Separate(3), ..Plan::three(setting.system) };
@@ -22,9 +22,9 @@ pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let waits: Vec<Duration> = times.iter().map(|(_, wait)| *wait).collect();
     let mut figures =
         Figure::spread("kill -9 of the active controller to a new topic", &created, 2.0);
-    // Unaffected is what no client notices: less than the backoff of a retry.
+    // A delay shorter than a retry backoff is invisible to clients.
     figures.extend(Figure::spread("meanwhile the longest wait of a send", &waits, 0.5));
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
@@ -44,7 +44,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duratio
     Ok((created, wait))
 }
 
-/// Waits until a node that was started has the metadata, as a voter or not.
+/// Waits until a restarted voter or observer has caught up with the metadata log.
 pub(super) fn await_follower(cluster: &Cluster, node: i32) -> Result<()> {
     until("the node follows the metadata", WHOLE_MAX, || {
         let quorum = cluster.quorum()?;

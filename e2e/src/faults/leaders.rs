@@ -6,10 +6,12 @@ use barnabas_testkit::cluster::{Cluster, Plan, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load::{Load, Patience};
 
-use super::{Figure, PARTITIONS, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, figures_of, under_load};
+use super::{
+    Figure, PARTITIONS, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, load_measurements, under_load,
+};
 
-/// kill -9 of the leader of one partition after the other, to the next acknowledged send of every
-/// partition that it led, with a default client.
+/// Kills each partition's leader in turn, and measures the time until all partitions it led
+/// acknowledge a default client again.
 pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let kills = if setting.is_short { 6 } else { 36 };
     let plan = Plan::three(setting.system);
@@ -17,11 +19,11 @@ pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let mut figures = spread("kill -9 of a leader to the next acked send", &times, 2.5);
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
-/// How long the loss of a leader held up what it led.
+/// The unavailability caused by losing a leader.
 struct Loss {
     took: Duration,
     was_controller: bool,
@@ -48,11 +50,11 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
     cluster.node_mut(leader)?.kill();
     let took = load.await_resumed(&led, begun, RESUMED_MAX)?;
     cluster.node_mut(leader)?.start()?;
-    whole(cluster, load)?;
+    await_recovery(cluster, load)?;
     Ok(Loss { took, was_controller })
 }
 
-/// SIGSTOP of a leader: its connections stay open and say nothing.
+/// Sends SIGSTOP to a leader, which leaves its connections open but silent.
 pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let stops = if setting.is_short { 3 } else { 12 };
     let plan = Plan::three(setting.system);
@@ -61,7 +63,7 @@ pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
     })?;
     let what = "SIGSTOP of a leader to the next acked send (client waits 1 s)";
     let mut figures = spread(what, &times, 4.0);
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
@@ -69,17 +71,17 @@ fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
     cluster.node_mut(leader)?.stop()?;
-    // Until now it may have acknowledged records.
+    // The leader may have acknowledged records up to this point.
     let begun = Instant::now();
     let took = load.await_resumed(&led, begun, RESUMED_MAX);
-    // It must not go on as if it still led: what it acknowledges now would be lost.
+    // The resumed broker must not act as leader: records it acknowledged now would be lost.
     cluster.node_mut(leader)?.resume();
     let took = took?;
-    whole(cluster, load)?;
+    await_recovery(cluster, load)?;
     Ok(Loss { took, was_controller })
 }
 
-/// SIGSTOP of a broker: how long it holds up the partitions that it only follows.
+/// Sends SIGSTOP to a broker and measures how long the partitions it follows stall.
 pub(super) fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let stops = if setting.is_short { 2 } else { 9 };
     let plan = Plan::three(setting.system);
@@ -87,7 +89,7 @@ pub(super) fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
         (0..stops).map(|number| stall_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let mut figures = Figure::spread("a stopped follower stalls acks=all", &times, 2.0);
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
@@ -97,13 +99,13 @@ fn stall_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Duratio
         load.partitions().iter().filter(|partition| !led.contains(partition)).copied().collect();
     let begun = Instant::now();
     cluster.node_mut(broker)?.stop()?;
-    // Those in flight may be acknowledged yet: what falls due a moment later cannot.
+    // In-flight sends may still be acknowledged, but slightly later ones cannot.
     let stopped = Instant::now() + Duration::from_millis(100);
     let resumed = load.await_resumed(&followed, stopped, RESUMED_MAX);
     let stall = load.longest_wait(&followed, begun, Instant::now());
     cluster.node_mut(broker)?.resume();
     resumed?;
-    whole(cluster, load)?;
+    await_recovery(cluster, load)?;
     Ok(stall)
 }
 
@@ -115,16 +117,16 @@ fn leader_of(cluster: &Cluster, partition: i32) -> Result<(i32, Vec<i32>)> {
     Ok((leader, led))
 }
 
-/// Waits until nothing is left of a fault: every broker is back, every replica in sync, every
-/// partition acknowledges, and the quorum has a leader that all voters follow.
-fn whole(cluster: &Cluster, load: &Load) -> Result<()> {
+/// Waits until all brokers are back, all replicas are in sync, all partitions acknowledge sends and
+/// all voters follow the quorum leader.
+fn await_recovery(cluster: &Cluster, load: &Load) -> Result<()> {
     let brokers = cluster.brokers().len();
     cluster.await_brokers(brokers, WHOLE_MAX)?;
     cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
     until("every voter follows the log", WHOLE_MAX, || {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();
-        // The log grows all the time: a voter that is behind by a few records follows.
+        // The log keeps growing, so tolerate a lag of a few records.
         let follows = quorum.voters.iter().all(|(_, its_end)| end - its_end < 20);
         Ok((!follows).then(|| format!("{quorum:?}")))
     })?;

@@ -1,5 +1,4 @@
-//! A thousand partitions with three replicas each: what an idle cluster costs, and how fast a
-//! broker is back.
+//! Idle cost and restart time with 1,000 partitions of three replicas.
 
 use std::time::Duration;
 
@@ -12,18 +11,17 @@ use super::{Figure, Setting};
 const TOPICS: i32 = 10;
 const PARTITIONS_EACH: i32 = 100;
 const WHOLE_MAX: Duration = Duration::from_secs(120);
-/// Until all that follows the creation is done, but for what the brokers do once with logs that
-/// have become idle.
+/// Time for the work after topic creation to finish, except one-time work on idle logs.
 const SETTLED: Duration = Duration::from_secs(5);
-/// Until that is done, too.
+/// Time for the work on idle logs to finish as well.
 const AT_REST: Duration = Duration::from_secs(95);
 /// Percent of one core that an idle cluster may use.
 const IDLE_GOAL: f64 = 3.0;
-/// The same on a machine of any speed: a thread that never rests uses 100.
+/// A machine-independent idle limit. A spinning thread would use 100.
 const RESTING_GOAL: f64 = 20.0;
-/// How many times as much it may use with partitions as without them, on a machine of any speed.
+/// Maximum ratio of idle CPU with partitions to idle CPU without.
 const GROWTH_GOAL: f64 = 5.0;
-/// Percent of one core. The kernel counts too coarsely to compare with less.
+/// Minimum baseline in percent of one core. Kernel accounting is too coarse below this.
 const COMPARABLE: f64 = 0.5;
 
 /// Idle, then a kill -9 of one broker and its restart.
@@ -59,12 +57,15 @@ fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// Starts what does not run, and waits until all brokers see all replicas in sync.
+/// Starts stopped nodes and waits until all brokers report all replicas in sync.
 fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
-    // While a broker is down its replicas leave the ISR; only then can they come back.
-    cluster.await_partitions(&name(TOPICS - 1), "a broker is missed", WHOLE_MAX, |partition| {
-        partition.in_sync.len() < 3
-    })?;
+    // The broker's replicas must leave the ISR before their return can be timed.
+    cluster.await_partitions(
+        &name(TOPICS - 1),
+        "a broker leaves the ISR",
+        WHOLE_MAX,
+        |partition| partition.in_sync.len() < 3,
+    )?;
     let begun = std::time::Instant::now();
     cluster.start_all()?;
     cluster.await_brokers(3, WHOLE_MAX)?;
@@ -74,7 +75,7 @@ fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
     Ok(begun.elapsed())
 }
 
-/// Percent of one core that the whole cluster uses while nobody wants anything.
+/// Measures the idle cluster's CPU usage in percent of one core.
 fn idle(cluster: &Cluster, setting: Setting<'_>, what: &str, settled: Duration) -> Result<Figure> {
     let watched = Duration::from_secs(if setting.is_short { 5 } else { 30 });
     std::thread::sleep(settled);
@@ -85,7 +86,7 @@ fn idle(cluster: &Cluster, setting: Setting<'_>, what: &str, settled: Duration) 
     Ok(Figure::new(what, 100.0 * used / watched.as_secs_f64(), "%", Some(goal)))
 }
 
-/// A record in every partition.
+/// Writes a record to every partition.
 fn fill(cluster: &Cluster, topic: &str) -> Result<()> {
     let mut connections = Vec::new();
     for broker in cluster.brokers() {

@@ -1,4 +1,4 @@
-//! Restarts of the whole cluster: in order, one broker after the other, and all killed at once.
+//! Rolling restart and simultaneous crash of all brokers.
 
 use std::time::{Duration, Instant};
 
@@ -7,10 +7,10 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::load::{Load, Patience};
 
-use super::{Figure, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, figures_of, under_load};
+use super::{Figure, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, load_measurements, under_load};
 
-/// SIGTERM and start of all brokers, each when the one before is in sync again. A default client
-/// sees no failed send.
+/// Restarts each broker once the previous one is back in sync. No send of a default client may
+/// fail.
 pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let rounds = if setting.is_short { 1 } else { 4 };
     let plan = Plan::three(setting.system);
@@ -25,16 +25,16 @@ pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
     })?;
     outcome.must_be_whole()?;
     let mut figures = Figure::spread("SIGTERM to the end of the process", &ends, 5.0);
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
-/// SIGTERM and start of a broker; how long its end took.
+/// Restarts a broker with SIGTERM and returns its shutdown time.
 pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result<Duration> {
     let end = cluster.node_mut(broker)?.terminate()?;
     let state = cluster.topic(TOPIC)?;
     let still_leads = state.iter().any(|partition| partition.leader == broker);
-    ensure!(!still_leads, "broker {broker} left without handing over: {state:?}");
+    ensure!(!still_leads, "broker {broker} stopped without transferring leadership: {state:?}");
     cluster.node_mut(broker)?.start()?;
     cluster.await_brokers(3, WHOLE_MAX)?;
     cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
@@ -59,6 +59,6 @@ pub(super) fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
     })?;
     let mut figures =
         Figure::spread("start of all after kill -9 of all, to acked sends", &times, 10.0);
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }

@@ -1,5 +1,5 @@
-//! A cluster without any security gets TLS and passwords while it works, and later new
-//! certificates: docs/security.md, "Turn security on in a running cluster", step by step.
+//! Enables TLS and SASL on a running cluster, then rotates its certificates. Follows "Turn security
+//! on in a running cluster" in docs/security.md.
 
 mod connection_probe;
 
@@ -21,18 +21,18 @@ use tempfile::TempDir;
 
 use super::controllers::await_follower;
 use super::restarts::restart;
-use super::{Figure, Setting, WHOLE_MAX, figures_of, under_load};
+use super::{Figure, Setting, WHOLE_MAX, load_measurements, under_load};
 use connection_probe::{Access, while_connecting};
 
-/// A name with a password, as the documentation gives it.
+/// Credentials from the documentation.
 struct User {
     name: &'static str,
     password: &'static str,
 }
 
-/// By which brokers know each other.
+/// The inter-broker user.
 const BROKER: User = User { name: "broker", password: "broker-secret" };
-/// By which brokers know the load.
+/// The load generator's user.
 const APP: User = User { name: "app", password: "app-secret" };
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 
@@ -41,7 +41,7 @@ type Protocols = [(&'static str, &'static str)];
 const OPEN: &Protocols = &[("PLAINTEXT", "PLAINTEXT"), ("CONTROLLER", "PLAINTEXT")];
 const SECURE: &Protocols = &[("PLAINTEXT", "SASL_SSL"), ("CONTROLLER", "SSL")];
 
-/// What a node logs when one does not let another in, or a client.
+/// Log messages for failed handshakes and authentication.
 const FAILURES: &[&str] = &[
     "no TLS with",
     "TLS handshake with another node failed",
@@ -49,18 +49,17 @@ const FAILURES: &[&str] = &[
     "failed to authenticate to peer",
     "failed to re-authenticate to peer",
 ];
-/// Whom a node was talking to when that one was stopped: nobody was refused.
-const CUT_OFF: &[&str] = &["Connection reset by peer", "Broken pipe", "tls handshake eof"];
-/// What a node logs when it has joined the cluster.
+/// Errors caused by a stopping peer, which are not rejections.
+const DISCONNECTS: &[&str] = &["Connection reset by peer", "Broken pipe", "tls handshake eof"];
+/// Logged when a node has joined the cluster.
 const SERVING: &str = "serving";
-/// What a node logs when it has read new files, once for each kind of connection.
+/// Logged after a certificate reload, once per connection type.
 const RENEWED: &str = "new certificates or TLS settings are in use";
 
-/// Every client and every node goes from no security to TLS and passwords, then all certificates
-/// and their authority are replaced. No send fails, nobody is refused, nothing restarts for new
-/// certificates.
+/// Migrates all clients and nodes to TLS and SASL, then replaces the CA and all certificates. No
+/// send may fail, no connection may be rejected, and rotation must not restart a node.
 pub(super) fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
-    ensure!(setting.system.is_ours(), "no listener of Apache Kafka takes two protocols");
+    ensure!(setting.system.is_ours(), "Apache Kafka listeners do not support two protocols");
     let combined = Plan::three(setting.system);
     let mut figures = turn_on_in(&combined)?;
     if !setting.is_short {
@@ -72,9 +71,9 @@ pub(super) fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
 fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
     let folder = TempDir::with_prefix("barnabas-certificates-")?;
     let (connections, outcome) = under_load(plan, Patience::DEFAULT, |cluster, load| {
-        let authority = Authority::new()?;
+        let ca = Authority::new()?;
         let owners = cluster.nodes().iter().map(owner).chain([APP.name.to_owned()]).collect();
-        let certificates = Certificates::create(folder.path().to_owned(), owners, &authority)?;
+        let certificates = Certificates::create(folder.path().to_owned(), owners, &ca)?;
         prepare(cluster, &certificates)?;
         roll(cluster, load, OPEN, SECURE)?;
         roll(cluster, load, SECURE, OPEN)?;
@@ -82,25 +81,24 @@ fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
         load.reconnect(&access.to_brokers)?;
         cluster.ask_through(&access.to_brokers)?;
         roll(cluster, load, SECURE, &[])?;
-        let connections = while_connecting(cluster.nodes(), &access, || {
-            replace(cluster, &certificates, &authority)
-        })?;
-        // Those that run since before connect to it with what they have read since.
+        let connections =
+            while_connecting(cluster.nodes(), &access, || replace(cluster, &certificates, &ca))?;
+        // The other nodes must reconnect to this broker with their reloaded certificates.
         let first = cluster.brokers().into_iter().next().context("no broker")?;
         restart(cluster, load, first)?;
-        ensure!(failures(cluster)? == 0, "a node or client was refused");
-        refuse_plaintext(cluster)?;
+        ensure!(failures(cluster)? == 0, "a node or client was rejected");
+        rejects_plaintext(cluster)?;
         Ok(connections)
     })?;
     outcome.must_be_whole()?;
     let connections = f64::from(connections);
     let mut figures =
         vec![Figure::new("connections while certificates change", connections, "", None)];
-    figures.extend(figures_of(&outcome));
+    figures.extend(load_measurements(&outcome));
     Ok(figures)
 }
 
-/// Creates the users, and writes to the files what the rolls do not change any more.
+/// Creates the users and writes the configs that stay constant across the rolling restarts.
 fn prepare(cluster: &Cluster, certificates: &Certificates) -> Result<()> {
     for user in [&BROKER, &APP] {
         cluster.ask(|connection| create(connection, user))?;
@@ -115,7 +113,7 @@ fn prepare(cluster: &Cluster, certificates: &Certificates) -> Result<()> {
             "inter.broker.listener.name=PLAINTEXT".to_owned(),
             format!("sasl.enabled.mechanisms={mechanism}"),
             format!("sasl.mechanism.inter.broker.protocol={mechanism}"),
-            // Brokers and load say again who they are while all this happens.
+            // Forces brokers and clients to re-authenticate during the test.
             "connections.max.reauth.ms=10000".to_owned(),
         ];
         if node.address().is_some() {
@@ -147,12 +145,11 @@ fn create(connection: &mut Connection, user: &User) -> Result<()> {
         AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions: vec![credential] };
     let response = connection.request(&request, 0)?;
     let refused = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(refused.is_none(), "a user cannot be created: {refused:?}");
+    ensure!(refused.is_none(), "failed to create a user: {refused:?}");
     Ok(())
 }
 
-/// Restarts one node after the other. Its listeners have the first protocols, and understand the
-/// second ones, too.
+/// Restarts each node with listeners that use the `first` protocols and also accept the `second`.
 fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocols) -> Result<()> {
     for id in cluster.nodes().iter().map(Node::id).collect::<Vec<_>>() {
         let node = cluster.node_mut(id)?;
@@ -177,7 +174,7 @@ fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocol
             })?;
         }
         await_follower(cluster, id)?;
-        ensure!(failures(cluster)? == 0, "a node was refused while {id} was restarted");
+        ensure!(failures(cluster)? == 0, "a node was rejected while {id} was restarted");
     }
     Ok(())
 }
@@ -187,20 +184,20 @@ fn map(protocols: &Protocols) -> String {
     pairs.join(",")
 }
 
-/// Replaces the authority and all that it vouched for, in the files alone.
+/// Replaces the CA and all its certificates by changing only files.
 fn replace(cluster: &Cluster, certificates: &Certificates, old: &Authority) -> Result<()> {
     let processes = || cluster.nodes().iter().map(Node::pid).collect::<Vec<_>>();
     let before = processes();
     let new = Authority::new()?;
-    once_read(cluster, || certificates.trust(&[old, &new]))?;
-    once_read(cluster, || certificates.issue(&new))?;
-    once_read(cluster, || certificates.trust(&[&new]))?;
+    write_and_await_reload(cluster, || certificates.trust(&[old, &new]))?;
+    write_and_await_reload(cluster, || certificates.issue(&new))?;
+    write_and_await_reload(cluster, || certificates.trust(&[&new]))?;
     ensure!(before == processes(), "{before:?} became {:?}", processes());
     Ok(())
 }
 
 /// Writes files, and waits until all nodes use them.
-fn once_read(cluster: &Cluster, write: impl FnOnce() -> Result<()>) -> Result<()> {
+fn write_and_await_reload(cluster: &Cluster, write: impl FnOnce() -> Result<()>) -> Result<()> {
     let mut wanted = Vec::new();
     for node in cluster.nodes() {
         let listeners =
@@ -221,25 +218,25 @@ fn once_read(cluster: &Cluster, write: impl FnOnce() -> Result<()>) -> Result<()
     Ok(())
 }
 
-/// How often a node did not let in another one, or a client.
+/// Counts the logged handshake and authentication failures.
 fn failures(cluster: &Cluster) -> Result<usize> {
     let has = |line: &str, texts: &[&str]| texts.iter().any(|text| line.contains(text));
-    let is_failure = |line: &str| has(line, FAILURES) && !has(line, CUT_OFF);
+    let is_failure = |line: &str| has(line, FAILURES) && !has(line, DISCONNECTS);
     cluster.nodes().iter().map(|node| node.count_logged(is_failure)).sum()
 }
 
-fn refuse_plaintext(cluster: &Cluster) -> Result<()> {
+fn rejects_plaintext(cluster: &Cluster) -> Result<()> {
     for node in cluster.nodes() {
         for address in [node.address(), node.controller()].into_iter().flatten() {
             let mut connection = Connection::open(&address)?;
             connection.answer_within(Duration::from_secs(30))?;
-            ensure!(connection.brokers().is_err(), "{address} answers without TLS");
+            ensure!(connection.brokers().is_err(), "{address} responds without TLS");
         }
     }
     Ok(())
 }
 
-/// For whom the certificate of a node is.
+/// The subject of a node's certificate.
 fn owner(node: &Node) -> String {
     format!("node{}", node.id())
 }

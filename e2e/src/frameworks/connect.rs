@@ -19,14 +19,14 @@ use super::{PATIENCE, alone};
 use crate::faults::Setting;
 
 const TOPIC: &str = "file";
-/// How many lines are there for each kill.
+/// Lines written per kill.
 const LINES: usize = 10_000;
-/// The worker is killed when so many of them have arrived.
-const BEGUN: usize = 300;
-/// Begins each line. No line is part of another.
+/// Number of delivered lines after which the worker is killed.
+const KILL_AFTER: usize = 300;
+/// Prefix of each line. No line is part of another.
 const WORD: &str = "line ";
 
-/// One kill, or four.
+/// Kills the worker once in a short run, otherwise four times.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let cluster = alone(setting.system)?;
@@ -52,7 +52,7 @@ fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
         let lines = (written..written + LINES).map(|number| format!("{WORD}{number}\n"));
         file.write_all(lines.collect::<String>().as_bytes())?;
         if round < kills {
-            reader.await_count(written + BEGUN, from_mut(&mut worker))?;
+            reader.await_count(written + KILL_AFTER, from_mut(&mut worker))?;
             worker.kill();
             println!("    worker killed after {} lines", reader.count()?);
             worker.restart()?;
@@ -67,7 +67,7 @@ fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
     let source = fs::read_to_string(&source)?;
     let is_equal = source.lines().eq(found.iter().copied());
     ensure!(is_equal, "{} records of {written} lines, or in another order", found.len());
-    println!("    {written} lines are there once");
+    println!("    {written} lines delivered exactly once");
     Ok(())
 }
 
@@ -123,7 +123,7 @@ fn sink_connector(file: &Path) -> Value {
     })
 }
 
-/// Creates a connector as soon as the worker takes it.
+/// Creates a connector, retrying until the worker accepts it.
 fn configure(worker: &mut Jvm, port: u16, name: &str, config: &Value) -> Result<()> {
     let body = config.to_string();
     let request = format!(
@@ -143,7 +143,7 @@ fn configure(worker: &mut Jvm, port: u16, name: &str, config: &Value) -> Result<
     created.map(|_| ())
 }
 
-/// The connector writes what it has not committed again after a kill, perhaps behind half a line.
+/// After a kill, the sink rewrites uncommitted lines, possibly after a partial line.
 fn await_sink(worker: &mut Jvm, sink: &Path, count: usize) -> Result<()> {
     let filled = until(&format!("{count} lines are written"), PATIENCE, || {
         let written = fs::read_to_string(sink)?;
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_behind_half_a_line_is_there() {
+    fn finds_line_after_partial_line() {
         assert_eq!(missing("line 0\nline 1line 0\nline 1\nline 2\n", 3), 0);
         assert_eq!(missing("line 0\nline 2\n", 3), 1);
         assert_eq!(missing("", 3), 3);

@@ -1,6 +1,5 @@
-//! Two of Apache Kafka's `TransactionalMessageCopier` in a row, each with its records and offsets
-//! in one transaction, while each of three brokers is killed: among them are the leaders and
-//! coordinators of both.
+//! Chains two `TransactionalMessageCopier`s while each of three brokers is killed in turn, which
+//! covers the leaders and coordinators of both.
 
 use std::path::Path;
 
@@ -14,13 +13,13 @@ use super::reader::{Reader, Record};
 use super::{PATIENCE, write};
 use crate::faults::Setting;
 
-/// From one copier to the next.
+/// The topics of the chain, in order.
 const TOPICS: [&str; 3] = ["original", "copy", "copy-of-copy"];
 const PARTITIONS: i32 = 3;
 /// How many records each partition gets for each kill.
 const RECORDS: usize = 1_000;
-/// A broker is killed when so many of them have arrived.
-const BEGUN: usize = 200;
+/// Number of delivered records after which a broker is killed.
+const KILL_AFTER: usize = 200;
 
 const SETTINGS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
@@ -49,7 +48,7 @@ fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
         for partition in 0..PARTITIONS {
             write(cluster, TOPICS[0], partition, &values)?;
         }
-        reader.await_count(written * PARTITIONS as usize + BEGUN, &mut copiers)?;
+        reader.await_count(written * PARTITIONS as usize + KILL_AFTER, &mut copiers)?;
         cluster.node_mut(broker)?.kill();
         println!("    broker {broker} killed after {} records", reader.count()?);
         written += RECORDS;
@@ -61,36 +60,36 @@ fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
         }
     }
     copiers.iter_mut().for_each(Jvm::kill);
-    judge(written, &reader.end(cluster)?)
+    verify(written, &reader.end(cluster)?)
 }
 
-/// It ends when it has copied what it found, and when it cannot go on. The next one begins where
-/// the last committed transaction ended.
+/// Starts a copier, which exits when it is done or fails. A restart resumes after the last
+/// committed transaction.
 fn copier(cluster: &Cluster, folder: &Path, from: &str, to: &str) -> Result<Jvm> {
     let (bootstrap, name) = (cluster.bootstrap().join(","), format!("copier-of-{from}"));
     let class = "org.apache.kafka.tools.TransactionalMessageCopier";
     let ids = ["--transactional-id", &name, "--consumer-group", &name];
     let topics = ["--input-topic", from, "--output-topic", to];
-    // As a member of its group it takes all partitions, but it still requires `--input-partition`.
+    // Group mode consumes all partitions but still requires `--input-partition`.
     let group = ["--group-mode", "--use-group-metadata", "--input-partition", "0"];
-    // Many small transactions, some of them aborted: a fault meets one of them.
+    // Many small transactions, some aborted, so that each fault interrupts one.
     let transactions = ["--transaction-size", "50", "--enable-random-aborts"];
     let broker = ["--broker-list", bootstrap.as_str()];
     let arguments = [&broker[..], &ids, &topics, &group, &transactions].concat();
     Ok(Jvm::start(folder, &name, class, &arguments)?.repeated())
 }
 
-/// Each partition has the numbers below `written` in their order.
-fn judge(written: usize, records: &[Record]) -> Result<()> {
+/// Checks that each partition contains `0..written` in order.
+fn verify(written: usize, records: &[Record]) -> Result<()> {
     for partition in 0..PARTITIONS {
         let here = records.iter().filter(|record| record.partition == partition);
         let values: Vec<&str> = here.map(|record| record.value.as_str()).collect();
         let wrong = values.iter().enumerate().find(|(at, value)| at.to_string() != **value);
-        ensure!(wrong.is_none(), "partition {partition} has another order from {wrong:?} on");
+        ensure!(wrong.is_none(), "partition {partition} is out of order at {wrong:?}");
         let count = values.len();
         ensure!(count == written, "partition {partition} has {count} of {written} records");
     }
-    println!("    {} records are there once", records.len());
+    println!("    {} records delivered exactly once", records.len());
     Ok(())
 }
 
@@ -99,19 +98,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lost_doubled_and_reordered_records_are_noticed() {
-        let verdict = |values: &[&str]| {
+    fn detects_lost_duplicated_and_reordered_records() {
+        let check = |values: &[&str]| {
             let record = |(partition, value): (i32, &&str)| Record {
                 partition,
                 key: "null".to_owned(),
                 value: (*value).to_owned(),
             };
             let all = (0..PARTITIONS).flat_map(|it| values.iter().map(move |value| (it, value)));
-            judge(3, &all.map(record).collect::<Vec<_>>())
+            verify(3, &all.map(record).collect::<Vec<_>>())
         };
-        assert!(verdict(&["0", "1", "2"]).is_ok());
-        assert!(verdict(&["0", "1"]).is_err());
-        assert!(verdict(&["0", "1", "1", "2"]).is_err());
-        assert!(verdict(&["0", "2", "1"]).is_err());
+        assert!(check(&["0", "1", "2"]).is_ok());
+        assert!(check(&["0", "1"]).is_err());
+        assert!(check(&["0", "1", "1", "2"]).is_err());
+        assert!(check(&["0", "2", "1"]).is_err());
     }
 }

@@ -26,12 +26,13 @@ pub(super) fn run_incrementing(setting: Setting<'_>) -> Result<()> {
     run(setting, "INCREMENTING")
 }
 
-/// A few ids are used again and again. After a kill, the job asks which transactions are open.
+/// Reuses a pool of ids. After a kill, the job lists the open transactions.
 pub(super) fn run_pooling(setting: Setting<'_>) -> Result<()> {
     run(setting, "POOLING")
 }
 
-/// One kill, or four, of a job that names its transactions by this `TransactionNamingStrategy`.
+/// Kills a job with the given `TransactionNamingStrategy` once in a short run, otherwise four
+/// times.
 fn run(setting: Setting<'_>, naming: &str) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let cluster = alone(setting.system)?;
@@ -68,9 +69,9 @@ fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {
     job.kill();
     let records = reader.end(cluster)?;
     let wrong = records.iter().enumerate().find(|(at, record)| record.value != at.to_string());
-    ensure!(wrong.is_none(), "another order from {wrong:?} on");
+    ensure!(wrong.is_none(), "out of order at {wrong:?}");
     ensure!(records.len() == written, "{} of {written} records", records.len());
-    println!("    {written} records are there once");
+    println!("    {written} records delivered exactly once");
     Ok(())
 }
 

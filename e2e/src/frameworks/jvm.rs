@@ -1,4 +1,4 @@
-//! A Java program that stays, and may be killed and started again.
+//! A long-running Java process that can be killed and restarted.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,13 +12,13 @@ use rustix::process::Signal;
 use super::PATIENCE;
 
 const LOG_LINES_SHOWN: usize = 25;
-/// How long after its last start a program is started again that ends by itself.
+/// Minimum interval between automatic restarts.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// A JVM that runs a class, made ready from the folder of the clients.
+/// Builds the JVM command from the clients directory and a class name.
 type Java = fn(&Path, &str) -> Result<Command>;
 
-/// The program and its process, which ends with its owner.
+/// A Java process, killed on drop.
 pub(super) struct Jvm {
     java: Java,
     name: String,
@@ -32,11 +32,7 @@ pub(super) struct Jvm {
 }
 
 impl Jvm {
-    /// Starts a class of Apache Kafka or of `e2e/clients/java`. What it prints is kept in the
-    /// folder.
-    ///
-    /// # Errors
-    /// When it cannot be started.
+    /// Starts a class of Apache Kafka or `e2e/clients/java` and saves its output in `dir`.
     pub(super) fn start(
         folder: &Path,
         name: &str,
@@ -46,10 +42,7 @@ impl Jvm {
         Self::start_by(clients::jvm, folder, name, class, arguments)
     }
 
-    /// The same for a class that needs another JVM.
-    ///
-    /// # Errors
-    /// As [`Jvm::start`].
+    /// Like [`Jvm::start`], with a custom JVM command.
     pub(super) fn start_by(
         java: Java,
         folder: &Path,
@@ -72,10 +65,7 @@ impl Jvm {
         Ok(jvm)
     }
 
-    /// Starts it again, if it runs after a kill.
-    ///
-    /// # Errors
-    /// As [`Jvm::start`].
+    /// Restarts the process, killing it first if it is running.
     pub(super) fn restart(&mut self) -> Result<()> {
         self.kill();
         let open = |path: &Path| File::options().create(true).append(true).open(path);
@@ -92,8 +82,7 @@ impl Jvm {
         Ok(())
     }
 
-    /// It ends when it has done what there was to do, or has failed: [`Jvm::must_be_alive`] starts
-    /// it again from now on.
+    /// Makes [`Jvm::must_be_alive`] restart the process after it finishes or fails.
     pub(super) fn repeated(mut self) -> Self {
         self.is_repeated = true;
         self
@@ -102,16 +91,17 @@ impl Jvm {
     /// SIGKILL.
     pub(super) fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
-            // It may have ended by itself in the meantime: that is what is wanted.
+            // The process may have exited already.
             let _ended = child.kill();
             let _ended = child.wait();
         }
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     ///
     /// # Errors
-    /// When it has ended before, or does not end in time.
+    ///
+    /// Fails if the process had already exited or does not exit in time.
     pub(super) fn terminate(&mut self) -> Result<()> {
         self.must_be_alive()?;
         if let Some(child) = &self.process {
@@ -120,44 +110,39 @@ impl Jvm {
         // The JVM reports the signal (128 + 15) even when it shut down cleanly.
         match self.ended_within(PATIENCE)? {
             Some(0 | 143) => Ok(()),
-            status => Err(self.explain(&format!("ended with {status:?} after SIGTERM"))),
+            status => Err(self.explain(&format!("exited with {status:?} after SIGTERM"))),
         }
     }
 
-    /// Waits until it has done its work.
+    /// Waits for the process to exit.
     ///
     /// # Errors
-    /// When it fails, or takes too long.
+    ///
+    /// Fails on a nonzero status or a timeout.
     pub(super) fn wait(&mut self) -> Result<()> {
         match self.ended_within(PATIENCE)? {
             Some(0) => Ok(()),
-            status => Err(self.explain(&format!("ended with {status:?}"))),
+            status => Err(self.explain(&format!("exited with {status:?}"))),
         }
     }
 
-    /// Has it ended by itself?
-    ///
-    /// # Errors
-    /// When it has, with the end of its log.
+    /// Fails with the log tail if the process has exited unexpectedly.
     pub(super) fn must_be_alive(&mut self) -> Result<()> {
-        let Some(child) = &mut self.process else { fail!("{} does not run", self.name) };
+        let Some(child) = &mut self.process else { fail!("{} is not running", self.name) };
         match child.try_wait()? {
             None => Ok(()),
             Some(_) if self.is_repeated && self.started.elapsed() < PAUSE => Ok(()),
             Some(_) if self.is_repeated => self.restart(),
-            Some(status) => Err(self.explain(&format!("ended: {status}"))),
+            Some(status) => Err(self.explain(&format!("exited: {status}"))),
         }
     }
 
-    /// What it has printed so far. The last line may be half a line.
-    ///
-    /// # Errors
-    /// When that cannot be read.
+    /// Returns the output so far. The last line may be incomplete.
     pub(super) fn printed(&self) -> Result<String> {
         Ok(fs::read_to_string(&self.output)?)
     }
 
-    /// Its name and the end of its log.
+    /// Returns the process name and the log tail.
     pub(super) fn tail(&self) -> String {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<&str> = log.lines().rev().take(LOG_LINES_SHOWN).collect();
@@ -169,9 +154,9 @@ impl Jvm {
         Failure::new(format!("{} {error}\n{}", self.name, self.tail()))
     }
 
-    /// Its exit code; none if it was ended by a signal.
+    /// Waits for the exit code, which is `None` after a signal.
     fn ended_within(&mut self, limit: Duration) -> Result<Option<i32>> {
-        let Some(child) = &mut self.process else { fail!("{} does not run", self.name) };
+        let Some(child) = &mut self.process else { fail!("{} is not running", self.name) };
         let deadline = Instant::now() + limit;
         while Instant::now() < deadline {
             if let Some(status) = child.try_wait()? {
@@ -180,7 +165,7 @@ impl Jvm {
             }
             std::thread::sleep(Duration::from_millis(20));
         }
-        Err(self.explain(&format!("no end after {limit:?}")))
+        Err(self.explain(&format!("still running after {limit:?}")))
     }
 }
 

@@ -1,5 +1,5 @@
-//! MirrorMaker 2 between Apache Kafka and the brokers under test, both ways at once: each topic
-//! arrives whole, in the order of its partitions, and the offset of a group follows.
+//! Bidirectional MirrorMaker 2 between Apache Kafka and the brokers under test. Checks
+//! completeness, per-partition order and group offset translation.
 
 use std::fs;
 use std::path::Path;
@@ -20,18 +20,18 @@ const PARTITIONS: i32 = 2;
 const RECORDS: usize = 2_000;
 const GROUP: &str = "readers";
 
-/// One way: a cluster with the alias that MirrorMaker gives it, and the topic that leaves it.
+/// A replication flow: the source cluster, its alias and the mirrored topic.
 #[derive(Clone, Copy)]
-struct Way<'a> {
+struct Flow<'a> {
     alias: &'a str,
     from: &'a Cluster,
     to: &'a Cluster,
     topic: &'a str,
 }
 
-impl Way<'_> {
-    /// What the topic is called where it arrives.
-    fn arrives_as(&self) -> String {
+impl Flow<'_> {
+    /// The topic name in the target cluster.
+    fn remote_topic(&self) -> String {
         format!("{}.{}", self.alias, self.topic)
     }
 }
@@ -39,43 +39,43 @@ impl Way<'_> {
 /// Apache Kafka is always one side.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let (apache, tested) = (alone(&System::Apache)?, alone(setting.system)?);
-    let there = Way { alias: "apache", from: &apache, to: &tested, topic: "orders" };
-    let back = Way { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
+    let there = Flow { alias: "apache", from: &apache, to: &tested, topic: "orders" };
+    let back = Flow { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
     mirror([there, back]).map_err(|error| apache.explain(&tested.explain(&error)))
 }
 
-fn mirror(ways: [Way<'_>; 2]) -> Result<()> {
+fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-mirror-")?;
-    for way in ways {
-        way.from.create(way.topic, PARTITIONS, &[])?;
-        fill(way, 0)?;
+    for flow in flows {
+        flow.from.create(flow.topic, PARTITIONS, &[])?;
+        fill(flow, 0)?;
         let half = i64::try_from(RECORDS)?;
-        way.from.ask(|connection| connection.commit(GROUP, way.topic, 0, half))?;
+        flow.from.ask(|connection| connection.commit(GROUP, flow.topic, 0, half))?;
     }
     let settings = folder.path().join("mirror.properties");
-    fs::write(&settings, properties(ways))?;
+    fs::write(&settings, properties(flows))?;
     let settings = settings.display().to_string();
     let class = "org.apache.kafka.connect.mirror.MirrorMaker";
     let mut maker = Jvm::start(folder.path(), "mirror-maker", class, &[&settings])?;
-    for way in ways {
-        follow(way, &mut maker, folder.path())?;
+    for flow in flows {
+        follow(flow, &mut maker, folder.path())?;
     }
     maker.terminate()
 }
 
 /// Writes the second half while it is mirrored, and compares.
-fn follow(way: Way<'_>, maker: &mut Jvm, folder: &Path) -> Result<()> {
-    let name = way.arrives_as();
-    let created = until(&format!("{name} is there"), PATIENCE, || {
-        way.to.topic(&name)?;
+fn follow(flow: Flow<'_>, maker: &mut Jvm, folder: &Path) -> Result<()> {
+    let name = flow.remote_topic();
+    let created = until(&format!("{name} exists"), PATIENCE, || {
+        flow.to.topic(&name)?;
         Ok(None)
     });
     maker.must_be_alive()?;
     created?;
-    let reader = Reader::start(way.to, folder, &name)?;
-    fill(way, RECORDS)?;
+    let reader = Reader::start(flow.to, folder, &name)?;
+    fill(flow, RECORDS)?;
     for partition in 0..PARTITIONS {
-        write(way.from, way.topic, partition, &[END.to_owned()])?;
+        write(flow.from, flow.topic, partition, &[END.to_owned()])?;
     }
     let all = 2 * RECORDS;
     let read = reader.records();
@@ -86,40 +86,40 @@ fn follow(way: Way<'_>, maker: &mut Jvm, folder: &Path) -> Result<()> {
         let is_equal = here.map(|record| record.value.clone()).eq((0..all).map(value));
         ensure!(is_equal, "{name}-{partition} is not what was written");
     }
-    let offset = follow_group(way, &name)?;
+    let offset = follow_group(flow, &name)?;
     println!("    {name}: {} records, {GROUP} at {offset} of {RECORDS}", records.len());
     Ok(())
 }
 
-/// `MirrorMaker` translates an offset to one that is not later, but no earlier than the beginning.
-fn follow_group(way: Way<'_>, name: &str) -> Result<i64> {
+/// Checks that the translated offset lies between the log start and the source offset.
+fn follow_group(flow: Flow<'_>, name: &str) -> Result<i64> {
     let mut offset = -1;
-    until(&format!("the offset of {GROUP} in {name} is there"), PATIENCE, || {
-        offset = way.to.ask(|connection| connection.committed(GROUP, name, 0))?;
+    until(&format!("the offset of {GROUP} in {name} is synced"), PATIENCE, || {
+        offset = flow.to.ask(|connection| connection.committed(GROUP, name, 0))?;
         Ok((offset <= 0).then(|| format!("it is {offset}")))
     })?;
     ensure!(offset <= i64::try_from(RECORDS)?, "{GROUP} skips records of {name}: {offset}");
     Ok(offset)
 }
 
-fn fill(way: Way<'_>, from: usize) -> Result<()> {
+fn fill(flow: Flow<'_>, from: usize) -> Result<()> {
     let values: Vec<String> = (from..from + RECORDS).map(value).collect();
-    (0..PARTITIONS).try_for_each(|partition| write(way.from, way.topic, partition, &values))
+    (0..PARTITIONS).try_for_each(|partition| write(flow.from, flow.topic, partition, &values))
 }
 
 fn value(number: usize) -> String {
     format!("record {number}")
 }
 
-fn properties(ways: [Way<'_>; 2]) -> String {
-    let [there, back] = ways;
+fn properties(flows: [Flow<'_>; 2]) -> String {
+    let [there, back] = flows;
     let mut lines = vec![format!("clusters={},{}", there.alias, back.alias)];
-    for (way, target) in [(there, back.alias), (back, there.alias)] {
-        let alias = way.alias;
-        lines.push(format!("{alias}.bootstrap.servers={}", way.from.bootstrap().join(",")));
+    for (flow, target) in [(there, back.alias), (back, there.alias)] {
+        let alias = flow.alias;
+        lines.push(format!("{alias}.bootstrap.servers={}", flow.from.bootstrap().join(",")));
         lines.push(format!("{alias}.plugin.discovery=service_load"));
         lines.push(format!("{alias}->{target}.enabled=true"));
-        lines.push(format!("{alias}->{target}.topics={}", way.topic));
+        lines.push(format!("{alias}->{target}.topics={}", flow.topic));
         lines.push(format!("{alias}->{target}.groups={GROUP}"));
     }
     let common = "replication.factor=1

@@ -13,11 +13,11 @@ use super::{PATIENCE, write};
 /// The last value of each partition.
 pub(super) const END: &str = "end";
 
-/// A record without its offset, which nobody promises.
+/// A record without its offset, which is not deterministic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Record {
     pub partition: i32,
-    /// Its key, `null` if it has none.
+    /// The key, or `null`.
     pub key: String,
     pub value: String,
 }
@@ -29,10 +29,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Reads a topic, which exists, from its beginning.
-    ///
-    /// # Errors
-    /// When there is no Java.
+    /// Starts reading an existing topic from the beginning.
     pub(super) fn start(cluster: &Cluster, folder: &Path, topic: &str) -> Result<Self> {
         let bootstrap = cluster.bootstrap().join(",");
         let name = format!("reader-of-{topic}");
@@ -40,19 +37,17 @@ impl Reader {
         Ok(Self { jvm, topic: topic.to_owned() })
     }
 
-    /// How many records it has read so far.
-    ///
-    /// # Errors
-    /// When it has ended too soon.
+    /// Returns the number of records read so far. Fails if the reader has exited.
     pub(super) fn count(&mut self) -> Result<usize> {
         self.jvm.must_be_alive()?;
         Ok(self.jvm.printed()?.bytes().filter(|byte| *byte == b'\n').count())
     }
 
-    /// Waits until it has read so many records that these programs write.
+    /// Waits until `least` records have been read.
     ///
     /// # Errors
-    /// When one of them ends, or it takes too long: the failure holds the ends of their logs.
+    ///
+    /// Fails with the log tails if a writer exits or the wait times out.
     pub(super) fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -70,10 +65,11 @@ impl Reader {
         }
     }
 
-    /// Ends the topic, to which nobody writes any more, and returns all records.
+    /// Writes end markers and returns all records. The writers must have stopped.
     ///
     /// # Errors
-    /// When the reader does not get to the end: an open transaction is in its way.
+    ///
+    /// Fails if an open transaction blocks the reader.
     pub(super) fn end(self, cluster: &Cluster) -> Result<Vec<Record>> {
         for partition in cluster.topic(&self.topic)? {
             write(cluster, &self.topic, partition.index, &[END.to_owned()])?;
@@ -103,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_may_have_any_character_but_the_end_of_a_line() -> Result<()> {
+    fn value_may_contain_tabs() -> Result<()> {
         let record = parse("2\tnull\tone\ttwo")?;
         assert_eq!((record.partition, record.key.as_str()), (2, "null"));
         assert_eq!(record.value, "one\ttwo");

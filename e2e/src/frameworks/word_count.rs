@@ -1,6 +1,6 @@
-//! A word count of Kafka Streams, exactly once. It is killed while it counts, and with one of the
-//! group protocols a broker, too. At last a second instance helps it and goes on alone. Each word
-//! has to get each count once, in order: a line that is counted twice or not at all shows.
+//! An exactly-once Kafka Streams word count. The application is killed mid-run (with the streams
+//! protocol, a broker too), then a second instance joins and takes over. Each word's counts must be
+//! consecutive, which exposes lost and duplicated lines.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,21 +20,19 @@ use crate::faults::Setting;
 const INPUT: &str = "lines";
 const OUTPUT: &str = "counts";
 const PARTITIONS: i32 = 2;
-/// How many lines are counted between two kills, and words a line.
+/// Lines processed between kills.
 const LINES: usize = 4_000;
 const WORDS: usize = 3;
-/// The program is killed when it has written so many counts since it got more lines, and a broker
-/// when there are as many again.
-const BEGUN: usize = 200;
-/// What an instance prints when it has joined the others.
+/// Number of new counts after which the application is killed, and again before a broker is.
+const KILL_AFTER: usize = 200;
+/// Printed by an instance once it has joined the group.
 const RUNNING: &str = "RUNNING";
-/// The class of `kafka-streams-groups.sh`, what it prints before the standby tasks of a member, and
-/// in the end.
+/// The class behind `kafka-streams-groups.sh`.
 const TOOL: &str = "org.apache.kafka.tools.streams.StreamsGroupCommand";
 const STANDBY: &str = "STANDBY:";
 const TOPICS_DELETED: &str = "Deletion of associated internal topics";
 
-/// `group.protocol` of the program.
+/// The application's `group.protocol`.
 #[derive(Clone, Copy, Debug)]
 enum Protocol {
     Classic,
@@ -50,17 +48,17 @@ impl Protocol {
     }
 }
 
-/// The instances share their tasks themselves.
+/// Uses client-side task assignment.
 pub(super) fn run_classic(setting: Setting<'_>) -> Result<()> {
     run(setting, Protocol::Classic)
 }
 
-/// A broker shares the tasks (KIP-1071). One of three is killed, too.
+/// Uses broker-side task assignment (KIP-1071), and also kills one of three brokers.
 pub(super) fn run_streams(setting: Setting<'_>) -> Result<()> {
     run(setting, Protocol::Streams)
 }
 
-/// One round of kills, or four.
+/// Runs one round of kills in a short run, otherwise four.
 fn run(setting: Setting<'_>, protocol: Protocol) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let mut cluster = match protocol {
@@ -81,36 +79,36 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
         let arguments = [bootstrap.as_str(), &state, protocol.name()];
         Jvm::start(folder.path(), name, "WordCount", &arguments)
     };
-    let mut program = start("word-count")?;
+    let mut app = start("word-count")?;
     let mut reader = Reader::start(cluster, folder.path(), OUTPUT)?;
     let mut lines = Vec::new();
     for broker in cluster.brokers().into_iter().cycle().take(kills) {
         let before = lines.len() * WORDS;
         write_more(cluster, &mut lines)?;
-        reader.await_count(before + BEGUN, from_mut(&mut program))?;
-        program.kill();
+        reader.await_count(before + KILL_AFTER, from_mut(&mut app))?;
+        app.kill();
         println!("    killed after {} of {} words", reader.count()?, lines.len() * WORDS);
-        program.restart()?;
+        app.restart()?;
         if cluster.brokers().len() > 1 {
-            lose_broker(cluster, broker, &mut program, &mut reader, lines.len() * WORDS)?;
+            lose_broker(cluster, broker, &mut app, &mut reader, lines.len() * WORDS)?;
         }
     }
-    let mut programs = [program, start("second-word-count")?];
-    until("the second instance counts", PATIENCE, || {
-        programs.iter_mut().try_for_each(Jvm::must_be_alive)?;
-        let states = programs[1].printed()?;
+    let mut apps = [app, start("second-word-count")?];
+    until("the second instance is running", PATIENCE, || {
+        apps.iter_mut().try_for_each(Jvm::must_be_alive)?;
+        let states = apps[1].printed()?;
         Ok(if states.contains(RUNNING) { None } else { Some(format!("its states: {states}")) })
     })?;
     write_more(cluster, &mut lines)?;
-    reader.await_count(lines.len() * WORDS, &mut programs)?;
+    reader.await_count(lines.len() * WORDS, &mut apps)?;
     if matches!(protocol, Protocol::Streams) {
         let shown = show_group(cluster, folder.path(), &["--describe"])?;
         ensure!(shown.contains(INPUT), "the group reads nothing: {shown}");
-        // Each instance has copies of the counts of the other.
+        // Each instance holds standby replicas of the other's state.
         await_shown(cluster, folder.path(), &["--describe", "--members"], STANDBY)?;
     }
-    let [mut program, mut second] = programs;
-    program.terminate()?;
+    let [mut app, mut second] = apps;
+    app.terminate()?;
     write_more(cluster, &mut lines)?;
     reader.await_count(lines.len() * WORDS, from_mut(&mut second))?;
     second.terminate()?;
@@ -118,22 +116,22 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
         let arguments = ["--delete", "--delete-all-internal-topics"];
         await_shown(cluster, folder.path(), &arguments, TOPICS_DELETED)?;
     }
-    judge(&lines, &reader.end(cluster)?)
+    verify(&lines, &reader.end(cluster)?)
 }
 
-/// Kills a broker while the program goes on to count, and starts it when all words are counted.
+/// Kills a broker mid-run and restarts it once all words are counted.
 fn lose_broker(
     cluster: &mut Cluster,
     broker: i32,
-    program: &mut Jvm,
+    app: &mut Jvm,
     reader: &mut Reader,
     words: usize,
 ) -> Result<()> {
-    let begun = (reader.count()? + BEGUN).min(words);
-    reader.await_count(begun, from_mut(program))?;
+    let begun = (reader.count()? + KILL_AFTER).min(words);
+    reader.await_count(begun, from_mut(app))?;
     cluster.node_mut(broker)?.kill();
     println!("    broker {broker} killed after {} of {words} words", reader.count()?);
-    reader.await_count(words, from_mut(program))?;
+    reader.await_count(words, from_mut(app))?;
     cluster.node_mut(broker)?.start()?;
     cluster.await_brokers(cluster.brokers().len(), PATIENCE)?;
     for topic in [INPUT, OUTPUT] {
@@ -142,7 +140,7 @@ fn lose_broker(
     Ok(())
 }
 
-/// Runs `kafka-streams-groups.sh` until it has printed something.
+/// Runs `kafka-streams-groups.sh` until its output contains `text`.
 fn await_shown(cluster: &Cluster, folder: &Path, arguments: &[&str], text: &str) -> Result<()> {
     until(&format!("the tool prints {text}"), PATIENCE, || {
         let shown = show_group(cluster, folder, arguments)?;
@@ -151,7 +149,7 @@ fn await_shown(cluster: &Cluster, folder: &Path, arguments: &[&str], text: &str)
     .map(|_| ())
 }
 
-/// What `kafka-streams-groups.sh` has printed about the group so far.
+/// Runs `kafka-streams-groups.sh` and returns its accumulated output.
 fn show_group(cluster: &Cluster, folder: &Path, arguments: &[&str]) -> Result<String> {
     let bootstrap = cluster.bootstrap().join(",");
     let group = ["--bootstrap-server", &bootstrap, "--group", "word-count"];
@@ -161,7 +159,7 @@ fn show_group(cluster: &Cluster, folder: &Path, arguments: &[&str]) -> Result<St
     tool.printed()
 }
 
-/// Gives the program more lines to count.
+/// Produces more input lines.
 fn write_more(cluster: &Cluster, lines: &mut Vec<String>) -> Result<()> {
     let more: Vec<String> = (lines.len()..lines.len() + LINES).map(line).collect();
     for (partition, half) in (0..).zip(more.chunks(LINES.div_ceil(2))) {
@@ -171,12 +169,12 @@ fn write_more(cluster: &Cluster, lines: &mut Vec<String>) -> Result<()> {
     Ok(())
 }
 
-/// A word of every line, one of many lines, and one of few.
+/// A line with one constant, one frequent and one rare word.
 fn line(number: usize) -> String {
     format!("all some{} few{}", number % 7, number % 101)
 }
 
-fn judge(lines: &[String], records: &[Record]) -> Result<()> {
+fn verify(lines: &[String], records: &[Record]) -> Result<()> {
     let mut expected: BTreeMap<&str, usize> = BTreeMap::new();
     for word in lines.iter().flat_map(|line| line.split(' ')) {
         *expected.entry(word).or_default() += 1;
@@ -206,12 +204,12 @@ mod tests {
     }
 
     #[test]
-    fn lost_and_doubled_words_are_noticed() {
+    fn detects_lost_and_duplicated_words() {
         let lines = ["a b".to_owned(), "a".to_owned()];
-        assert!(judge(&lines, &records(&[("a", "1"), ("b", "1"), ("a", "2")])).is_ok());
-        assert!(judge(&lines, &records(&[("a", "1"), ("b", "1")])).is_err());
-        assert!(judge(&lines, &records(&[("a", "1"), ("b", "1"), ("a", "1")])).is_err());
+        assert!(verify(&lines, &records(&[("a", "1"), ("b", "1"), ("a", "2")])).is_ok());
+        assert!(verify(&lines, &records(&[("a", "1"), ("b", "1")])).is_err());
+        assert!(verify(&lines, &records(&[("a", "1"), ("b", "1"), ("a", "1")])).is_err());
         let thrice = [("a", "1"), ("b", "1"), ("a", "2"), ("a", "3")];
-        assert!(judge(&lines, &records(&thrice)).is_err());
+        assert!(verify(&lines, &records(&thrice)).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! Records from before Kafka 0.11, which nobody writes any more.
+//! Legacy message formats from before Kafka 0.11.
 
 use std::fs;
 
@@ -11,11 +11,11 @@ const SEGMENT: &str = "00000000000000000000.log";
 /// Writes records of the formats 0, 1 and 2, plain and compressed.
 const WRITER: &str = "broker/crates/io/storage/tests/oracle/MessageOracle.java";
 
-/// Puts them into the empty log of a partition, `topic-0`, of a node that does not run.
+/// Writes legacy records into an empty partition (such as `topic-0`) of a stopped node.
 pub(super) fn put(server: &Server, partition: &str) -> Result<()> {
     let folder = server.partition(partition)?;
-    // Whoever opens the log next makes its indexes again. Leader epochs came with the next format:
-    // the first one begins behind these records.
+    // The next broker rebuilds the indexes. Legacy formats have no leader epochs, so the first
+    // epoch starts after these records.
     let index = |extension| folder.join(SEGMENT).with_extension(extension);
     for file in [index("index"), index("timeindex"), folder.join("leader-epoch-checkpoint")] {
         if file.exists() {

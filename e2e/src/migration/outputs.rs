@@ -1,18 +1,16 @@
-//! What Apache Kafka's tools print of groups and transactions, and of what they change there: the
-//! same, whoever has the directories.
+//! Checks that Apache Kafka's group and transaction tools print the same output for both brokers.
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::system::System;
 use barnabas_testkit::{clients, ensure, progress};
 
 use super::server::Server;
-use super::{bounded, compare};
+use super::{compare, run_with_timeout};
 
-/// Begins the row of the transaction that hangs.
+/// Prefix of the hanging transaction's row.
 const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0: hanging 0 ";
 
-/// Compares what the tools print while Apache Kafka runs the node with what they print while this
-/// system does. Each gets the same directories.
+/// Compares tool output between Apache Kafka and `ours`, starting from identical directories.
 pub(super) fn run(ours: &System) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let server = Server::format(folder.path())?;
@@ -39,6 +37,6 @@ fn show(server: &Server, system: &System) -> Result<String> {
 fn tools(server: &Server, command: &str) -> Result<String> {
     let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Outputs")?;
     java.args([command, &server.bootstrap()]);
-    let printed = bounded(&mut java, &server.folder().join("client"));
+    let printed = run_with_timeout(&mut java, &server.folder().join("client"));
     printed.context(format!("Outputs.java {command}{}", server.tail()))
 }

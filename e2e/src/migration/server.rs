@@ -11,22 +11,22 @@ use barnabas_testkit::system::{self, System};
 use barnabas_testkit::{ensure, fail, ports, process};
 use rustix::process::Signal;
 
-/// How long a node may take until it accepts connections, and until it has ended.
+/// Startup and shutdown timeout.
 const PATIENCE: Duration = Duration::from_secs(120);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const LOG_LINES_SHOWN: usize = 15;
-/// Where the node keeps its data.
+/// The log directories.
 const DIRECTORIES: [&str; 2] = ["first", "second"];
-/// Where a copy of them may be.
+/// The backup directory.
 const SAVED: &str = "saved";
 
-/// Folder and settings of the node.
+/// The node's directory and port.
 pub(super) struct Server {
     folder: PathBuf,
     port: u16,
 }
 
-/// Its process. Ends with its owner.
+/// The node's process, killed on drop.
 pub(super) struct Running {
     system: System,
     child: Option<Child>,
@@ -72,7 +72,7 @@ impl Server {
     /// Starts the node and waits until it accepts connections.
     pub(super) fn start(&self, system: &System) -> Result<Running> {
         let mut command = system.broker(&self.folder)?;
-        // Nothing here is measured, and no JVM lives long enough to gain from its best compiler.
+        // Nothing is measured, and the JVMs are too short-lived to benefit from the C2 compiler.
         command.env("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1");
         let log = File::options().create(true).append(true).open(self.log())?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
@@ -82,15 +82,15 @@ impl Server {
         while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
             let ended = running.child.as_mut().map(Child::try_wait).transpose()?.flatten();
             if let Some(status) = ended {
-                fail!("{} ended with {status}{}", system.name(), self.tail());
+                fail!("{} exited with {status}{}", system.name(), self.tail());
             }
-            ensure!(Instant::now() < deadline, "{} is not there{}", system.name(), self.tail());
+            ensure!(Instant::now() < deadline, "{} did not start{}", system.name(), self.tail());
             std::thread::sleep(Duration::from_millis(20));
         }
         Ok(running)
     }
 
-    /// Copies the directories of the node, which does not run.
+    /// Backs up the log directories of the stopped node.
     pub(super) fn save(&self) -> Result<()> {
         let saved = self.folder.join(SAVED);
         fs::create_dir(&saved)?;
@@ -98,7 +98,7 @@ impl Server {
         process::output(Command::new("cp").arg("-a").args(directories).arg(saved)).map(|_| ())
     }
 
-    /// Puts the copy in the place of what became of the directories.
+    /// Restores the log directories from the backup.
     pub(super) fn restore(&self) -> Result<()> {
         for name in DIRECTORIES {
             fs::remove_dir_all(self.folder.join(name))?;
@@ -107,23 +107,21 @@ impl Server {
         Ok(())
     }
 
-    /// Where clients connect to.
     pub(super) fn bootstrap(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Where the log of a partition is, `topic-0`.
+    /// Returns the directory of a partition, such as `topic-0`.
     pub(super) fn partition(&self, name: &str) -> Result<PathBuf> {
         let mut folders = DIRECTORIES.iter().map(|it| self.folder.join(it).join(name));
         folders.find(|folder| folder.exists()).context(format!("there is no {name}"))
     }
 
-    /// Where everything is.
     pub(super) fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// The end of the log of whoever ran it last.
+    /// Returns the tail of the node's log.
     pub(super) fn tail(&self) -> String {
         tail(&self.log())
     }
@@ -138,7 +136,7 @@ impl Server {
 }
 
 impl Running {
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     pub(super) fn terminate(&mut self) -> Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         process::signal_process(child.id(), Signal::TERM);
@@ -160,7 +158,7 @@ impl Running {
 impl Drop for Running {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
-            // It may have ended by itself in the meantime: that is what is wanted.
+            // The process may have exited already.
             let _ended = child.kill();
             let _ended = child.wait();
         }

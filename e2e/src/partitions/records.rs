@@ -1,4 +1,4 @@
-//! Records in all partitions of a topic, by one request for all of them.
+//! Produces to and fetches from all partitions of a topic in single requests.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicPro
 
 use super::LED_MAX;
 
-/// A record in each partition of a topic, again where there is no leader yet.
+/// Produces a record to each partition, retrying those without a leader.
 pub(super) fn produce(
     connection: &mut Connection,
     topic: &str,
@@ -21,7 +21,7 @@ pub(super) fn produce(
     let deadline = Instant::now() + LED_MAX;
     let mut left: Vec<i32> = (0..size).collect();
     loop {
-        left = offer(connection, topic, &left, round)?;
+        left = try_produce(connection, topic, &left, round)?;
         if left.is_empty() {
             return Ok(());
         }
@@ -34,8 +34,8 @@ pub(super) fn produce(
     }
 }
 
-/// Sends a record to each of these partitions and returns those that do not take it yet.
-pub(super) fn offer(
+/// Sends a record to each partition and returns the partitions with retriable errors.
+pub(super) fn try_produce(
     connection: &mut Connection,
     topic: &str,
     partitions: &[i32],
@@ -56,18 +56,17 @@ pub(super) fn offer(
     };
     let response = connection.request(&request, PRODUCE_VERSION)?;
     let mut left = Vec::new();
-    for answer in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
-        match answer.error_code {
+    for result in response.responses.iter().flat_map(|topic| &topic.partition_responses) {
+        match result.error_code {
             ErrorCode::NONE => {}
-            code if may_pass(code) => left.push(answer.index),
-            code => return Err(refused(topic, answer.index, code)),
+            code if is_retriable(code) => left.push(result.index),
+            code => return Err(partition_error(topic, result.index, code)),
         }
     }
     Ok(left)
 }
 
-/// Reads these partitions of a topic, which are in order, from the first record until each has as
-/// many as it must.
+/// Reads the sorted `partitions` from the start until each has returned `records` records.
 pub(super) fn read(
     connection: &mut Connection,
     topic: &str,
@@ -84,13 +83,13 @@ pub(super) fn read(
             let partition = data.partition_index;
             match data.error_code {
                 ErrorCode::NONE => {}
-                code if may_pass(code) && Instant::now() < deadline => {
+                code if is_retriable(code) && Instant::now() < deadline => {
                     if !std::mem::replace(&mut has_waited, true) {
                         std::thread::sleep(Duration::from_millis(20));
                     }
                     continue;
                 }
-                code => return Err(refused(topic, partition, code)),
+                code => return Err(partition_error(topic, partition, code)),
             }
             let Some(bytes) = data.records.and_then(|records| records.bytes().cloned()) else {
                 continue;
@@ -110,7 +109,7 @@ pub(super) fn read(
     Ok(())
 }
 
-fn may_pass(code: ErrorCode) -> bool {
+fn is_retriable(code: ErrorCode) -> bool {
     [
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ErrorCode::LEADER_NOT_AVAILABLE,
@@ -122,6 +121,6 @@ fn may_pass(code: ErrorCode) -> bool {
     .contains(&code)
 }
 
-fn refused(topic: &str, partition: i32, code: ErrorCode) -> Failure {
+fn partition_error(topic: &str, partition: i32, code: ErrorCode) -> Failure {
     Failure::new(format!("{topic}-{partition}: {code:?}"))
 }

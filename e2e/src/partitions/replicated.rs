@@ -13,10 +13,10 @@ use super::{IDLE, LED_MAX, Meter, Options, SETTLED, Topics, count, records, row}
 const REPLICAS: i16 = 3;
 /// The topic that gets records while all others are idle.
 const BUSY: &str = "busy";
-/// How long it does.
+/// Duration of the load on [`BUSY`].
 const BUSY_TIME: Duration = Duration::from_secs(2);
 
-/// What [`super::run`] does with three brokers.
+/// Three-broker variant of [`super::run`].
 pub(super) fn run(options: &Options, binary: PathBuf, topics: Topics) -> Result<()> {
     println!(
         "{} partitions with {REPLICAS} replicas on three brokers that may open {} files each",
@@ -25,43 +25,43 @@ pub(super) fn run(options: &Options, binary: PathBuf, topics: Topics) -> Result<
     let system = System::Barnabas(binary);
     let properties = [("auto.create.topics.enable", "false")];
     let cluster = Cluster::start(&Plan::three(&system).with(&properties))?;
-    let mut crowd = Crowd { cluster, topics, meter: Meter::default() };
-    let outcome = crowd.live(options.creation_max);
-    outcome.map_err(|error| crowd.cluster.explain(&error))
+    let mut fixture = Fixture { cluster, topics, meter: Meter::default() };
+    let outcome = fixture.exercise(options.creation_max);
+    outcome.map_err(|error| fixture.cluster.explain(&error))
 }
 
-struct Crowd {
+struct Fixture {
     cluster: Cluster,
     topics: Topics,
     meter: Meter,
 }
 
-impl Crowd {
-    fn live(&mut self, creation_max: Duration) -> Result<()> {
+impl Fixture {
+    fn exercise(&mut self, creation_max: Duration) -> Result<()> {
         self.memory("memory of a broker without partitions")?;
-        self.timed("create them, a record in each", |crowd| {
-            crowd.create(creation_max)?;
-            crowd.produce()
+        self.timed("create them, a record in each", |fixture| {
+            fixture.create(creation_max)?;
+            fixture.produce()
         })?;
         self.timed("another record in each", Self::produce)?;
         self.memory("memory of a broker with them")?;
         self.idle()?;
-        self.one_is_busy()?;
+        self.measure_latency()?;
         self.cluster.node_mut(1)?.kill();
         self.timed("kill -9 of a broker, a record in each", Self::produce)?;
         self.timed("its start, until all are in sync", Self::start)?;
-        self.timed("stop and start of one after another", |crowd| {
-            for broker in crowd.cluster.brokers() {
-                crowd.cluster.node_mut(broker)?.terminate()?;
-                crowd.start()?;
+        self.timed("stop and start of one after another", |fixture| {
+            for broker in fixture.cluster.brokers() {
+                fixture.cluster.node_mut(broker)?.terminate()?;
+                fixture.start()?;
             }
             Ok(())
         })?;
         self.timed("another record in each", Self::produce)?;
         self.cluster.kill_all();
-        self.timed("start after kill -9 of all, read all", |crowd| {
-            crowd.start()?;
-            crowd.read()
+        self.timed("start after kill -9 of all, read all", |fixture| {
+            fixture.start()?;
+            fixture.read()
         })?;
         self.timed("another record in each", Self::produce)?;
         self.memory("memory of a broker at the end")?;
@@ -81,7 +81,7 @@ impl Crowd {
         Ok(())
     }
 
-    /// Percent of a core that all brokers take while nobody wants anything.
+    /// Prints the idle CPU usage of all brokers in percent of one core.
     fn idle(&self) -> Result<()> {
         std::thread::sleep(SETTLED);
         let before = self.cluster.cpu_seconds()?;
@@ -91,21 +91,21 @@ impl Crowd {
         Ok(())
     }
 
-    /// How long a record for one partition waits for its replicas beside all the idle ones.
-    fn one_is_busy(&self) -> Result<()> {
+    /// Prints the `acks=all` latency of one partition while all others are idle.
+    fn measure_latency(&self) -> Result<()> {
         self.connect(0)?.create_replicated(BUSY, 1, REPLICAS, &[])?;
         self.cluster.await_in_sync(BUSY, LED_MAX)?;
         let mut waits = Vec::new();
         for (leader, led) in self.led(BUSY, &[0])? {
             let mut connection = self.connect(leader)?;
-            until("the busy topic takes a record", LED_MAX, || {
-                let left = records::offer(&mut connection, BUSY, &led, 0)?;
+            until("the busy topic accepts a record", LED_MAX, || {
+                let left = records::try_produce(&mut connection, BUSY, &led, 0)?;
                 Ok((!left.is_empty()).then(|| "it does not".to_owned()))
             })?;
             let begun = Instant::now();
             while waits.is_empty() || begun.elapsed() < BUSY_TIME {
                 let sent = Instant::now();
-                records::offer(&mut connection, BUSY, &led, 0)?;
+                records::try_produce(&mut connection, BUSY, &led, 0)?;
                 waits.push(sent.elapsed());
             }
         }
@@ -127,7 +127,7 @@ impl Crowd {
             .create(time, |topic, size| connection.create_replicated(topic, size, REPLICAS, &[]))
     }
 
-    /// Starts what does not run, and waits until every replica is in sync.
+    /// Starts stopped nodes and waits until every replica is in sync.
     fn start(&mut self) -> Result<()> {
         self.cluster.start_all()?;
         self.cluster.await_brokers(self.cluster.nodes().len(), LED_MAX)?;
@@ -137,17 +137,17 @@ impl Crowd {
         Ok(())
     }
 
-    /// One more record in each partition, whoever leads it.
+    /// Produces one more record to each partition.
     fn produce(&mut self) -> Result<()> {
         for (topic, size) in self.topics.all() {
             let mut left: Vec<i32> = (0..size).collect();
-            until(&format!("{topic} takes a record in each partition"), LED_MAX, || {
+            until(&format!("{topic} accepts a record in each partition"), LED_MAX, || {
                 let mut refused = Vec::new();
                 for (leader, led) in self.led(&topic, &left)? {
                     let offered = self.connect(leader).and_then(|mut connection| {
-                        records::offer(&mut connection, &topic, &led, self.topics.rounds)
+                        records::try_produce(&mut connection, &topic, &led, self.topics.rounds)
                     });
-                    // The leader may have ended: another one follows.
+                    // The leader may have stopped, so retry with its successor.
                     refused.extend(offered.unwrap_or(led));
                 }
                 left = refused;
@@ -158,7 +158,7 @@ impl Crowd {
         Ok(())
     }
 
-    /// Every record is there.
+    /// Checks that every record is readable.
     fn read(&mut self) -> Result<()> {
         for (topic, size) in self.topics.all() {
             let all: Vec<i32> = (0..size).collect();
@@ -169,7 +169,7 @@ impl Crowd {
         Ok(())
     }
 
-    /// Which broker leads which of these partitions.
+    /// Groups partitions by leader.
     fn led(&self, topic: &str, partitions: &[i32]) -> Result<Vec<(i32, Vec<i32>)>> {
         let state = self.cluster.topic(topic)?;
         let leader_of = |index: &i32| {

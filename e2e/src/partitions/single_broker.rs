@@ -11,59 +11,59 @@ use barnabas_testkit::{ensure, usage};
 
 use super::{IDLE, LED_MAX, Meter, Options, SETTLED, Topics, count, records, row};
 
-/// Complaints of a healthy broker, repetitions included.
-const COMPLAINTS_MAX: usize = 20;
+/// Maximum number of warnings and errors from a healthy broker, including repeats.
+const WARNINGS_MAX: usize = 20;
 
-/// What [`super::run`] does with one broker.
+/// Single-broker variant of [`super::run`].
 pub(super) fn run(options: &Options, binary: &Path, folder: &Path, topics: Topics) -> Result<()> {
     println!("{} partitions on a broker that may open {} files", options.count, options.files);
     let broker = Broker::start(binary, folder, &["auto.create.topics.enable=false"])?;
-    let mut crowd = Crowd { broker, topics, meter: Meter::default() };
-    crowd.live(options.creation_max)?;
-    let complaints = complaints(&folder.join("broker.log"))?;
-    row("complaints in the log", count(complaints.len()), "");
+    let mut fixture = Fixture { broker, topics, meter: Meter::default() };
+    fixture.exercise(options.creation_max)?;
+    let warnings = warnings(&folder.join("broker.log"))?;
+    row("warnings in the log", count(warnings.len()), "");
     ensure!(
-        complaints.len() <= COMPLAINTS_MAX,
-        "the broker complains {} times, such as\n  {}",
-        complaints.len(),
-        complaints[complaints.len() - 3..].join("\n  ")
+        warnings.len() <= WARNINGS_MAX,
+        "the broker logged {} warnings, such as\n  {}",
+        warnings.len(),
+        warnings[warnings.len() - 3..].join("\n  ")
     );
     Ok(())
 }
 
-/// The broker, and what has to be in it.
-struct Crowd {
+/// The broker and its expected contents.
+struct Fixture {
     broker: Broker,
     topics: Topics,
     meter: Meter,
 }
 
-impl Crowd {
-    fn live(&mut self, creation_max: Duration) -> Result<()> {
+impl Fixture {
+    fn exercise(&mut self, creation_max: Duration) -> Result<()> {
         self.memory("memory without partitions")?;
-        self.timed("create them, a record in each", |crowd| {
-            let mut connection = crowd.connect()?;
-            crowd
+        self.timed("create them, a record in each", |fixture| {
+            let mut connection = fixture.connect()?;
+            fixture
                 .topics
                 .create(creation_max, |topic, size| connection.create_topic(topic, size, &[]))?;
-            crowd.produce()
+            fixture.produce()
         })?;
         self.timed("another record in each", Self::produce)?;
         self.timed("read all", Self::read)?;
         self.memory("memory with them")?;
         self.timed("a scrape of the metrics", Self::scrape)?;
         self.idle()?;
-        self.timed("stop", |crowd| crowd.broker.terminate())?;
-        self.timed("start, read all", |crowd| {
-            crowd.broker.restart()?;
-            crowd.read()
+        self.timed("stop", |fixture| fixture.broker.terminate())?;
+        self.timed("start, read all", |fixture| {
+            fixture.broker.restart()?;
+            fixture.read()
         })?;
         self.memory("memory after a start")?;
         self.timed("another record in each", Self::produce)?;
         self.broker.kill();
-        self.timed("start after kill -9, read all", |crowd| {
-            crowd.broker.restart()?;
-            crowd.read()
+        self.timed("start after kill -9, read all", |fixture| {
+            fixture.broker.restart()?;
+            fixture.read()
         })?;
         self.timed("another record in each", Self::produce)?;
         self.timed("read all", Self::read)?;
@@ -83,7 +83,7 @@ impl Crowd {
         Ok(())
     }
 
-    /// Percent of a core that it takes while nobody wants anything.
+    /// Prints the idle CPU usage in percent of one core.
     fn idle(&self) -> Result<()> {
         std::thread::sleep(SETTLED);
         let before = usage::cpu_seconds(self.pid()?)?;
@@ -94,7 +94,7 @@ impl Crowd {
     }
 
     fn pid(&self) -> Result<u32> {
-        self.broker.pid().context("the broker does not run")
+        self.broker.pid().context("the broker is not running")
     }
 
     fn connect(&self) -> Result<Connection> {
@@ -103,7 +103,7 @@ impl Crowd {
         Ok(connection)
     }
 
-    /// One more record in each partition.
+    /// Produces one more record to each partition.
     fn produce(&mut self) -> Result<()> {
         let mut connection = self.connect()?;
         for (topic, size) in self.topics.all() {
@@ -113,7 +113,7 @@ impl Crowd {
         Ok(())
     }
 
-    /// Every record is there.
+    /// Checks that every record is readable.
     fn read(&mut self) -> Result<()> {
         let mut connection = self.connect()?;
         let rounds = self.topics.rounds;
@@ -131,9 +131,9 @@ impl Crowd {
 }
 
 /// Warnings and errors in the log of the broker, which is JSON unless it goes to a terminal.
-fn complaints(log: &Path) -> Result<Vec<String>> {
+fn warnings(log: &Path) -> Result<Vec<String>> {
     let log = fs::read_to_string(log).context(log.display())?;
     let levels = [r#""level":"WARN""#, r#""level":"ERROR""#];
-    let is_one = |line: &&str| levels.iter().any(|level| line.contains(level));
-    Ok(log.lines().filter(is_one).map(str::to_owned).collect())
+    let is_warning = |line: &&str| levels.iter().any(|level| line.contains(level));
+    Ok(log.lines().filter(is_warning).map(str::to_owned).collect())
 }

@@ -1,4 +1,4 @@
-//! Gives a broker passwords and tokens, and looks for them in all that it answers or writes.
+//! Sends canary passwords and tokens to a broker, and searches its responses and files for them.
 
 mod tokens;
 
@@ -25,42 +25,42 @@ use barnabas_wire::{ErrorCode, SecretBytes};
 
 use tokens::Tokens;
 
-/// Of a user of PLAIN, in the configuration and from the client.
+/// PLAIN password, in the config and sent by the client.
 const PLAIN: &str = "canary-plain-81c2";
-/// Of a user of SCRAM.
+/// SCRAM password.
 const SCRAM: &str = "canary-scram-5d07";
-/// What a client tries that does not know better.
+/// An incorrect password.
 const WRONG: &str = "canary-wrong-e94a";
-/// Of the key, in the configuration.
+/// Key password in the static config.
 const KEY: &str = "canary-key-37bf";
-/// The same, set while the broker runs.
+/// Key password set dynamically.
 const NEW_KEY: &str = "canary-newkey-0a6e";
-/// What a change is refused with.
-const REFUSED: &str = "canary-refused-c1d8";
-/// In a file that a client names as a key store.
+/// Value of a rejected config change.
+const REJECTED: &str = "canary-refused-c1d8";
+/// Content of a file that a client sets as the key store.
 const FILE: &str = "canary-file-92ee";
 const ALL: [&str; 9] =
-    [PLAIN, SCRAM, WRONG, KEY, NEW_KEY, REFUSED, FILE, tokens::KEY, tokens::CLIENT_SECRET];
+    [PLAIN, SCRAM, WRONG, KEY, NEW_KEY, REJECTED, FILE, tokens::KEY, tokens::CLIENT_SECRET];
 
 const SHA_512: ScramMechanism = ScramMechanism::Sha512;
-const STEPS: NonZeroU32 = NonZeroU32::new(4096).unwrap();
+const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).unwrap();
 const PROTOCOL: &str = "SASL_SSL";
 /// `ConfigResource.Type` of a broker.
 const BROKER: i8 = 4;
-/// A line of the configuration that cannot be used, with a password.
+/// Invalid config lines that contain a password.
 const UNUSABLE: [&str; 3] = [
     "listener.name.plaintext.plain.sasl.jaas.config=a.B required password=canary-refused-c1d8 x;",
     "ssl.keystore.key=canary-refused-c1d8",
     "ssl.key.pasword=canary-refused-c1d8",
 ];
 
-/// Gives a broker passwords in every way, right and wrong ones.
+/// Supplies correct and incorrect passwords through every channel.
 pub(super) fn run(binary: &Path, tally: &mut Tally) {
-    tally.check("no password is shown", || play(binary));
-    tally.check("no password is shown by a broker that cannot start", || start_in_vain(binary));
+    tally.check("no password leaks", || check_running(binary));
+    tally.check("no password leaks when startup fails", || check_failed_start(binary));
 }
 
-fn play(binary: &Path) -> Result<()> {
+fn check_running(binary: &Path) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let secured = Secured::create(folder.path(), PLAIN)?;
     let tokens = Tokens::create(folder.path())?;
@@ -69,22 +69,22 @@ fn play(binary: &Path) -> Result<()> {
     lines.push(format!("ssl.key.password={KEY}"));
     let mut broker = Broker::start_at_trace(binary, folder.path(), &lines)?;
     let address = broker.bootstrap();
-    let salted = SHA_512.salted_password(SCRAM, b"salt", STEPS);
+    let salted = SHA_512.salted_password(SCRAM, b"salt", ITERATIONS);
     let file = folder.path().join("private.txt");
     fs::write(&file, FILE)?;
-    let mut heard = talk(&secured, &address, &salted)?;
-    // Neither can be used: the one is no key store, the other comes without a certificate.
+    let mut responses = send_passwords(&secured, &address, &salted)?;
+    // Both are invalid: the file is not a key store, and the key has no certificate.
     for (name, value) in [("location", &*file.display().to_string()), ("key", NEW_KEY)] {
-        heard += &set_in_vain(&secured, &address, name, value)?;
+        responses += &set_invalid(&secured, &address, name, value)?;
     }
     let (refusals, hmac) = tokens.show(&secured, &address)?;
-    heard += &refusals;
-    let of_tokens = tokens.secrets(&hmac);
-    let of_tokens: Vec<&str> = of_tokens.iter().map(String::as_str).collect();
-    let all = [ALL.as_slice(), of_tokens.as_slice()].concat();
-    look("an answer", heard.as_bytes(), &all)?;
-    look("the metrics", &broker.metrics()?, &all)?;
-    // What is in the metadata is read again.
+    responses += &refusals;
+    let token_secrets = tokens.secrets(&hmac);
+    let token_secrets: Vec<&str> = token_secrets.iter().map(String::as_str).collect();
+    let all = [ALL.as_slice(), token_secrets.as_slice()].concat();
+    ensure_absent("a response", responses.as_bytes(), &all)?;
+    ensure_absent("the metrics", &broker.metrics()?, &all)?;
+    // Restart to replay the metadata log.
     broker.terminate()?;
     broker.restart()?;
     Connection::open_by(&address, &alice(&secured, SCRAM))?.brokers()?;
@@ -92,28 +92,28 @@ fn play(binary: &Path) -> Result<()> {
     let log = fs::read(folder.path().join("broker.log"))?;
     let is_trace = String::from_utf8_lossy(&log).contains("TRACE");
     ensure!(is_trace, "the broker does not log at trace");
-    look("the log", &log, &all)?;
+    ensure_absent("the log", &log, &all)?;
     let shown = format!("{salted:?}");
-    look("the log", &log, &[shown.trim_matches(['[', ']'])])?;
+    ensure_absent("the log", &log, &[shown.trim_matches(['[', ']'])])?;
     // The key's password is in the metadata as it was set, as in Apache Kafka: nodes need it.
     search(&broker.data(), &|content, path| {
         let what = path.display().to_string();
         ensure!(!holds(content, &salted), "{what} has a salted password");
         ensure!(!holds(content, &hmac), "{what} has the HMAC of a token");
-        look(&what, content, &[PLAIN, SCRAM, WRONG, KEY, REFUSED, FILE])?;
-        look(&what, content, &[tokens::KEY, tokens::CLIENT_SECRET])?;
-        look(&what, content, &of_tokens)
+        ensure_absent(&what, content, &[PLAIN, SCRAM, WRONG, KEY, REJECTED, FILE])?;
+        ensure_absent(&what, content, &[tokens::KEY, tokens::CLIENT_SECRET])?;
+        ensure_absent(&what, content, &token_secrets)
     })
 }
 
-/// All that a broker answers to clients who send it passwords.
-fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
-    let mut heard = String::new();
+/// Sends requests that contain passwords and returns all responses as text.
+fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
+    let mut responses = String::new();
     let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
     let credential = ScramCredentialUpsertion {
         name: "alice".to_owned(),
         mechanism: SHA_512.id(),
-        iterations: i32::try_from(STEPS.get())?,
+        iterations: i32::try_from(ITERATIONS.get())?,
         salt: SecretBytes(b"salt".as_slice().into()),
         salted_password: SecretBytes(salted.to_vec().into()),
     };
@@ -122,25 +122,26 @@ fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
     for upsertion in [too_few, credential] {
         let upsertions = vec![upsertion];
         let request = AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions };
-        heard += &format!("{:?}\n", admin.request(&request, 0)?);
+        responses += &format!("{:?}\n", admin.request(&request, 0)?);
     }
-    heard += &format!("{:?}\n", admin.request(&DescribeUserScramCredentialsRequest::default(), 0)?);
+    responses +=
+        &format!("{:?}\n", admin.request(&DescribeUserScramCredentialsRequest::default(), 0)?);
     Connection::open_by(address, &alice(secured, SCRAM))?.brokers()?;
     for mechanism in [Mechanism::Plain, Mechanism::Scram(SHA_512)] {
-        // A password in the place of the name is a mistake that people make.
+        // Users sometimes enter the password as the user name.
         for (user, password) in [(ADMIN, WRONG), ("alice", WRONG), (WRONG, SCRAM)] {
-            heard += &refusal(address, &secured.access(PROTOCOL, mechanism, user, password))?;
+            responses += &refusal(address, &secured.access(PROTOCOL, mechanism, user, password))?;
         }
     }
-    for (name, value, is_taken) in [
+    for (name, value, is_valid) in [
         ("listener.name.plaintext.ssl.key.password", NEW_KEY, true),
-        ("sasl.jaas.config", REFUSED, false),
-        ("ssl.key.pasword", REFUSED, false),
+        ("sasl.jaas.config", REJECTED, false),
+        ("ssl.key.pasword", REJECTED, false),
     ] {
         let response = admin.request(&alter(name, Some(value)), 1)?;
         let is_done = response.responses.iter().all(|it| it.error_code == ErrorCode::NONE);
-        ensure!(is_done == is_taken, "{name} is set: {is_done}; {response:?}");
-        heard += &format!("{response:?}\n");
+        ensure!(is_done == is_valid, "{name} is set: {is_done}; {response:?}");
+        responses += &format!("{response:?}\n");
     }
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
@@ -154,10 +155,10 @@ fn talk(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
     };
     let configs = format!("{:?}", admin.request(&request, 4)?);
     ensure!(configs.contains("ssl.key.password"), "the configs are not described: {configs}");
-    Ok(heard + &configs)
+    Ok(responses + &configs)
 }
 
-/// The error that a client gets whose login must be refused.
+/// Returns the error of an authentication attempt that must fail.
 fn refusal(address: &str, access: &Access) -> Result<String> {
     match Connection::open_by(address, access) {
         Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),
@@ -166,16 +167,16 @@ fn refusal(address: &str, access: &Access) -> Result<String> {
 }
 
 /// Sets a config of the key store, and deletes it again.
-fn set_in_vain(secured: &Secured, address: &str, name: &str, value: &str) -> Result<String> {
+fn set_invalid(secured: &Secured, address: &str, name: &str, value: &str) -> Result<String> {
     let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
     let name = format!("listener.name.plaintext.ssl.keystore.{name}");
-    let mut heard = String::new();
+    let mut responses = String::new();
     for value in [Some(value), None] {
-        heard += &format!("{:?}\n", admin.request(&alter(&name, value), 1)?);
-        // New connections go on as before.
+        responses += &format!("{:?}\n", admin.request(&alter(&name, value), 1)?);
+        // New connections must still work.
         Connection::open_by(address, &secured.admin(PROTOCOL))?.brokers()?;
     }
-    Ok(heard)
+    Ok(responses)
 }
 
 fn alice(secured: &Secured, password: &str) -> Access {
@@ -197,7 +198,7 @@ fn alter(name: &str, value: Option<&str>) -> IncrementalAlterConfigsRequest {
     IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false }
 }
 
-fn start_in_vain(binary: &Path) -> Result<()> {
+fn check_failed_start(binary: &Path) -> Result<()> {
     for line in UNUSABLE {
         let folder = tempfile::tempdir()?;
         let mut lines = Secured::create(folder.path(), PLAIN)?.lines(PROTOCOL);
@@ -205,14 +206,14 @@ fn start_in_vain(binary: &Path) -> Result<()> {
         let Err(failure) = Broker::start_at_trace(binary, folder.path(), &lines) else {
             return Err(Failure::new(format!("a broker starts with {line}")));
         };
-        look("the failure", failure.to_string().as_bytes(), &ALL)?;
-        look("the log", &fs::read(folder.path().join("broker.log"))?, &ALL)?;
+        ensure_absent("the failure", failure.to_string().as_bytes(), &ALL)?;
+        ensure_absent("the log", &fs::read(folder.path().join("broker.log"))?, &ALL)?;
     }
     Ok(())
 }
 
-/// Fails if one of the secrets is in there.
-fn look(what: &str, content: &[u8], secrets: &[&str]) -> Result<()> {
+/// Fails if `content` contains any of `secrets`.
+fn ensure_absent(what: &str, content: &[u8], secrets: &[&str]) -> Result<()> {
     let text = String::from_utf8_lossy(content);
     for secret in secrets {
         ensure!(!text.contains(secret), "{what} has {secret}");
@@ -224,7 +225,7 @@ fn holds(content: &[u8], part: &[u8]) -> bool {
     content.windows(part.len()).any(|window| window == part)
 }
 
-/// Visits every file below a folder.
+/// Visits every file under a directory.
 fn search(folder: &Path, visit: &dyn Fn(&[u8], &Path) -> Result<()>) -> Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();

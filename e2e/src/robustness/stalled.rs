@@ -1,5 +1,5 @@
-//! A thousand clients that say nothing more before the broker knows who they are. What each of them
-//! costs is bounded, and an honest client hardly notices.
+//! 1,000 clients that stall before authenticating must use bounded memory and barely slow down a
+//! well-behaved client.
 
 use std::io::Write;
 use std::path::Path;
@@ -20,33 +20,31 @@ use barnabas_wire::api::sasl_handshake::SaslHandshakeRequest;
 use crate::latency::Waits;
 
 const CLIENTS: u32 = 1_000;
-/// What each may cost.
+/// Memory limit per stalled client.
 const MEMORY_MAX_KIB: f64 = 64.0;
-/// How much longer the honest client may wait than without them.
+/// Maximum slowdown of the well-behaved client.
 const SLOWER_MAX: f64 = 2.0;
-/// How often the honest client may try to wait no longer. Other work of the machine does not slow
-/// down the same broker each time.
+/// Measurement attempts. Background load is unlikely to hit the same broker every time.
 const TRIES: usize = 4;
-/// What the honest client does to know how long it waits.
+/// Number of latency samples.
 const REQUESTS: usize = 2_000;
 const CONNECTIONS: usize = 200;
 /// How long the broker may take to read what the clients sent before they stopped.
-const REST_MAX: Duration = Duration::from_secs(60);
-/// It has, when it uses less than this part of a core in this time.
-const REST: (f64, Duration) = (0.25, Duration::from_millis(100));
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The broker is idle when it uses less than this fraction of a core over this interval.
+const IDLE: (f64, Duration) = (0.25, Duration::from_millis(100));
 const PROTOCOL: &str = "SASL_SSL";
 
 /// Bytes of a TLS record.
 const RECORD: u16 = 1 << 14;
-/// What a client may send of a ClientHello that does not end: with one more byte it is refused
-/// (docs/limits.md).
-const UNENDED: usize = (40 << 10) - 1;
+/// Largest incomplete ClientHello that is not rejected (docs/limits.md).
+const PARTIAL_HELLO: usize = (40 << 10) - 1;
 /// Size of the messages of SASL that clients announce, and how many of its bytes they send. One in
 /// eight announces the largest that brokers take.
 const MESSAGE: i32 = 64 << 10;
 const LARGEST_MESSAGE: i32 = 512 << 10;
 
-/// How a client comes as far as it wants to.
+/// Opens a connection and stalls it at some stage.
 type Stall = fn(&str, &Secured, u32) -> Result<Box<dyn Send>>;
 
 const STALLS: &[(&str, Stall)] = &[
@@ -56,33 +54,33 @@ const STALLS: &[(&str, Stall)] = &[
     ("1,000 clients that stop within SASL", within_sasl),
 ];
 
-/// Plays each kind of client to a fresh broker.
+/// Runs each kind of stall against a fresh broker.
 pub(super) fn run(binary: &Path, tally: &mut Tally) {
     for (name, stall) in STALLS {
-        tally.check(name, || play(binary, *stall));
+        tally.check(name, || check_stall(binary, *stall));
     }
 }
 
-fn play(binary: &Path, stall: Stall) -> Result<()> {
+fn check_stall(binary: &Path, stall: Stall) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let secured = Secured::create(folder.path(), "the password of the admin")?;
     let lines = secured.lines(PROTOCOL);
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let mut broker = Broker::start(binary, folder.path(), &lines)?;
     let mut other = Broker::start(binary, &folder.path().join("other"), &lines)?;
-    let pid = broker.pid().context("the broker has ended")?;
+    let pid = broker.pid().context("the broker has exited")?;
     let addresses = [broker.bootstrap(), other.bootstrap()];
     let access = secured.admin(PROTOCOL);
-    // The first time, the broker gets memory that it keeps.
-    honest_client(&addresses, &access)?;
+    // Warm up, because the broker retains its first allocations.
+    measure_latency(&addresses, &access)?;
     let before = usage::resident_mib(pid)?;
     let (mut each, mut tries) = (0.0_f64, 1..TRIES);
     let waits = loop {
         let clients = (0..CLIENTS).map(|at| stall(&addresses[0], &secured, at));
         let _held: Vec<_> = clients.collect::<Result<_>>()?;
-        rest(pid)?;
+        await_idle(pid)?;
         each = each.max((usage::resident_mib(pid)? - before) * 1024.0 / f64::from(CLIENTS));
-        let waits = honest_client(&addresses, &access)?;
+        let waits = measure_latency(&addresses, &access)?;
         if are_alike(&waits) || tries.next().is_none() {
             break waits;
         }
@@ -92,7 +90,7 @@ fn play(binary: &Path, stall: Stall) -> Result<()> {
         "each costs {each:.0} KiB, at most {MEMORY_MAX_KIB} are allowed"
     );
     let figures = waits.each_ref().map(Waits::figures).join("; ");
-    ensure!(are_alike(&waits), "the honest client is slowed down: {figures}");
+    ensure!(are_alike(&waits), "the well-behaved client is slowed down: {figures}");
     broker.terminate()?;
     other.terminate()?;
     println!("    {each:.0} KiB each; {figures}");
@@ -100,9 +98,9 @@ fn play(binary: &Path, stall: Stall) -> Result<()> {
 }
 
 /// Waits until the broker has nothing to do.
-fn rest(pid: u32) -> Result<()> {
-    let deadline = Instant::now() + REST_MAX;
-    let (part, time) = REST;
+fn await_idle(pid: u32) -> Result<()> {
+    let deadline = Instant::now() + IDLE_TIMEOUT;
+    let (part, time) = IDLE;
     loop {
         let before = usage::cpu_seconds(pid)?;
         thread::sleep(time);
@@ -113,19 +111,19 @@ fn rest(pid: u32) -> Result<()> {
     }
 }
 
-/// Waits for answers over an open connection, and to be let in and answered over a new one.
-fn honest_client(addresses: &[String; 2], access: &Access) -> Result<[Waits; 2]> {
-    let [beside, alone] = addresses;
-    let mut open = [Connection::open_by(beside, access)?, Connection::open_by(alone, access)?];
+/// Measures request latency on an open connection and on newly authenticated ones.
+fn measure_latency(addresses: &[String; 2], access: &Access) -> Result<[Waits; 2]> {
+    let [loaded, idle] = addresses;
+    let mut open = [Connection::open_by(loaded, access)?, Connection::open_by(idle, access)?];
     let answers =
-        Waits::by_turns("an answer", REQUESTS, Duration::ZERO, |at| open[at].brokers().map(drop))?;
-    let logins = Waits::by_turns("a login", CONNECTIONS, Duration::ZERO, |at| {
+        Waits::by_turns("request", REQUESTS, Duration::ZERO, |at| open[at].brokers().map(drop))?;
+    let logins = Waits::by_turns("authentication", CONNECTIONS, Duration::ZERO, |at| {
         Connection::open_by(&addresses[at], access)?.brokers().map(drop)
     })?;
     Ok([answers, logins])
 }
 
-/// Whether the honest client waits about as long as without the others.
+/// Whether latency is about the same with and without the stalled clients.
 fn are_alike(waits: &[Waits]) -> bool {
     waits.iter().all(|one| [2, 100].into_iter().all(|part| one.growth(part) <= SLOWER_MAX))
 }
@@ -139,7 +137,7 @@ fn after_the_hello(address: &str, secured: &Secured, _: u32) -> Result<Box<dyn S
 /// Records of a handshake message that is announced as larger than what follows.
 fn within_the_hello(address: &str, _: &Secured, _: u32) -> Result<Box<dyn Send>> {
     let mut socket = Socket::connect(address)?;
-    let mut content = vec![0; UNENDED];
+    let mut content = vec![0; PARTIAL_HELLO];
     content.splice(..4, [1, 0, 0xff, 0xff]);
     let mut sent: Vec<u8> = Vec::new();
     for part in content.chunks(usize::from(RECORD)) {
@@ -147,7 +145,7 @@ fn within_the_hello(address: &str, _: &Secured, _: u32) -> Result<Box<dyn Send>>
         sent.extend(RECORD.to_be_bytes());
         sent.extend(part);
     }
-    socket.write_all(&sent[..UNENDED])?;
+    socket.write_all(&sent[..PARTIAL_HELLO])?;
     Ok(Box::new(socket))
 }
 
@@ -155,7 +153,7 @@ fn after_the_handshake(address: &str, secured: &Secured, _: u32) -> Result<Box<d
     Ok(Box::new(Connection::open_by(address, &secured.admin("SSL"))?))
 }
 
-/// The first message of SCRAM is answered, and the second never whole.
+/// Completes the first SCRAM round trip and sends only part of the second message.
 fn within_sasl(address: &str, secured: &Secured, at: u32) -> Result<Box<dyn Send>> {
     let mut connection = Connection::open_by(address, &secured.admin("SSL"))?;
     let mechanism = Mechanism::Scram(ScramMechanism::Sha512);
@@ -164,7 +162,7 @@ fn within_sasl(address: &str, secured: &Secured, at: u32) -> Result<Box<dyn Send
     let auth_bytes = SecretBytes(login.begin("nonce".to_owned()).0.into());
     let request = SaslAuthenticateRequest { auth_bytes };
     let answer = connection.request(&request, 2)?;
-    ensure!(!answer.auth_bytes.0.is_empty(), "SCRAM is not spoken: {answer:?}");
+    ensure!(!answer.auth_bytes.0.is_empty(), "no SCRAM challenge: {answer:?}");
     let frame = kafka::frame(&request, 2)?;
     let size = if at.is_multiple_of(8) { LARGEST_MESSAGE } else { MESSAGE };
     connection.send(&size.to_be_bytes())?;

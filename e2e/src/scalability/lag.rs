@@ -1,4 +1,4 @@
-//! What it costs to report the lag of many groups.
+//! Measures the cost of reporting lag for many groups.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,23 +13,21 @@ use super::TOPIC;
 const GROUPS: usize = 2_000;
 const PARTITIONS: i32 = 100;
 const SCRAPES: usize = 5;
-/// The metric with the number of groups that are too many to show their partitions.
+/// The metric that counts groups whose per-partition series are omitted.
 const WITHOUT_PARTITIONS: &str = "kafka_consumergroup_groups_without_partitions ";
-/// Between two scrapes while nothing else happens, and how many of them.
+/// Scrape interval during the idle measurement.
 const INTERVAL: Duration = Duration::from_secs(15);
 const INTERVALS: u32 = 4;
-/// What a released broker may need: seconds for a scrape, seconds until new records are part of the
-/// lag, and percent of a core while only Prometheus is there.
+/// Limits for a release build: scrape duration (s), lag staleness (s) and idle CPU (% of a core).
 const SCRAPE_MAX: f64 = 1.0;
 const AGE_MAX: f64 = 15.0;
 const CPU_MAX: f64 = 2.0;
-/// Until the lag is known, however slow the machine.
+/// Timeout for lag to be reported, generous for slow machines.
 const KNOWN_MAX: Duration = Duration::from_secs(120);
 
-/// Lets groups read a topic, and prints what a scrape takes, how old the lag is, and what the
-/// broker does while only Prometheus is there. Fails when that is too much for a released broker.
-/// Beside other work of the machine it is enough that the lag is known.
-pub(super) fn run(binary: &Path, is_beside_others: bool) -> Result<()> {
+/// Prints scrape duration, lag staleness and idle CPU with many groups, and fails if a release
+/// build exceeds the limits. On a shared machine, only checks that lag is reported.
+pub(super) fn run(binary: &Path, is_shared: bool) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let broker = Broker::start(binary, folder.path(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
@@ -40,9 +38,9 @@ pub(super) fn run(binary: &Path, is_beside_others: bool) -> Result<()> {
     }
     println!("{GROUPS} groups that each read {PARTITIONS} partitions");
     produce(&mut connection)?;
-    known(&broker, PARTITIONS)?;
+    await_lag(&broker, PARTITIONS)?;
     produce(&mut connection)?;
-    let age = known(&broker, 2 * PARTITIONS)?;
+    let age = await_lag(&broker, 2 * PARTITIONS)?;
     println!("  until new records are part of the lag: {:.1} s", age.as_secs_f64());
     let mut longest = Duration::ZERO;
     let mut scraped = Vec::new();
@@ -55,10 +53,10 @@ pub(super) fn run(binary: &Path, is_beside_others: bool) -> Result<()> {
     let text = String::from_utf8_lossy(&scraped);
     let only_sums = text.lines().find_map(|line| line.strip_prefix(WITHOUT_PARTITIONS));
     println!("  groups that have only sums there: {}", only_sums.context(WITHOUT_PARTITIONS)?);
-    if is_beside_others {
+    if is_shared {
         return Ok(());
     }
-    let pid = broker.pid().context("the broker does not run")?;
+    let pid = broker.pid().context("the broker is not running")?;
     let (begun, before) = (Instant::now(), usage::cpu_seconds(pid)?);
     for _ in 0..INTERVALS {
         std::thread::sleep(INTERVAL);
@@ -66,36 +64,35 @@ pub(super) fn run(binary: &Path, is_beside_others: bool) -> Result<()> {
     }
     let used = 100.0 * (usage::cpu_seconds(pid)? - before) / begun.elapsed().as_secs_f64();
     println!("  scraped every {} s: {used:.1} % of a core", INTERVAL.as_secs());
-    let figures = [
+    let measurements = [
         ("s until new records are part of the lag", age.as_secs_f64(), AGE_MAX),
         ("s for a scrape", longest.as_secs_f64(), SCRAPE_MAX),
         ("% of a core", used, CPU_MAX),
     ];
-    judge(binary, &figures)
+    check_limits(binary, &measurements)
 }
 
-/// Holds figures to their limits, if the broker is a released one: others have assertions, and are
-/// slower.
-fn judge(binary: &Path, figures: &[(&str, f64, f64)]) -> Result<()> {
-    let above = figures.iter().filter(|(_, value, limit)| value > limit);
+/// Enforces the limits for release builds only. Other builds have assertions and are slower.
+fn check_limits(binary: &Path, measurements: &[(&str, f64, f64)]) -> Result<()> {
+    let above = measurements.iter().filter(|(_, value, limit)| value > limit);
     let above: Vec<String> =
         above.map(|(unit, value, limit)| format!("{value:.2} {unit}, above {limit}")).collect();
     if above.is_empty() {
         return Ok(());
     }
     let above = above.join("; ");
-    ensure!(!is_released(binary)?, "the lag of groups costs too much: {above}");
-    println!("  too much for a released broker, which this is not: {above}");
+    ensure!(!is_release_build(binary)?, "the lag of groups costs too much: {above}");
+    println!("  over the limits, which apply only to release builds: {above}");
     Ok(())
 }
 
-/// Whether cargo has built a program for a release: only then is it in this folder.
-fn is_released(binary: &Path) -> Result<bool> {
+/// Whether the binary is in Cargo's `release` directory.
+fn is_release_build(binary: &Path) -> Result<bool> {
     let path = std::path::absolute(binary).context(binary.display())?;
     Ok(path.parent().is_some_and(|folder| folder.ends_with("release")))
 }
 
-/// A record to each partition.
+/// Produces a record to each partition.
 fn produce(connection: &mut Connection) -> Result<()> {
     for partition in 0..PARTITIONS {
         let batch = kafka::batch(kafka::now_ms(), [&b"a record"[..]]);
@@ -104,8 +101,8 @@ fn produce(connection: &mut Connection) -> Result<()> {
     Ok(())
 }
 
-/// Waits until every group is so many records behind.
-fn known(broker: &Broker, lag: i32) -> Result<Duration> {
+/// Waits until every group reports `lag`.
+fn await_lag(broker: &Broker, lag: i32) -> Result<Duration> {
     let begun = Instant::now();
     let line = format!("topic=\"{TOPIC}\"}} {lag}");
     loop {
@@ -127,12 +124,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_released_broker_is_held_to_its_limits() {
+    fn limits_apply_only_to_release_builds() {
         let (released, other) = (Path::new("release/broker"), Path::new("debug/broker"));
-        let figures = [("s for a scrape", 0.5, 1.0), ("% of a core", 2.5, 2.0)];
-        let error = judge(released, &figures).unwrap_err().to_string();
+        let measurements = [("s for a scrape", 0.5, 1.0), ("% of a core", 2.5, 2.0)];
+        let error = check_limits(released, &measurements).unwrap_err().to_string();
         assert!(error.ends_with(": 2.50 % of a core, above 2"), "{error}");
-        assert!(judge(released, &figures[..1]).is_ok());
-        assert!(judge(other, &figures).is_ok());
+        assert!(check_limits(released, &measurements[..1]).is_ok());
+        assert!(check_limits(other, &measurements).is_ok());
     }
 }

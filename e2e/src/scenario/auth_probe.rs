@@ -1,5 +1,5 @@
-//! Clients of KafkaUsers that connect to each broker again and again, with one attempt each time:
-//! clients that people use try again by themselves, and hide a refusal.
+//! Repeatedly connects KafkaUser clients to each broker without retries, which in real clients
+//! would hide a rejection.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,10 +21,7 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// Clients that have this Secret.
-    ///
-    /// # Errors
-    /// When it lacks something.
+    /// Creates clients from a user's Secret.
     pub(super) fn new(files: &UserFiles) -> Result<Self> {
         let servers = files.text("bootstrap.servers")?;
         let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
@@ -32,16 +29,13 @@ impl Clients {
         Ok(Self { host: host.to_owned(), port: port.to_owned(), newest })
     }
 
-    /// Gives them another Secret, for their next attempts.
-    ///
-    /// # Errors
-    /// When it lacks something.
+    /// Switches later attempts to another Secret.
     pub(super) fn take(&self, files: &UserFiles) -> Result<()> {
         *self.newest.lock().unpoisoned() = files.access()?;
         Ok(())
     }
 
-    /// Connects to a broker and asks it something: a refused certificate shows itself only then.
+    /// Connects and sends a request, because a rejected certificate surfaces only then.
     fn connect(&self, broker: &Broker) -> Result<()> {
         let access = self.newest.lock().unpoisoned().clone();
         let address = format!("{}:{}", broker.address, self.port);
@@ -49,11 +43,11 @@ impl Clients {
     }
 }
 
-/// Has clients connect to each of the brokers, with this pause in between, until `work` is done.
-/// Answers with how often they did.
+/// Keeps connecting to each broker while `work` runs, and returns the number of connections.
 ///
 /// # Errors
-/// When one of them was refused, or `work` fails.
+///
+/// Fails if a connection is rejected or `work` fails.
 pub(super) fn during(
     work: impl FnOnce() -> Result<()>,
     (brokers, all, pause): (&[Broker], &[Clients], Duration),

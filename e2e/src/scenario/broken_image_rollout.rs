@@ -1,5 +1,5 @@
-//! Images that no broker comes up with, under the load of a default client: the roll stops at the
-//! first pod, the status says which and why, and the image of before heals it without help.
+//! Rolls out broken images under load. The rollout must stop at the first pod, the status must
+//! report the pod and cause, and reverting the image must recover the cluster.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -13,15 +13,15 @@ use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience, THREE};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of};
-use crate::scenario::watch::{Pods, Watch, always_ready};
+use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "broken";
-/// Nobody serves images there.
+/// An image that cannot be pulled.
 const NOWHERE: &str = "localhost/barnabas/broker:nowhere";
-/// How long until nobody expects the image any more: the operator does for a minute.
+/// Timeout for the stall to be reported. The operator waits a minute for an image.
 const STUCK_MAX: Duration = Duration::from_secs(150);
 
-/// One that cannot be pulled, then one that is no broker, then the right one.
+/// Applies an unpullable image, a non-broker image, then the correct one.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -43,13 +43,17 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     brokers.whole(3)?;
     let wait = load.mark()?.as_secs_f64();
     let healed = begun.elapsed().as_secs_f64();
-    stage.say(&format!("the image of before heals it in {healed:.1} s, longest wait {wait:.2} s"));
+    stage.say(&format!("recovered {healed:.1} s after the revert, longest wait {wait:.2} s"));
     brokers.judge(load)?;
 
-    let pods = Pods::of(&pods.finish()?);
+    let pods = PodHistory::of(&pods.finish()?);
     let replaced: BTreeSet<&str> = pods.names().into_iter().collect();
     ensure!(replaced.len() == 1, "more than one broker was restarted: {replaced:?}");
-    ensure!(pods.most_away.len() == 1, "away at the same time: {:?}", pods.most_away);
+    ensure!(
+        pods.max_unavailable.len() == 1,
+        "unavailable at the same time: {:?}",
+        pods.max_unavailable
+    );
     let stayed = brokers.list()?.iter().filter(|broker| before.contains(broker)).count();
     ensure!(stayed == 2, "{stayed} brokers were left alone");
     let victim = before.iter().find(|broker| replaced.contains(broker.pod.as_str()));
@@ -58,8 +62,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     always_ready(&states.finish()?)
 }
 
-/// Sets the image, waits until the status says that it does not work, and returns the broker that
-/// it names.
+/// Sets the image, waits for `Stalled` and returns the broker named in the condition.
 fn broken_by(stage: &Stage<'_>, image: &str, reason: &str) -> Result<i32> {
     stage.change(CLUSTER, &json!({ "image": image }))?;
     let message = stage.until_condition(CLUSTER, "Stalled", reason, STUCK_MAX)?;

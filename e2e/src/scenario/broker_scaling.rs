@@ -1,4 +1,5 @@
-//! A fourth broker comes, gets replicas and serves; it goes only when it holds none any more.
+//! Scales up to a fourth broker and down again. The broker is removed only once it holds no
+//! replicas.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,7 @@ use crate::scenario::brokers::{Broker, Brokers, Patience, TOPIC};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
 
 const CLUSTER: &str = "scaling";
-/// The broker that comes and goes.
+/// The broker that is added and removed.
 const FOURTH: i32 = 13;
 const FIRST: [i32; 3] = [10, 11, 12];
 /// How long replicas may take to move.
@@ -25,30 +26,30 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let before = brokers.list()?;
     let mut load = brokers.load(Patience::Default)?;
 
-    out(stage)?;
+    scale_up(stage)?;
     let all = brokers.list()?;
-    ensure!(before.iter().all(|broker| all.contains(broker)), "a broker that was there restarted");
+    ensure!(before.iter().all(|broker| all.contains(broker)), "an existing broker restarted");
     let moved = lead(brokers)?.as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("it leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
 
-    refused(stage, &all)?;
+    scale_down_is_blocked(stage, &all)?;
     let begun = Instant::now();
     clear(stage)?;
     brokers.whole(3)?;
     let gone = begun.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("it goes {gone:.1} s after the first move, longest wait {wait:.2} s"));
+    stage.say(&format!("removed {gone:.1} s after the first move, longest wait {wait:.2} s"));
     ensure!(brokers.list()? == before, "a broker that stays was restarted");
     let known = brokers.ask(Connection::brokers)?;
-    ensure!(!known.contains(&FOURTH), "clients still learn of broker {FOURTH}: {known:?}");
+    ensure!(!known.contains(&FOURTH), "metadata still lists broker {FOURTH}: {known:?}");
     let claim = format!("persistentvolumeclaim/data-{CLUSTER}-brokers-{FOURTH}");
     stage.get(&claim)?;
     brokers.judge(load)
 }
 
-/// The fourth broker serves, and new topics use it.
-fn out(stage: &Stage<'_>) -> Result<()> {
+/// Adds the fourth broker and checks that new topics use it.
+fn scale_up(stage: &Stage<'_>) -> Result<()> {
     let begun = Instant::now();
     stage.apply(&manifest(4))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -62,7 +63,7 @@ fn out(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Moves a partition so that the fourth broker leads it: its leader goes.
+/// Reassigns a partition, replacing its leader with the fourth broker.
 fn lead(brokers: Brokers<'_>) -> Result<Duration> {
     let begun = Instant::now();
     let leader = brokers.leader()?.id;
@@ -78,20 +79,20 @@ fn lead(brokers: Brokers<'_>) -> Result<Duration> {
     Ok(begun.elapsed())
 }
 
-/// Three brokers again: not as long as one holds replicas.
-fn refused(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
+/// Checks that scale-down is blocked while the broker holds replicas.
+fn scale_down_is_blocked(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     stage.apply(&manifest(3))?;
     let message = stage.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_MAX)?;
     stage.say(&message);
     for word in [FOURTH.to_string().as_str(), TOPIC, "wide", "kafka-reassign-partitions"] {
-        ensure!(message.contains(word), "the status does not speak of {word}: {message}");
+        ensure!(message.contains(word), "the status does not mention {word}: {message}");
     }
     let brokers = Brokers::new(stage, CLUSTER).list()?;
-    ensure!(brokers == all, "a broker went although it holds replicas");
+    ensure!(brokers == all, "a broker with replicas was removed");
     Ok(())
 }
 
-/// Moves away what the fourth broker holds.
+/// Moves all replicas off the fourth broker.
 fn clear(stage: &Stage<'_>) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;

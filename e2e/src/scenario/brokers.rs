@@ -1,4 +1,4 @@
-//! A cluster of several brokers, its pods, and a load on it that knows what must come of it.
+//! A multi-broker cluster, its pods and a verifying load.
 
 use std::process::Command;
 use std::time::Duration;
@@ -13,22 +13,20 @@ use crate::scenario::user::User;
 
 /// The topic of the load.
 pub(super) const TOPIC: &str = "ledger";
-/// How many partitions it has.
 pub(super) const PARTITIONS: i32 = 6;
-/// How long a broker may take to be back and in sync: its node may have to come back first.
+/// Timeout for a broker to be back in sync, including recovery of its Kubernetes node.
 const WHOLE_MAX: Duration = Duration::from_secs(120);
-/// How long one answer may take.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// The node pool of three nodes that are brokers and controllers.
 pub(super) const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
 
-/// How long the client of a load waits for a broker that says nothing.
+/// The load client's request timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Patience {
-    /// As long as a client does by default.
+    /// The client default.
     Default,
-    /// A second: what a stopped broker costs is then the cluster's time.
+    /// One second, so that measured stalls reflect the cluster and not the client.
     Short,
 }
 
@@ -42,31 +40,26 @@ pub(super) struct Brokers<'a> {
 /// A pod of a broker that has an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Broker {
-    /// The id of the broker.
     pub id: i32,
     pub pod: String,
-    /// Which pod of this name.
+    /// The pod's UID.
     pub uid: String,
-    /// The Kubernetes node that it runs on.
+    /// The pod's Kubernetes node.
     pub node: String,
     pub address: String,
 }
 
 impl<'a> Brokers<'a> {
-    /// The cluster of this name on a stage.
     pub(super) fn new(stage: &'a Stage<'a>, cluster: &'static str) -> Self {
         Self { stage, cluster }
     }
 
-    /// Selects its pods.
+    /// Returns the label selector for the cluster's pods.
     pub(super) fn label(self) -> String {
         format!("kafka.barnabas.dev/cluster={}", self.cluster)
     }
 
-    /// The pods of brokers.
-    ///
-    /// # Errors
-    /// When they cannot be listed.
+    /// Lists the broker pods.
     pub(super) fn list(self) -> Result<Vec<Broker>> {
         let label = format!("{},kafka.barnabas.dev/broker=true", self.label());
         let path = "jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.spec.nodeName} \
@@ -90,17 +83,14 @@ impl<'a> Brokers<'a> {
         Ok(brokers)
     }
 
-    /// Asks the brokers, one after the other, until one answers.
-    ///
-    /// # Errors
-    /// When none does.
-    pub(super) fn ask<T>(self, question: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+    /// Tries a request on each broker until it succeeds.
+    pub(super) fn ask<T>(self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
         let mut last = None;
         for broker in self.list()? {
             let connection = Connection::open(&format!("{}:9092", broker.address));
             let answer = connection.and_then(|mut connection| {
                 connection.answer_within(ANSWER_MAX)?;
-                question(&mut connection)
+                request(&mut connection)
             });
             match answer {
                 Ok(answer) => return Ok(answer),
@@ -113,37 +103,25 @@ impl<'a> Brokers<'a> {
         }
     }
 
-    /// The partitions of a topic, as the first broker that answers sees them.
-    ///
-    /// # Errors
-    /// When none answers.
+    /// Returns a topic's partitions from the first broker that responds.
     pub(super) fn topic(self, name: &str) -> Result<Vec<Partition>> {
         self.ask(|connection| connection.topic_state(name))
     }
 
-    /// The broker that leads partition 0 of the load's topic.
-    ///
-    /// # Errors
-    /// When there is none.
+    /// Returns the leader of partition 0 of [`TOPIC`].
     pub(super) fn leader(self) -> Result<Broker> {
         let leader = self.topic(TOPIC)?.first().context("no partition")?.leader;
         self.of(leader)
     }
 
-    /// The broker of this id.
-    ///
-    /// # Errors
-    /// When it has no pod with an address.
+    /// Returns the broker with this id. Fails if its pod has no address.
     pub(super) fn of(self, id: i32) -> Result<Broker> {
         let found = self.list()?.into_iter().find(|broker| broker.id == id);
         found.context(format!("no pod of broker {id}"))
     }
 
-    /// Creates the topic of the load with three replicas and more of its spec as indented lines,
-    /// and waits until they are in sync.
-    ///
-    /// # Errors
-    /// When they are not in time.
+    /// Creates [`TOPIC`] with three replicas and waits until they are in sync. `more` holds
+    /// additional indented spec lines.
     pub(super) fn create_topic(self, more: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n  replicas: 3\n{more}");
         self.stage.apply(&super::context::topic_of(self.cluster, TOPIC, &spec))?;
@@ -151,11 +129,8 @@ impl<'a> Brokers<'a> {
         self.whole(self.list()?.len())
     }
 
-    /// Waits until this many brokers have pods, every replica of the load's topic is in sync, and
-    /// the cluster is as its spec says.
-    ///
-    /// # Errors
-    /// When that takes too long.
+    /// Waits until `count` brokers have pods, [`TOPIC`] is fully in sync and the cluster is
+    /// reconciled.
     pub(super) fn whole(self, count: usize) -> Result<()> {
         self.stage.kubernetes.until("all brokers have pods", WHOLE_MAX, || {
             let serving = self.list()?.len();
@@ -168,10 +143,7 @@ impl<'a> Brokers<'a> {
         self.stage.settled(self.cluster, WHOLE_MAX).map(|_| ())
     }
 
-    /// Waits until something holds of every partition of a topic.
-    ///
-    /// # Errors
-    /// When it does not within `limit`: the first of which it does not hold.
+    /// Waits until `holds` is true for every partition. On timeout, reports the first that fails.
     pub(super) fn until(
         self,
         topic: &str,
@@ -186,38 +158,29 @@ impl<'a> Brokers<'a> {
         self.stage.kubernetes.until(&format!("{topic}: {what}"), limit, look).map(|_| ())
     }
 
-    /// Moves partitions of a topic to these replicas.
-    ///
-    /// # Errors
-    /// When a broker refuses.
+    /// Reassigns partitions to the given replicas.
     pub(super) fn reassign(self, topic: &str, moves: &[(i32, Vec<i32>)]) -> Result<()> {
         self.ask(|connection| connection.reassign(topic, moves))
     }
 
-    /// Starts 500 records a second on the topic of the load, in the network of the bed, where the
-    /// names of the brokers resolve.
-    ///
-    /// # Errors
-    /// When nothing is acknowledged.
+    /// Starts producing 500 records/s to [`TOPIC`] from the test cluster's network, where broker
+    /// names resolve. Fails if nothing is acknowledged.
     pub(super) fn load(self, patience: Patience) -> Result<Remote> {
         let bootstrap = format!("{}-bootstrap.{}:9092", self.cluster, self.stage.namespace);
-        let mut command = self.loading(&bootstrap)?;
+        let mut command = self.load_command(&bootstrap)?;
         if patience == Patience::Short {
             command.arg("--impatient");
         }
         Remote::start(&mut command)
     }
 
-    /// The same by a KafkaUser, through the listener that its Secret names.
-    ///
-    /// # Errors
-    /// When nothing is acknowledged.
+    /// Like [`Self::load`], as a KafkaUser through the listener in its Secret.
     pub(super) fn load_as(self, user: &User<'_>) -> Result<Remote> {
-        let mut command = self.loading(&user.files.text("bootstrap.servers")?)?;
+        let mut command = self.load_command(&user.files.text("bootstrap.servers")?)?;
         Remote::start(command.arg("--secret").arg(user.files.folder()))
     }
 
-    fn loading(self, bootstrap: &str) -> Result<Command> {
+    fn load_command(self, bootstrap: &str) -> Result<Command> {
         let own = self.stage.bed.own_program()?;
         let mut command = self.stage.bed.inside(&own.display().to_string());
         command.args(["load", "--bootstrap", bootstrap, "--topic", TOPIC, "--rate", "500"]);
@@ -225,10 +188,7 @@ impl<'a> Brokers<'a> {
         Ok(command)
     }
 
-    /// Ends a load, prints what came of it, and fails unless everything was acknowledged and kept.
-    ///
-    /// # Errors
-    /// What is wrong.
+    /// Stops a load and prints its result. Fails unless every record was acknowledged and retained.
     pub(super) fn judge(self, load: Remote) -> Result<()> {
         let outcome: Outcome = load.finish()?;
         let verdict = &outcome.verdict;

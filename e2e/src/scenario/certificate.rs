@@ -1,4 +1,4 @@
-//! A certificate that somebody else makes for a listener.
+//! A user-provided listener certificate.
 
 use std::time::Duration;
 
@@ -10,20 +10,17 @@ use crate::scenario::context::Stage;
 /// The name of the Secret.
 const SECRET: &str = "web";
 
-/// Creates the Secret `web` with a certificate for the brokers of a cluster, which ends after this
-/// time.
-///
-/// # Errors
-/// When there is such a Secret already.
+/// Creates the Secret `web` with a broker certificate that expires after `validity`. Fails if the
+/// Secret exists.
 pub(super) fn bring(
     stage: &Stage<'_>,
     cluster: &str,
-    authority: &Authority,
-    lasts: Duration,
+    ca: &Authority,
+    validity: Duration,
 ) -> Result<()> {
-    let place = &stage.namespace;
-    let bootstrap = format!("{cluster}-bootstrap.{place}.svc");
-    let brokers = format!("*.{cluster}-brokers.{place}.svc");
+    let namespace = &stage.namespace;
+    let bootstrap = format!("{cluster}-bootstrap.{namespace}.svc");
+    let brokers = format!("*.{cluster}-brokers.{namespace}.svc");
     let subject = Subject {
         file: SECRET,
         common_name: SECRET,
@@ -31,11 +28,10 @@ pub(super) fn bring(
         names: &[&bootstrap, &brokers],
         addresses: &[],
     };
-    authority.issue_for(lasts, &subject)?;
+    ca.issue_for(validity, &subject)?;
     let files = [("tls.crt", "web.crt"), ("tls.key", "web.key"), ("ca.crt", "ca.crt")];
-    let files = files.map(|(key, file)| {
-        format!("--from-file={key}={}", authority.folder().join(file).display())
-    });
+    let files =
+        files.map(|(key, file)| format!("--from-file={key}={}", ca.folder().join(file).display()));
     let mut create = vec!["create", "secret", "generic", SECRET];
     create.extend(files.iter().map(String::as_str));
     stage.kubectl(&create).map(|_| ())

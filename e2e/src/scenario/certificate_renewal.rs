@@ -1,7 +1,6 @@
-//! The authorities of a cluster are renewed under load, and the certificates of its nodes and of a
-//! KafkaUser with them: first because of their age, then because people ask for it. No node is
-//! restarted, no send fails, and whoever connects meanwhile is let in at the first attempt, by a
-//! password or by a certificate.
+//! Renews a cluster's CAs and its node and KafkaUser certificates under load, first by age and then
+//! on request. No node may restart, no send may fail, and every SCRAM or mTLS connection must
+//! succeed on the first attempt.
 
 mod backdate;
 mod expiry;
@@ -24,72 +23,79 @@ const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: users, port: 9093, tls: true, authentication: {type: scram-sha-512}}
   - {name: machines, port: 9094, tls: true, authentication: {type: tls}}
 ";
-/// The Secret with the authorities, and its annotation: `true` asks for a replacement, and then it
-/// has the last step and its time.
-const AUTHORITIES: &str = "renewed-authorities";
+/// The CA Secret. Setting its [`REPLACE`] annotation to `true` requests a replacement; the operator
+/// then records the last step and its time there.
+const CA_SECRET: &str = "renewed-authorities";
 const REPLACE: &str = "kafka.barnabas.dev/replace";
-/// What is between step and time, and a time so long ago that the next step is due.
+/// Separates step and timestamp in the annotation. [`LONG_AGO`] makes the next step due.
 const SINCE: &str = " since ";
 const LONG_AGO: &str = "2000-01-01T00:00:00Z";
-/// What a broker logs when it has read new files.
+/// Logged by a broker after a certificate reload.
 const IN_USE: &str = "new certificates or TLS settings are in use";
 /// Clients that stay connected.
 const CLIENTS: usize = 20;
-/// Between two attempts of the others at a broker: the machine has other things to do.
+/// Pause between probe connections to a broker, to limit CPU load.
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long the operator, the kubelets and the brokers may take to notice a change.
 const NOTICED_MAX: Duration = Duration::from_secs(180);
 
-/// A step of a renewal, and what it leads to.
+/// A renewal step and its expected effects.
 #[derive(Debug)]
-struct Step {
-    /// Its name in the annotation; empty if it is not one of a replacement.
+struct RenewalStep {
+    /// The name in the annotation, or empty for a renewal by age.
     name: &'static str,
-    /// How many authorities clients trust.
+    /// Number of CAs that clients trust.
     trusted: usize,
     /// Whether a KafkaUser gets a new certificate.
     renews_users: bool,
-    /// What nodes get by it.
-    nodes: Given,
+    nodes: NodeUpdate,
 }
 
-/// What a step gives to nodes.
+/// The files that a step changes on nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Given {
+enum NodeUpdate {
     Nothing,
-    /// Other authorities to trust.
-    Authorities,
-    /// A certificate of the newest authority.
+    /// The set of trusted CAs.
+    TrustedCas,
+    /// A certificate issued by the newest CA.
     Certificate,
 }
 
-/// The steps of a renewal by age, each after so many days.
-const BY_AGE: [(u32, Step); 3] = [
-    // Authorities last for 5 years, and get a successor in the last one.
-    (1_500, Step { name: "", trusted: 2, renews_users: false, nodes: Given::Authorities }),
-    // It signs half a year later. The first certificates then have less than 4 months left.
-    (250, Step { name: "", trusted: 2, renews_users: true, nodes: Given::Certificate }),
-    // The old ones have ended.
-    (80, Step { name: "", trusted: 1, renews_users: false, nodes: Given::Authorities }),
+/// The steps of a renewal by age, each with the days since the previous step.
+const BY_AGE: [(u32, RenewalStep); 3] = [
+    // CAs are valid for 5 years and get a successor in the last year.
+    (
+        1_500,
+        RenewalStep { name: "", trusted: 2, renews_users: false, nodes: NodeUpdate::TrustedCas },
+    ),
+    // The successor starts signing 6 months later, when the first certificates have under 4 months
+    // left.
+    (250, RenewalStep { name: "", trusted: 2, renews_users: true, nodes: NodeUpdate::Certificate }),
+    // The old CAs have expired.
+    (80, RenewalStep { name: "", trusted: 1, renews_users: false, nodes: NodeUpdate::TrustedCas }),
 ];
 
-const FIRST: Step =
-    Step { name: "trusted", trusted: 2, renews_users: false, nodes: Given::Authorities };
+const FIRST: RenewalStep =
+    RenewalStep { name: "trusted", trusted: 2, renews_users: false, nodes: NodeUpdate::TrustedCas };
 /// The steps of a replacement.
-const STEPS: [Step; 4] = [
+const STEPS: [RenewalStep; 4] = [
     FIRST,
-    Step { name: "sign for clients", trusted: 2, renews_users: true, nodes: Given::Nothing },
-    Step {
+    RenewalStep {
+        name: "sign for clients",
+        trusted: 2,
+        renews_users: true,
+        nodes: NodeUpdate::Nothing,
+    },
+    RenewalStep {
         name: "sign for clients and nodes",
         trusted: 2,
         renews_users: false,
-        nodes: Given::Certificate,
+        nodes: NodeUpdate::Certificate,
     },
-    Step { name: "done", trusted: 1, renews_users: false, nodes: Given::Authorities },
+    RenewalStep { name: "done", trusted: 1, renews_users: false, nodes: NodeUpdate::TrustedCas },
 ];
 
-/// A renewal by age, then all steps of a replacement that people ask for, and the first one of that
-/// for lost keys.
+/// Runs a renewal by age, a full requested replacement, and the first step after key loss.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -103,22 +109,22 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     let all = [Clients::new(&user.files)?, Clients::new(&machine.files)?];
     let mut users = [user, machine];
-    let mut lead_to = |step: &Step, change: &dyn Fn() -> Result<()>| {
+    let mut advance = |step: &RenewalStep, change: &dyn Fn() -> Result<()>| {
         let old_key = users[1].files.text("user.key")?;
         take(stage, step, change)?;
-        let what = format!("the Secrets of users are as after {step:?}");
+        let what = format!("user Secrets reflect {step:?}");
         stage.kubernetes.until(&what, NOTICED_MAX, || {
-            let mut have_authorities = true;
+            let mut have_cas = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
                 clients.take(&user.files)?;
                 let trusted = user.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
-                have_authorities &= trusted == step.trusted;
+                have_cas &= trusted == step.trusted;
             }
             let is_renewed = users[1].files.text("user.key")? != old_key;
-            Ok(have_authorities && (is_renewed || !step.renews_users))
+            Ok(have_cas && (is_renewed || !step.renews_users))
         })?;
-        if step.nodes == Given::Certificate {
+        if step.nodes == NodeUpdate::Certificate {
             await_certificates(stage, &users[1])?;
         }
         let mut connected = connected.iter_mut();
@@ -127,19 +133,19 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let kubectl = |arguments: &[&str]| stage.kubectl(arguments).map(|_| ());
     let renew = || {
         for (days, step) in &BY_AGE {
-            lead_to(step, &|| expiry::pass(stage, *days, step.renews_users))?;
+            advance(step, &|| expiry::age_by(stage, *days, step.renews_users))?;
         }
-        let mut said = "true".to_owned();
+        let mut value = "true".to_owned();
         for step in &STEPS {
-            let annotation = format!("{REPLACE}={said}");
-            let annotate = ["annotate", "secret", AUTHORITIES, "--overwrite", &annotation];
-            lead_to(step, &|| kubectl(&annotate))?;
-            said = format!("{}{SINCE}{LONG_AGO}", step.name);
+            let annotation = format!("{REPLACE}={value}");
+            let annotate = ["annotate", "secret", CA_SECRET, "--overwrite", &annotation];
+            advance(step, &|| kubectl(&annotate))?;
+            value = format!("{}{SINCE}{LONG_AGO}", step.name);
         }
-        lead_to(&FIRST, &|| kubectl(&["delete", "secret", AUTHORITIES]))
+        advance(&FIRST, &|| kubectl(&["delete", "secret", CA_SECRET]))
     };
     let attempts = auth_probe::during(renew, (&before, &all, PAUSE))?;
-    stage.say(&format!("{attempts} new connections meanwhile, none refused"));
+    stage.say(&format!("{attempts} new connections meanwhile, none rejected"));
 
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("all certificates replaced, longest wait {wait:.2} s"));
@@ -160,34 +166,34 @@ fn connect(stage: &Stage<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
     brokers.map(|broker| open(&broker.address)).collect()
 }
 
-/// Makes a change that leads to a step, and waits until the operator has taken it and each broker
-/// has read new files, if there are some.
-fn take(stage: &Stage<'_>, step: &Step, change: &dyn Fn() -> Result<()>) -> Result<()> {
-    let before = reads(stage)?;
+/// Triggers a step and waits until the operator has performed it and each broker has reloaded any
+/// changed files.
+fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) -> Result<()> {
+    let before = reloads(stage)?;
     change()?;
-    // A new operator looks at all certificates at once.
+    // A restarted operator checks all certificates immediately.
     operator::restart(stage)?;
     stage.kubernetes.until(&format!("{step:?}"), NOTICED_MAX, || {
-        let secret = stage.get(&format!("secret/{AUTHORITIES}"))?;
-        let said = secret["metadata"]["annotations"][REPLACE].as_str().unwrap_or_default();
-        let taken = said.split_once(SINCE).map_or("", |(name, _)| name);
-        ensure!(taken == step.name, "the annotation is {said:?}");
+        let secret = stage.get(&format!("secret/{CA_SECRET}"))?;
+        let value = secret["metadata"]["annotations"][REPLACE].as_str().unwrap_or_default();
+        let taken = value.split_once(SINCE).map_or("", |(name, _)| name);
+        ensure!(taken == step.name, "the annotation is {value:?}");
         Ok(true)
     })?;
-    if step.nodes == Given::Nothing {
+    if step.nodes == NodeUpdate::Nothing {
         return Ok(());
     }
     stage.kubernetes.until("the brokers have read new files", NOTICED_MAX, || {
         stage.refresh_files(CLUSTER)?;
-        let now = reads(stage)?;
+        let now = reloads(stage)?;
         ensure!(now.iter().zip(&before).all(|(now, before)| now > before), "{before:?}, {now:?}");
         Ok(true)
     })?;
     Ok(())
 }
 
-/// Waits until each broker shows a certificate of the newest authority: it is the only one that
-/// these clients trust. The next step gives the user all files of its Secret again.
+/// Waits until each broker presents a certificate from the newest CA, by trusting only that CA. The
+/// next step restores the user's files.
 fn await_certificates(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let trusted = user.files.text("ca.crt")?;
     let newest = trusted.rfind("-----BEGIN").context("ca.crt without a certificate")?;
@@ -199,8 +205,8 @@ fn await_certificates(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     Ok(())
 }
 
-/// How often each broker has read new files.
-fn reads(stage: &Stage<'_>) -> Result<Vec<usize>> {
+/// Returns each broker's number of certificate reloads.
+fn reloads(stage: &Stage<'_>) -> Result<Vec<usize>> {
     let count = |pod: &str| {
         let log = stage.kubectl(&["logs", pod])?;
         Ok(log.lines().filter(|line| line.contains(IN_USE)).count())

@@ -1,5 +1,5 @@
-//! The chart upgrades without touching the brokers, and its removal leaves them running and topics
-//! that can be deleted.
+//! Upgrading the chart must not restart brokers. Uninstalling it must leave brokers running and
+//! KafkaTopics deletable.
 
 use barnabas_testkit::deployment;
 use barnabas_testkit::error::{Context, Result};
@@ -10,18 +10,18 @@ use serde_json::{Value, json};
 use crate::scenario::context::{READY_MAX, Stage, scram_cluster, topic_of};
 use crate::scenario::operator;
 
-/// The operator under the name of a later version.
+/// The operator image, retagged as a later version.
 const NEXT: &str = "localhost/barnabas/operator:next";
-/// The alert that says that no operator acts.
+/// Fires when no operator is active.
 const DOWN: &str = "KafkaOperatorDown";
-/// The alert that says that the operator tries the same again and again.
+/// Fires when reconciliation keeps failing.
 const FAILS: &str = "KafkaOperatorFails";
-/// What the operator may do.
+/// The operator's ClusterRole.
 const ROLE: &str = "clusterrole/barnabas-operator";
-/// A resource of this role: by it the operator says how topics stand.
+/// The RBAC resource needed to update topic status.
 const STATUS: &str = "kafkatopics/status";
 
-/// What the plain manifests were rendered with.
+/// The Helm arguments that render the plain manifests.
 const RENDER: &[&str] = &[
     "template",
     "barnabas-operator",
@@ -30,28 +30,29 @@ const RENDER: &[&str] = &[
     deployment::SYSTEM,
     "--set",
     "crds.enabled=false",
-    // They would be applied at once.
+    // kubectl would apply hooks immediately.
     "--no-hooks",
-    // Built from source, helm takes a Kubernetes for granted that is too old for the chart.
+    // Helm built from source defaults to a Kubernetes version that is too old for the chart.
     "--kube-version=1.34",
 ];
 
-/// An upgrade, a removal, and an installation that finds everything again.
+/// Upgrades, uninstalls and reinstalls the chart.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    plain_manifests_are_the_chart(stage)?;
+    check_plain_manifests(stage)?;
     stage.cluster("lasting")?;
     let before = stage.pod_uid("lasting")?;
     // Another version of the operator; the brokers' image stays that of the chart.
     stage.bed.tag(deployment::OPERATOR_IMAGE, NEXT)?;
     deployment::install(&stage.kubernetes, &["image.tag=next"])?;
-    is_looked_after(stage, 10_000_000)?;
+    check_reconciles(stage, 10_000_000)?;
     ensure!(stage.pod_uid("lasting")? == before, "the upgrade of the operator restarted a broker");
 
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
     stage.apply(&topic_of("lasting", "abandoned", more))?;
     stage.ready("kafkatopic/abandoned")?;
     let prometheus = watch_the_operator(stage)?;
-    take_a_right_from_the_operator(stage, &prometheus).context("an operator without a right")?;
+    revoke_operator_permission(stage, &prometheus)
+        .context("an operator with a missing permission")?;
 
     deployment::uninstall(&stage.kubernetes)?;
     ensure!(stage.pod_uid("lasting")? == before, "the removal of the operator touched a broker");
@@ -59,22 +60,22 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         .kubectl(&["delete", "kafkatopic", "abandoned", "--timeout=30s"])
         .context("a KafkaTopic cannot be deleted without the operator")?;
     let mut link = stage.connect("lasting")?;
-    ensure!(link.connection.partitions("abandoned")? == Some(1), "its topic went with it");
+    ensure!(link.connection.partitions("abandoned")? == Some(1), "the Kafka topic was deleted too");
     link.connection.create_topic("meanwhile", 1, &[])?;
-    a_namespace_goes_with_its_operator(stage).context("an operator beside its topics")?;
+    delete_operator_namespace(stage).context("an operator in its topics' namespace")?;
     stage
         .in_another("own", |own| stage.in_another("shop", |shop| with_tenant_namespaces(own, shop)))
         .context("an operator with tenantNamespaces")?;
     prometheus.until_raised(DOWN)?;
 
     deployment::install(&stage.kubernetes, &[])?;
-    is_looked_after(stage, 20_000_000)?;
+    check_reconciles(stage, 20_000_000)?;
     ensure!(stage.pod_uid("lasting")? == before, "the new operator restarted a broker");
-    // The new operator has another address: another Prometheus looks at it.
+    // The new operator has a different address, so start a new Prometheus.
     watch_the_operator(stage).map(drop)
 }
 
-/// A Prometheus that has seen the operator act, and does not miss it.
+/// Starts a Prometheus and waits until it reports an active operator.
 fn watch_the_operator(stage: &Stage<'_>) -> Result<Prometheus> {
     let prometheus = Prometheus::of_alerts(&operator::targets(stage)?)?;
     prometheus.until_shown("barnabas_operator_leader == 1")?;
@@ -82,9 +83,9 @@ fn watch_the_operator(stage: &Stage<'_>) -> Result<Prometheus> {
     Ok(prometheus)
 }
 
-/// A topic changes, and the operator may not write its status until it has the right back. The
-/// alert looks back for a quarter of an hour: nobody waits here for its end.
-fn take_a_right_from_the_operator(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+/// Changes a topic while the operator lacks permission to write its status, then restores the
+/// permission. Does not wait for the alert to resolve, which takes 15 minutes.
+fn revoke_operator_permission(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
     let all = stage.get(ROLE)?["rules"].clone();
     let mut rest = all.clone();
     for rule in rest.as_array_mut().into_iter().flatten() {
@@ -92,7 +93,7 @@ fn take_a_right_from_the_operator(stage: &Stage<'_>, prometheus: &Prometheus) ->
             resources.retain(|resource| resource != STATUS);
         }
     }
-    ensure!(rest != all, "the operator has no right to {STATUS}: {all}");
+    ensure!(rest != all, "the operator has no permission on {STATUS}: {all}");
     let change = |object: &str, patch: &Value| {
         stage.kubectl(&["patch", object, "--type=merge", "-p", &patch.to_string()])
     };
@@ -103,13 +104,13 @@ fn take_a_right_from_the_operator(stage: &Stage<'_>, prometheus: &Prometheus) ->
     stage.topic_settled("abandoned", READY_MAX).map(|_| ())
 }
 
-/// A team has an operator of its own, rendered by a tool that knows no hooks, and upgrades it. What
-/// is for its removal was made with it and does nothing. The team deletes its whole namespace.
-fn a_namespace_goes_with_its_operator(stage: &Stage<'_>) -> Result<()> {
-    stage.in_another("team", an_operator_of_its_own)
+/// A team installs and upgrades its own operator with a tool that ignores hook annotations, then
+/// deletes the namespace. The uninstall hook is created with the rest and must do nothing.
+fn delete_operator_namespace(stage: &Stage<'_>) -> Result<()> {
+    stage.in_another("team", upgrade_team_operator)
 }
 
-fn an_operator_of_its_own(inner: &Stage<'_>) -> Result<()> {
+fn upgrade_team_operator(inner: &Stage<'_>) -> Result<()> {
     let namespace = inner.namespace.as_str();
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let watched = format!("watchNamespaces={{{namespace}}}");
@@ -174,14 +175,14 @@ spec:
     shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
 }
 
-/// A change that restarts nobody reaches the cluster: the operator has seen all of it.
-fn is_looked_after(stage: &Stage<'_>, throttle: i64) -> Result<()> {
+/// Checks that the operator reconciles the cluster, using a change that needs no restart.
+fn check_reconciles(stage: &Stage<'_>, throttle: i64) -> Result<()> {
     stage.change("lasting", &json!({"replicationThrottle": throttle}))?;
     stage.settled("lasting", READY_MAX).map(|_| ())
 }
 
-/// `manifests/operator.yaml` is the chart with its defaults, below a namespace of its own.
-fn plain_manifests_are_the_chart(stage: &Stage<'_>) -> Result<()> {
+/// Checks that `manifests/operator.yaml` ends with the chart's default rendering.
+fn check_plain_manifests(stage: &Stage<'_>) -> Result<()> {
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let mut arguments = RENDER.to_vec();
     arguments[2] = &chart;
@@ -189,7 +190,7 @@ fn plain_manifests_are_the_chart(stage: &Stage<'_>) -> Result<()> {
     let recorded = std::fs::read_to_string(repository().join("manifests/operator.yaml"))?;
     ensure!(
         recorded.trim_end().ends_with(rendered.trim()),
-        "manifests/operator.yaml differs from the chart: render it again, its head says how"
+        "manifests/operator.yaml differs from the chart: regenerate it as its header describes"
     );
     Ok(())
 }

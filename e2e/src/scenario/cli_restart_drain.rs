@@ -1,5 +1,4 @@
-//! A broker is restarted, drained and uncordoned with the command line, under the load of a default
-//! client.
+//! Restarts, drains and uncordons a broker with the CLI, under load.
 
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -16,10 +15,10 @@ const CLUSTER: &str = "tended";
 const POOLS: &str = "  - {name: control, roles: [controller], storage: {size: 1Gi}}
   - {name: brokers, roles: [broker], replicas: 4, firstNodeId: 10, storage: {size: 1Gi}}
 ";
-/// How long the operator may take, s: the machine is shared.
+/// Operation timeout in seconds, generous for a shared machine.
 const DONE_MAX: u32 = 300;
 
-/// Somebody with a kubeconfig.
+/// Runs the CLI with the test cluster's kubeconfig.
 struct Person<'a> {
     stage: &'a Stage<'a>,
 }
@@ -41,17 +40,17 @@ impl Person<'_> {
     }
 }
 
-/// The leader of a partition is restarted, emptied, and used again.
+/// Restarts, drains and uncordons a partition leader.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let person = Person { stage };
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
-    let well = person.types("why")?;
-    ensure!(well.contains("tended is ready"), "`why` says {well:?}");
-    ensure!(well.contains("Days left of its certificate"), "`why` says {well:?}");
-    ensure!(person.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic is well");
+    let diagnosis = person.types("why")?;
+    ensure!(diagnosis.contains("tended is ready"), "`why` printed {diagnosis:?}");
+    ensure!(diagnosis.contains("Days left of its certificate"), "`why` printed {diagnosis:?}");
+    ensure!(person.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic was found");
 
     let mut load = brokers.load(Patience::Default)?;
     let id = brokers.leader()?.id;
@@ -65,7 +64,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     brokers.judge(load)
 }
 
-/// Only the one that is named, and not by a dry run.
+/// Checks that only the named broker restarts, and that a dry run restarts none.
 fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let before = brokers.list()?;
     person.types(&format!("restart {id} --dry-run"))?;
@@ -79,11 +78,11 @@ fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let after = brokers.list()?;
     let other = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
     let other: Vec<i32> = other.map(|broker| broker.id).collect();
-    ensure!(other == [id], "broker {id} was to be restarted, these were: {other:?}");
+    ensure!(other == [id], "expected only broker {id} to restart, got {other:?}");
     Ok(())
 }
 
-/// It loses its replicas and gets no new ones, and its process goes on.
+/// Checks that a drained broker loses its replicas, gets no new ones and keeps running.
 fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let before = brokers.list()?;
     person.types(&format!("drain {id} --dry-run"))?;
@@ -102,13 +101,13 @@ fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let hint = format!("drained brokers get no replicas: {id}");
     for line in ["why", "status --wait 60"] {
         let printed = person.types(line)?;
-        ensure!(printed.contains(&hint), "`{line}` says {printed:?}");
+        ensure!(printed.contains(&hint), "`{line}` printed {printed:?}");
     }
     ensure!(brokers.list()? == before, "the drain restarted a broker");
     Ok(())
 }
 
-/// A topic that needs all brokers can be made again.
+/// Checks that a topic that needs all brokers can be created again.
 fn uncordon(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     person.types(&format!("uncordon {id} --dry-run"))?;
     person.types(&format!("uncordon {id}")).context("after a dry run")?;

@@ -1,6 +1,6 @@
-//! A cluster that takes its disks with it is deleted, and made again before they are gone: the new
-//! one begins with new disks, and not with what it has seen of the old ones. One that never got a
-//! disk need not be made again. One that is recreated on its disks revokes deleted users.
+//! A cluster recreated while its PVCs are being deleted must start from new volumes. A cluster
+//! whose PVC never bound can be fixed in place. A cluster recreated on retained volumes must revoke
+//! deleted users.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -14,10 +14,10 @@ use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
 const POOL: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi, deleteClaim: true}}\n";
-/// How long the old pods may take to end and the new ones to start, beside others that do.
-const AGAIN_MAX: Duration = Duration::from_secs(120);
+/// Timeout for old pods to terminate and new ones to start on a shared machine.
+const RECREATE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Twice the same manifest, without a pause.
+/// Deletes the cluster and immediately reapplies its manifest.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     correct_the_class(stage)?;
     let manifest = cluster_of(CLUSTER, POOL);
@@ -27,33 +27,33 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let begun = Instant::now();
     stage.kubectl(&["delete", "kafkacluster", CLUSTER, "--wait=false"])?;
     stage.apply(&manifest)?;
-    stage.settled(CLUSTER, AGAIN_MAX)?;
-    stage.say(&format!("made again after {:.1} s", begun.elapsed().as_secs_f64()));
-    ensure!(cluster_id(stage)? != before, "it took the id from disks that were being deleted");
+    stage.settled(CLUSTER, RECREATE_TIMEOUT)?;
+    stage.say(&format!("recreated after {:.1} s", begun.elapsed().as_secs_f64()));
+    ensure!(cluster_id(stage)? != before, "reused the cluster id of PVCs that were being deleted");
     revoke_on_return(stage)
 }
 
-/// A KafkaUser is deleted while there is no KafkaCluster, whose disk still has its password.
+/// Deletes a KafkaUser while the KafkaCluster is absent and its volume still holds the password.
 fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
     let manifest = scram_cluster("kept");
     stage.apply(&manifest)?;
     let deleted = User::create(stage, ("kept", "deleted"), "scram-sha-512", "orders")?;
     let mut other = User::create(stage, ("kept", "other"), "scram-sha-512", "orders")?;
-    stage.kubernetes.until("the user authenticates", READY_MAX, || deleted.is_let_in())?;
+    stage.kubernetes.until("the user authenticates", READY_MAX, || deleted.can_authenticate())?;
     stage.kubectl(&["delete", "kafkacluster", "kept", "--cascade=foreground", "--timeout=120s"])?;
     stage.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
     stage.apply(&manifest)?;
-    stage.settled("kept", AGAIN_MAX)?;
+    stage.settled("kept", RECREATE_TIMEOUT)?;
     stage.kubernetes.until("only the deleted user is rejected", READY_MAX, || {
         // The cluster has a new CA.
         other.renew()?;
         fs::copy(other.files.path("ca.crt"), deleted.files.path("ca.crt"))?;
-        Ok(other.is_let_in()? && !deleted.is_let_in()?)
+        Ok(other.can_authenticate()? && !deleted.can_authenticate()?)
     })?;
     Ok(())
 }
 
-/// A claim waits for a storage class that does not exist, until the spec names the right one.
+/// Corrects a nonexistent storage class while the PVC is pending.
 fn correct_the_class(stage: &Stage<'_>) -> Result<()> {
     let of_class = |class: &str| {
         let pool = format!("  - {{name: brokers, storage: {{size: 1Gi, class: {class}}}}}\n");
@@ -65,9 +65,9 @@ fn correct_the_class(stage: &Stage<'_>) -> Result<()> {
         stage.kubernetes.until_object(&stage.namespace, object, what, READY_MAX, holds)
     };
     let claim = "persistentvolumeclaim/data-mistyped-brokers-0";
-    until(claim, "the claim waits for a disk", "/status/phase", "Pending".into())?;
+    until(claim, "the PVC is pending", "/status/phase", "Pending".into())?;
     let disks = "/status/nodePools/0/disks";
-    until("kafkacluster/mistyped", "the status says that it has no disk", disks, 0.into())?;
+    until("kafkacluster/mistyped", "the status reports no volumes", disks, 0.into())?;
     stage.apply(&of_class("standard"))?;
     let took = stage.settled("mistyped", READY_MAX)?.as_secs_f64();
     stage.say(&format!("serves {took:.1} s after its storage class was corrected"));

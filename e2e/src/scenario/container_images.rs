@@ -1,5 +1,5 @@
-//! The images without a KafkaCluster: the chart finds them in another registry, and the broker's
-//! runs as a container that has the variables of `apache/kafka`, or none.
+//! Tests the images without a KafkaCluster: the chart's registry override, and the broker container
+//! with and without the environment variables of `apache/kafka`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,26 +13,26 @@ use serde_json::{Value, json};
 
 use crate::scenario::context::Stage;
 
-/// Nothing is pulled from it.
+/// Never contacted.
 const REGISTRY: &str = "registry.example.com:5000/mirror";
 const TOPIC: &str = "greetings";
 const RECORD: &[u8] = b"hello from a container";
 
 /// First the chart, then the containers, one of them with the example for Docker Compose.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    the_chart_names_another_registry(stage)?;
+    check_registry_override(stage)?;
     let example = fs::read_to_string(repository().join("compose.yaml")).context("compose.yaml")?;
     let example: Value = serde_yaml::from_str(&example)?;
     let service = &example["services"]["kafka"];
     ensure!(service["environment"]["KAFKA_LISTENERS"].is_string(), "the example has no variables");
     for (name, service) in [("composed", service), ("bare", &Value::Null)] {
-        takes_a_record(stage, name, service).context(name)?;
+        check_round_trip(stage, name, service).context(name)?;
     }
     Ok(())
 }
 
-/// Only if it is asked to, and an image that the values name stays where it is.
-fn the_chart_names_another_registry(stage: &Stage<'_>) -> Result<()> {
+/// Checks that the global registry is opt-in and does not override explicit images.
+fn check_registry_override(stage: &Stage<'_>) -> Result<()> {
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let registry = format!("global.imageRegistry={REGISTRY}");
     let render = ["template", "moved", &chart, "--kube-version=1.34", "--set", &registry];
@@ -43,13 +43,13 @@ fn the_chart_names_another_registry(stage: &Stage<'_>) -> Result<()> {
     let published = [BROKER_IMAGE, OPERATOR_IMAGE].map(str::to_owned);
     let moved = published.clone().map(|it| it.replacen("localhost", REGISTRY, 1));
     let found = named(&[])?;
-    ensure!(found == BTreeSet::from(published), "unasked, the chart names {found:?}");
-    let asked = ["--set", "image.useGlobalRegistry=true"];
-    let found = named(&asked)?;
+    ensure!(found == BTreeSet::from(published), "without opt-in, the chart uses {found:?}");
+    let opt_in = ["--set", "image.useGlobalRegistry=true"];
+    let found = named(&opt_in)?;
     ensure!(found == BTreeSet::from(moved), "the chart names {found:?}");
 
     let own = ["--set", "brokerImage=own/broker:1", "--set", "image.repository=own/operator"];
-    let found = named(&[&asked[..], &own].concat())?;
+    let found = named(&[&opt_in[..], &own].concat())?;
     let expected = ["own/broker:1".to_owned(), format!("own/operator:{VERSION}")];
     ensure!(found == BTreeSet::from(expected), "the chart names {found:?}");
     Ok(())
@@ -65,7 +65,7 @@ fn images(manifests: &str) -> BTreeSet<String> {
 }
 
 /// Starts a service of a compose file as a pod, and sends it a record.
-fn takes_a_record(stage: &Stage<'_>, name: &str, service: &Value) -> Result<()> {
+fn check_round_trip(stage: &Stage<'_>, name: &str, service: &Value) -> Result<()> {
     stage.apply(&pod(name, service).to_string())?;
     let pod = format!("pod/{name}");
     stage.ready(&pod)?;
@@ -78,7 +78,7 @@ fn takes_a_record(stage: &Stage<'_>, name: &str, service: &Value) -> Result<()> 
     Ok(())
 }
 
-/// It has no volume: the image's own folders have to take the data.
+/// Builds a pod without volumes, so the image's own directories must be writable.
 fn pod(name: &str, service: &Value) -> Value {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let variables = service["environment"].as_object().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! What a scenario has to work with: a namespace of its own, and what is often done in it.
+//! A scenario's namespace and common operations on it.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -10,12 +10,11 @@ use barnabas_testkit::kubernetes::{Forward, Kubernetes, condition};
 use barnabas_testkit::test_cluster::Bed;
 use serde_json::Value;
 
-/// Images are present, but the machine is small, and other scenarios may take the operator away.
+/// Generous, because the machine is small and other scenarios may restart the operator.
 pub(super) const READY_MAX: Duration = Duration::from_secs(120);
 
-/// What a scenario has to work with.
+/// The environment of one scenario.
 pub(super) struct Stage<'a> {
-    /// The test bed.
     pub bed: &'a Bed,
     pub kubernetes: Kubernetes,
     /// The namespace of the scenario.
@@ -25,7 +24,7 @@ pub(super) struct Stage<'a> {
 }
 
 impl Stage<'_> {
-    /// The same in another namespace, which is not there yet.
+    /// Returns a context for a sibling namespace without creating it.
     pub(super) fn beside(&self, name: &str) -> Stage<'_> {
         Stage {
             bed: self.bed,
@@ -35,10 +34,11 @@ impl Stage<'_> {
         }
     }
 
-    /// Does something in another namespace, that of a team or an operator, which goes after it.
+    /// Runs `work` in a temporary sibling namespace.
     ///
     /// # Errors
-    /// When that fails, or the namespace does not go.
+    ///
+    /// Fails if `work` fails or the namespace cannot be deleted.
     pub(super) fn in_another(
         &self,
         name: &str,
@@ -52,7 +52,7 @@ impl Stage<'_> {
         outcome.and(deleted.map(|_| ()))
     }
 
-    /// Prints a line for the person at the terminal.
+    /// Prints a progress line.
     pub(super) fn say(&self, line: &str) {
         if self.is_shared {
             println!("    {}: {line}", self.namespace);
@@ -73,14 +73,14 @@ impl Stage<'_> {
         self.kubernetes.kubectl(&all)
     }
 
-    /// The command line `barnabas`, for the namespace of the scenario.
+    /// Returns a CLI command for the scenario's namespace.
     pub(super) fn barnabas(&self) -> Result<Command> {
         let mut command = Command::new(artifacts::command_line()?);
         command.env("KUBECONFIG", self.bed.kubeconfig()).args(["-n", &self.namespace]);
         Ok(command)
     }
 
-    /// Applies the smallest cluster, waits until it is Ready, and says how long that took.
+    /// Applies a minimal cluster and returns how long it took to become Ready.
     pub(super) fn cluster(&self, name: &str) -> Result<Duration> {
         let begun = Instant::now();
         self.apply(&cluster(name))?;
@@ -93,10 +93,10 @@ impl Stage<'_> {
         self.kubernetes.wait(&self.namespace, object, "Ready", READY_MAX)
     }
 
-    /// An object as it is now.
+    /// Fetches an object.
     pub(super) fn get(&self, object: &str) -> Result<Value> {
         let found = self.kubernetes.get(&self.namespace, object)?;
-        found.ok_or_else(|| Failure::new(format!("there is no {object}")))
+        found.ok_or_else(|| Failure::new(format!("{object} not found")))
     }
 
     /// Changes the spec of a cluster by a JSON merge patch.
@@ -105,23 +105,23 @@ impl Stage<'_> {
         self.kubectl(&["patch", "kafkacluster", cluster, "--type=merge", "-p", &patch]).map(|_| ())
     }
 
-    /// Waits until a cluster is as its newest spec says, with nothing left to do.
+    /// Waits until a cluster's latest generation is fully reconciled.
     pub(super) fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
         self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(took, _)| took)
     }
 
-    /// The same, but returns the cluster as it was then.
+    /// Like [`Self::settled`], but returns the cluster object.
     pub(super) fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
         self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(_, object)| object)
     }
 
-    /// The same of a topic.
+    /// Like [`Self::settled`], for a topic.
     pub(super) fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
         self.settles(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
     }
 
     fn settles(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
-        let what = format!("{object} is as its spec says");
+        let what = format!("{object} is reconciled");
         let mut settled = Value::Null;
         let took =
             self.kubernetes.until_object(&self.namespace, object, &what, limit, |object| {
@@ -158,18 +158,18 @@ impl Stage<'_> {
         Ok(message)
     }
 
-    /// Waits until an object says that it breaks this rule of a KafkaTenant.
+    /// Waits until an object is `Stalled` for violating this KafkaTenant rule.
     pub(super) fn refused(&self, object: &str, rule: &str) -> Result<()> {
         let is_refused = || {
             let found = self.get(object)?;
             Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
         };
-        let what = format!("{object} is refused: {rule}");
+        let what = format!("{object} is rejected: {rule}");
         self.kubernetes.until(&what, READY_MAX, is_refused).map(|_| ())
     }
 
-    /// Has the kubelets write the files of a cluster's pods now. They do it for a pod that changes,
-    /// and otherwise up to a minute later.
+    /// Annotates a cluster's pods so that kubelets refresh mounted files now, not up to a minute
+    /// later.
     pub(super) fn refresh_files(&self, cluster: &str) -> Result<()> {
         let label = format!("kafka.barnabas.dev/cluster={cluster}");
         let touched = format!("touched={}", kafka::now_ms());
@@ -183,23 +183,23 @@ impl Stage<'_> {
         let mut names = names.split_whitespace();
         match (names.next(), names.next()) {
             (Some(name), None) => Ok(name.to_owned()),
-            _ => Err(Failure::new(format!("{cluster} has not exactly one pod"))),
+            _ => Err(Failure::new(format!("{cluster} must have exactly one pod"))),
         }
     }
 
-    /// Which pod that is.
+    /// Returns the UID of a cluster's only pod.
     pub(super) fn pod_uid(&self, cluster: &str) -> Result<String> {
         self.uid(&self.pod(cluster)?)
     }
 
-    /// Which object of this name there is: one that is made again has another uid.
+    /// Returns an object's UID, which changes when it is recreated.
     pub(super) fn uid(&self, object: &str) -> Result<String> {
         self.kubectl(&["get", object, "-o", "jsonpath={.metadata.uid}"])
     }
 
-    /// Waits until there is another object of this name than the one with this uid.
+    /// Waits until an object's UID differs from `before`.
     pub(super) fn another(&self, object: &str, before: &str, limit: Duration) -> Result<()> {
-        let what = format!("there is another {object}");
+        let what = format!("{object} is recreated");
         let is_another = || Ok(self.uid(object)? != before);
         self.kubernetes.until(&what, limit, is_another).map(|_| ())
     }
@@ -226,12 +226,11 @@ impl Stage<'_> {
 
 /// A connection to a broker in the cluster.
 pub(super) struct Link {
-    /// It.
     pub connection: Connection,
     _forward: Forward,
 }
 
-/// The smallest cluster.
+/// A minimal KafkaCluster manifest.
 pub(super) fn cluster(name: &str) -> String {
     cluster_of(name, "  - name: brokers\n    storage: {size: 1Gi}\n")
 }
@@ -241,7 +240,7 @@ pub(super) fn cluster_of(name: &str, pools: &str) -> String {
     cluster_with(name, "  - {name: clients, port: 9092}\n", pools)
 }
 
-/// The same with these listeners, as indented lines.
+/// A cluster with these listeners and node pools, as indented lines.
 pub(super) fn cluster_with(name: &str, listeners: &str, pools: &str) -> String {
     format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
@@ -273,7 +272,7 @@ spec:
     )
 }
 
-/// Whether an object is as its newest spec says and nothing is left to do, as kstatus sees it.
+/// Whether an object is fully reconciled according to kstatus.
 fn is_settled(object: &Value) -> bool {
     let is_current = object["status"]["observedGeneration"] == object["metadata"]["generation"];
     let holds = |kind| condition(object, kind).is_ok_and(|found| found["status"] == "True");
@@ -287,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_worked_on_or_not_seen_yet_is_not_settled() {
+    fn reconciling_or_unobserved_objects_are_not_settled() {
         let object = |observed: i64, conditions: &[&str]| {
             let conditions: Vec<_> =
                 conditions.iter().map(|kind| json!({"type": kind, "status": "True"})).collect();

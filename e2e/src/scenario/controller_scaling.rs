@@ -1,6 +1,5 @@
-//! Three controllers, five, and three again, under the load of a default client and while somebody
-//! changes metadata all the time. The operator is restarted on the way up and killed on the way
-//! down.
+//! Scales controllers from three to five and back under load and continuous metadata changes. The
+//! operator is restarted during scale-up and killed during scale-down.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -17,20 +16,19 @@ use serde_json::{Value, json};
 use crate::scenario::brokers::{Brokers, Patience};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of};
 use crate::scenario::operator;
-use crate::scenario::quorum_probe::{Testimony, Witness};
-use crate::scenario::watch::{Change, Pods, Watch, always_ready, reason};
+use crate::scenario::quorum_probe::{QuorumHistory, QuorumProbe};
+use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
 
 const CLUSTER: &str = "voting";
 const THREE: [i32; 3] = [0, 1, 2];
 const FIVE: [i32; 5] = [0, 1, 2, 3, 4];
-/// How long a change may take. Others take the operator away meanwhile, too.
+/// Timeout for a scaling step. Other scenarios may restart the operator meanwhile.
 const CHANGED_MAX: Duration = Duration::from_secs(240);
-/// How long no change of metadata may be acknowledged: an election on a busy machine.
+/// Maximum gap between acknowledged metadata changes, allowing for an election on a busy machine.
 const WAIT_MAX: Duration = Duration::from_secs(6);
-/// How many times as long as usual that may take on a slow machine.
-const TIMES_USUAL: u32 = 30;
+/// The gap limit on slow machines, as a multiple of the median gap.
+const MEDIAN_FACTOR: u32 = 30;
 
-/// Up and down once.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest(THREE.len()))?;
     stage.settled(CLUSTER, CHANGED_MAX)?;
@@ -42,30 +40,30 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
     let mut load = brokers.load(Patience::Default)?;
     let first = brokers.list()?.into_iter().next().context("no broker")?;
-    let witness = Witness::start(&format!("{}:9092", first.address))?;
+    let probe = QuorumProbe::start(&format!("{}:9092", first.address))?;
 
-    up(stage, &witness, &mut load)?;
+    scale_up(stage, &probe, &mut load)?;
     let five = pods(stage)?;
-    ensure!(before.is_subset(&five), "a node that was there restarted: {before:?}, {five:?}");
-    down(stage, &witness, &mut load)?;
+    ensure!(before.is_subset(&five), "an existing node restarted: {before:?}, {five:?}");
+    scale_down(stage, &probe, &mut load)?;
     stage
         .kubernetes
         .until("the pods of two controllers are gone", READY_MAX, || Ok(pods(stage)? == before))?;
     brokers.judge(load)?;
 
-    check_voters(stage, &witness.finish()?)?;
-    let mut replaced = Pods::of(&pods_seen.finish()?).replaced;
+    check_voters(stage, &probe.finish()?)?;
+    let mut replaced = PodHistory::of(&pods_seen.finish()?).replaced;
     replaced.sort_by(|one, other| one.1.cmp(&other.1));
     let gone: Vec<&str> = replaced.iter().map(|(_, name)| name.as_str()).collect();
     ensure!(gone == ["voting-control-3", "voting-control-4"], "these pods ended: {gone:?}");
     check_status(&states.finish()?)
 }
 
-fn up(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
+fn scale_up(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     load.mark()?;
     let begun = Instant::now();
     stage.apply(&manifest(FIVE.len()))?;
-    witness.until(stage, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
+    probe.until(stage, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
     operator::restart(stage)?;
     settles_with(stage, &FIVE)?;
     let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
@@ -73,10 +71,10 @@ fn up(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
     Ok(())
 }
 
-fn down(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
+fn scale_down(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     let begun = Instant::now();
     stage.apply(&manifest(THREE.len()))?;
-    witness.until(stage, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
+    probe.until(stage, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
     operator::kill(stage)?;
     settles_with(stage, &THREE)?;
     let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
@@ -87,43 +85,42 @@ fn down(stage: &Stage<'_>, witness: &Witness, load: &mut Remote) -> Result<()> {
     Ok(())
 }
 
-/// The first status that is settled names the voters, an active one of them, and nobody who is
-/// behind. A later one may be from a moment in which a controller was slow.
+/// Checks that the first settled status lists the voters, a leader among them and no lagging voter.
+/// A later status might catch a momentarily slow controller.
 fn settles_with(stage: &Stage<'_>, voters: &[i32]) -> Result<()> {
     let cluster = stage.settled_cluster(CLUSTER, CHANGED_MAX)?;
     let quorum = &cluster["status"]["quorum"];
     let leader = quorum["leaderId"].as_i64().and_then(|id| i32::try_from(id).ok());
-    let is_whole = quorum["voters"] == json!(voters)
+    let is_healthy = quorum["voters"] == json!(voters)
         && leader.is_some_and(|leader| voters.contains(&leader))
         && quorum["lagging"].as_array().is_none_or(Vec::is_empty);
-    ensure!(is_whole, "the status shows the quorum as {quorum}");
+    ensure!(is_healthy, "the status shows the quorum as {quorum}");
     stage.say(&format!("status.quorum: {quorum}"));
     Ok(())
 }
 
-/// Voters came and went one by one, and there was a majority of them all the time.
-fn check_voters(stage: &Stage<'_>, testimony: &Testimony) -> Result<()> {
-    let (wait, usual) = (testimony.longest_wait(), testimony.usual_wait());
+/// Checks that voters changed one at a time and a majority was always available.
+fn check_voters(stage: &Stage<'_>, history: &QuorumHistory) -> Result<()> {
+    let (wait, median) = (history.longest_wait(), history.median_wait());
     stage.say(&format!(
-        "{} changes of metadata, longest wait {:.2} s, usual one {:.2} s, active one after the \
-         other: {:?}",
-        testimony.changes(),
+        "{} metadata changes, longest wait {:.2} s, median {:.2} s, leaders: {:?}",
+        history.changes(),
         wait.as_secs_f64(),
-        usual.as_secs_f64(),
-        testimony.leaders()
+        median.as_secs_f64(),
+        history.leaders()
     ));
     let voters = voters(stage)?;
     let single = |pair: &[BTreeSet<i64>]| pair[0].symmetric_difference(&pair[1]).count() == 1;
     ensure!(voters.windows(2).all(single), "not one by one: {voters:?}");
     let sizes: Vec<usize> = voters.iter().map(BTreeSet::len).collect();
-    ensure!(sizes == [3, 4, 5, 4, 3], "the voters were, one after the other, {voters:?}");
-    let limit = WAIT_MAX.max(usual * TIMES_USUAL);
+    ensure!(sizes == [3, 4, 5, 4, 3], "unexpected voter sets: {voters:?}");
+    let limit = WAIT_MAX.max(median * MEDIAN_FACTOR);
     ensure!(wait < limit, "no change of metadata was acknowledged for {wait:?}");
     Ok(())
 }
 
-/// Who voted, one set after the other, as Apache Kafka's own tool reads it in the log of a
-/// controller that stayed: whoever asks the quorum may miss one.
+/// Reads the history of voter sets from a surviving controller's log with Apache Kafka's dump tool.
+/// Polling the quorum could miss a set.
 fn voters(stage: &Stage<'_>) -> Result<Vec<BTreeSet<i64>>> {
     let claim = format!("data-{CLUSTER}-control-0");
     let volume = stage.kubectl(&["get", "pvc", &claim, "-o", "jsonpath={.spec.volumeName}"])?;
@@ -143,13 +140,13 @@ fn voters(stage: &Stage<'_>) -> Result<Vec<BTreeSet<i64>>> {
     Ok(sets)
 }
 
-/// Ready all the time, and the status said when voters left.
-fn check_status(states: &[Change<KafkaCluster>]) -> Result<()> {
+/// Checks that the cluster stayed Ready and reported `ChangingVoters`.
+fn check_status(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
     always_ready(states)?;
     let conditions =
         states.iter().filter_map(|state| Some(&state.object.status.as_ref()?.conditions));
     let mut reasons = conditions.filter_map(|conditions| reason(conditions, "Reconciling"));
-    ensure!(reasons.any(|reason| reason == "ChangingVoters"), "the status never said it");
+    ensure!(reasons.any(|reason| reason == "ChangingVoters"), "ChangingVoters was never reported");
     Ok(())
 }
 

@@ -1,5 +1,5 @@
-//! A company has an authority of its own: it signs what brokers show, and what clients show. At
-//! last the operator gets its key, and what the operator makes leads to it, too.
+//! A user-provided CA issues broker and client certificates. Finally the operator receives its key,
+//! so that generated certificates chain to it too.
 
 use std::fs;
 use std::time::Duration;
@@ -24,10 +24,10 @@ const LISTENERS: &str = "  - name: secure
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 /// How long the operator, the kubelet and the broker may take to notice a Secret.
 const NOTICED_MAX: Duration = Duration::from_secs(180);
-/// How long the certificate of the brokers lasts.
-const LASTS: Duration = Duration::from_secs(90 * 86_400);
+/// Validity of the broker certificate.
+const VALIDITY: Duration = Duration::from_secs(90 * 86_400);
 
-/// The cluster is there before the certificates are.
+/// Creates the cluster before its certificate Secrets.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     let missing = stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_MAX)?;
@@ -35,64 +35,68 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let before = stage.pod_uid(CLUSTER)?;
 
     let folder = tempfile::tempdir()?;
-    let company = Authority::create(folder.path())?;
-    company.issue(&Subject {
+    let ca = Authority::create(folder.path())?;
+    ca.issue(&Subject {
         file: "partner",
         common_name: "partner",
         organization: None,
         names: &[],
         addresses: &[],
     })?;
-    let of =
+    let from_file =
         |key: &str, file: &str| format!("--from-file={key}={}", folder.path().join(file).display());
-    let authority = of("ca.crt", "ca.crt");
-    stage.kubectl(&["create", "secret", "generic", "company", &authority])?;
-    certificate::bring(stage, CLUSTER, &company, LASTS)?;
+    let ca_file = from_file("ca.crt", "ca.crt");
+    stage.kubectl(&["create", "secret", "generic", "company", &ca_file])?;
+    certificate::bring(stage, CLUSTER, &ca, VALIDITY)?;
     stage.settled(CLUSTER, NOTICED_MAX)?;
     let resource = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
     let expires = &resource["status"]["listeners"][0]["certificateExpires"];
-    ensure!(expires.is_string(), "the status does not say when the certificate of {CLUSTER} ends");
+    ensure!(expires.is_string(), "the status of {CLUSTER} has no certificate expiry");
     stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;
 
     let app = User::create(stage, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
     let known = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
-    ensure!(known == 2, "the Secret of the user has {known} authorities");
-    // A client that knows no other authority than that of the company.
+    ensure!(known == 2, "the user's Secret has {known} CAs");
+    // Trust only the custom CA.
     fs::copy(folder.path().join("ca.crt"), app.files.path("ca.crt"))?;
     let shown = || {
         stage.refresh_files(CLUSTER)?;
-        app.is_let_in()
+        app.can_authenticate()
     };
-    stage.kubernetes.until("the broker shows the certificate", NOTICED_MAX, shown)?;
+    stage.kubernetes.until("the broker presents the certificate", NOTICED_MAX, shown)?;
     app.send(TOPIC, "a record\n")?;
 
     let partner = User::create(stage, (CLUSTER, "partner"), "tls-external", TOPIC)?;
-    for ending in ["crt", "key"] {
-        let file = folder.path().join(format!("partner.{ending}"));
-        fs::copy(file, partner.files.path(&format!("user.{ending}")))?;
+    for extension in ["crt", "key"] {
+        let file = folder.path().join(format!("partner.{extension}"));
+        fs::copy(file, partner.files.path(&format!("user.{extension}")))?;
     }
     let trusted = || {
         stage.refresh_files(CLUSTER)?;
-        partner.is_let_in()
+        partner.can_authenticate()
     };
-    stage.kubernetes.until("the partner is let in", NOTICED_MAX, trusted)?;
+    stage.kubernetes.until("the partner authenticates", NOTICED_MAX, trusted)?;
     let read = partner.receive(TOPIC)?;
     ensure!(read == "a record\n", "the partner reads {read:?}");
 
-    // This listener shows what the operator made.
+    // This listener presents an operator-issued certificate.
     fs::copy(folder.path().join("ca.crt"), partner.files.path("ca.crt"))?;
-    ensure!(!partner.is_let_in()?, "the partner trusts somebody whom it does not know");
-    let root = [of("tls.crt", "ca.crt"), of("tls.key", "ca.key")];
+    ensure!(!partner.can_authenticate()?, "the partner accepted an untrusted certificate");
+    let root = [from_file("tls.crt", "ca.crt"), from_file("tls.key", "ca.key")];
     stage.kubectl(&["create", "secret", "generic", "root", &root[0], &root[1]])?;
     let patch = r#"{"spec": {"authority": "root"}}"#;
     stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=merge", "-p", patch])?;
-    stage.kubernetes.until("the broker is known by the company", NOTICED_MAX, trusted)?;
+    stage.kubernetes.until(
+        "the broker certificate chains to the custom CA",
+        NOTICED_MAX,
+        trusted,
+    )?;
     ensure!(stage.pod_uid(CLUSTER)? == before, "a certificate restarted the broker");
     rename_ca_fields(stage)
 }
 
-/// Replacing the deprecated `authority` fields must not restart the broker or reissue certificates.
+/// Replacing the deprecated `ca_file` fields must not restart the broker or reissue certificates.
 fn rename_ca_fields(stage: &Stage<'_>) -> Result<()> {
     let snapshot = || -> Result<_> {
         stage.settled(CLUSTER, NOTICED_MAX)?;

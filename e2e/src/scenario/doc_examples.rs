@@ -1,5 +1,5 @@
-//! The manual, as somebody follows it who has a Kubernetes: they create the samples, connect to
-//! them, and look after the brokers, by nothing but the commands that stand there.
+//! Runs the Kubernetes documentation's commands verbatim: create the samples, connect to them and
+//! manage the brokers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -28,48 +28,48 @@ spec:
   listeners:
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";
-/// How long a restart may take: that of the active controller comes last, after all others.
+/// Timeout for a restart. The active controller restarts last.
 const ROLLED_MAX: Duration = Duration::from_secs(360);
-/// Records, as somebody types them.
+/// Sample record values.
 const TYPED: &str = "typed by hand";
 const LATER: &str = "sent later";
 
-/// A person, and what they have.
-struct Person<'a> {
+/// The environment in which the examples run.
+struct Walkthrough<'a> {
     stage: &'a Stage<'a>,
     folder: &'a Path,
     desk: Desk,
-    /// Where `forward` leads to the brokers.
+    /// The local port of `forward`.
     port: u16,
 }
 
 /// Follows the pages for Kubernetes.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    // The first commands create it.
+    // The first example creates the namespace.
     stage.kubernetes.kubectl(&["delete", "namespace", &stage.namespace])?;
     let folder = TempDir::with_prefix("barnabas-manual-")?;
-    let person = Person::new(stage, folder.path())?;
+    let walkthrough = Walkthrough::new(stage, folder.path())?;
     let mut page = Page::open("docs/operator.md", Reader::Kubernetes)?;
-    page.run(&person.desk, "barnabas-samples")?;
-    person.installs_the_plugin()?;
-    person.forwards(&mut page)?;
-    person.uses_a_pod(&mut page)?;
-    person.administrates(&mut page)?;
-    person.replaces_a_disk(&mut page)?;
-    person.restarts_brokers(&mut page)?;
-    let shown = page.run(&person.desk, "get kafkacluster events")?;
-    ensure!(shown.contains("kind: KafkaCluster"), "shown is {shown}");
+    page.run(&walkthrough.desk, "barnabas-samples")?;
+    walkthrough.install_plugin()?;
+    walkthrough.check_forward(&mut page)?;
+    walkthrough.use_client_pod(&mut page)?;
+    walkthrough.administer(&mut page)?;
+    walkthrough.replace_volume(&mut page)?;
+    walkthrough.restart_brokers(&mut page)?;
+    let shown = page.run(&walkthrough.desk, "get kafkacluster events")?;
+    ensure!(shown.contains("kind: KafkaCluster"), "unexpected output: {shown}");
     page.end()?;
-    person.looks_things_up()
+    walkthrough.run_reference_examples()
 }
 
-impl<'a> Person<'a> {
+impl<'a> Walkthrough<'a> {
     fn new(stage: &'a Stage<'a>, folder: &'a Path) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         let [port] = ports::free()?;
         let (place, namespace) = (folder.display(), &stage.namespace);
-        let own = vec![
-            // First: the others lead to folders, too.
+        let substitutions = vec![
+            // Must be first, because later replacements may contain `/tmp/`.
             ("/tmp/", format!("{place}/")),
             ("/user", format!("{place}/user")),
             ("~/.cargo/bin", place.to_string()),
@@ -79,7 +79,7 @@ impl<'a> Person<'a> {
             ("orders-app forward", format!("orders-app forward --port {port}")),
             ("./kafka-console-producer.sh", format!("echo {TYPED} | ./kafka-console-producer.sh")),
         ];
-        let desk = Desk::new(folder, own);
+        let desk = Desk::new(folder, substitutions);
         desk.install_for(stage.bed, "kubectl")?;
         // The operator and the samples are there already.
         desk.install("make", &Command::new("true"))?;
@@ -91,7 +91,7 @@ impl<'a> Person<'a> {
         Ok(Self { stage, folder, desk, port })
     }
 
-    fn installs_the_plugin(&self) -> Result<()> {
+    fn install_plugin(&self) -> Result<()> {
         let mut page = Page::open("docs/cli.md", Reader::Kubernetes)?;
         let topics = page.run(&self.desk, "ln -s")?;
         ensure!(topics.contains("orders"), "the topics are {topics:?}");
@@ -100,8 +100,8 @@ impl<'a> Person<'a> {
         page.end()
     }
 
-    /// Two pages have this way to the brokers.
-    fn forwards(&self, page: &mut Page) -> Result<()> {
+    /// Runs the `forward` examples of two pages.
+    fn check_forward(&self, page: &mut Page) -> Result<()> {
         let list = format!("barnabas --bootstrap 127.0.0.1:{} topic list", self.port);
         let forward = page.start(&self.desk, "--user orders-app forward")?;
         forward.listens(self.port)?;
@@ -113,14 +113,17 @@ impl<'a> Person<'a> {
         page.end()
     }
 
-    /// The commands for the shell of a pod are typed here, with the files that the pod has.
-    fn uses_a_pod(&self, page: &mut Page) -> Result<()> {
-        self.loads_a_shell()?;
+    /// Runs the in-pod commands on the host, with the files that the pod mounts.
+    fn use_client_pod(&self, page: &mut Page) -> Result<()> {
+        self.load_shell_image()?;
         page.run(&self.desk, "manifests/client.yaml")?;
-        self.mounts("orders-app")?;
+        self.mount_secret("orders-app")?;
         let mut readme = Page::open("README.md", Reader::Kubernetes)?;
         let shown = readme.run(&self.desk, "make up")?;
-        ensure!(shown.contains("kafkauser.kafka.barnabas.dev/orders-app"), "shown is {shown}");
+        ensure!(
+            shown.contains("kafkauser.kafka.barnabas.dev/orders-app"),
+            "unexpected output: {shown}"
+        );
         readme.start(&self.desk, "kafka-console-producer.sh")?.prints(TYPED)?;
         readme.end()?;
         let produce = "kubectl barnabas -n kafka --user orders-app produce orders";
@@ -131,8 +134,8 @@ impl<'a> Person<'a> {
         Ok(())
     }
 
-    /// The image with Kafka's tools is on the internet. One with a shell takes its name.
-    fn loads_a_shell(&self) -> Result<()> {
+    /// Substitutes a shell-only image for the Kafka tools image, which needs internet access.
+    fn load_shell_image(&self) -> Result<()> {
         let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
         let mut lines = manifest.lines();
         let name =
@@ -153,44 +156,45 @@ impl<'a> Person<'a> {
     }
 
     /// The Secret of a user, as a pod mounts it at `/user`.
-    fn mounts(&self, user: &str) -> Result<()> {
+    fn mount_secret(&self, user: &str) -> Result<()> {
         let folder = self.folder.join("user");
         fs::create_dir_all(&folder)?;
         UserFiles::write(&self.stage.get(&format!("secret/{user}"))?, &folder).map(|_| ())
     }
 
     /// Adds brokers, and moves replicas among them.
-    fn administrates(&self, page: &mut Page) -> Result<()> {
+    fn administer(&self, page: &mut Page) -> Result<()> {
         page.run(&self.desk, "metadata: {name: admin}")?;
-        self.mounts("admin")?;
+        self.mount_secret("admin")?;
         let topics = page.run(&self.desk, "kafka-topics.sh")?;
         ensure!(topics.contains("Topic: orders"), "the administrator sees {topics:?}");
-        self.lets_teams_in(page)?;
+        self.grant_team_access(page)?;
         let pools = page.configuration("{name: more")?.to_owned();
         self.desk.write("cluster.yaml", &format!("{LISTENERS}{pools}"))?;
         page.run(&self.desk, "-f cluster.yaml")?;
         page.run(&self.desk, "drain 2")?;
         let moved = page.run(&self.desk, "kafka-reassign-partitions.sh")?;
-        ensure!(moved.contains("orders-0"), "moved is {moved:?}");
+        ensure!(moved.contains("orders-0"), "unexpected output: {moved:?}");
         Ok(())
     }
 
-    /// Owners get KafkaTenants, and whoever may edit the namespace gets KafkaUsers.
-    fn lets_teams_in(&self, page: &mut Page) -> Result<()> {
+    /// Checks that owners can create KafkaTenants and namespace editors can create KafkaUsers.
+    fn grant_team_access(&self, page: &mut Page) -> Result<()> {
         page.run(&self.desk, "create rolebinding")?;
         let edit = "kubectl create rolebinding team -n kafka --group=TEAM --clusterrole=edit";
         self.desk.run(edit)?;
         for (group, resource) in [("GROUP", "kafkatenants"), ("TEAM", "kafkausers")] {
-            let person = format!("--as=somebody --as-group={group}");
-            self.desk.run(&format!("kubectl auth can-i create {resource} -n kafka {person}"))?;
+            let walkthrough = format!("--as=somebody --as-group={group}");
+            self.desk
+                .run(&format!("kubectl auth can-i create {resource} -n kafka {walkthrough}"))?;
         }
         let tenants = "kubectl auth can-i create kafkatenants -n kafka --as=somebody";
-        let refused = self.desk.run(&format!("{tenants} --as-group=TEAM || true"))?;
-        ensure!(refused.trim() == "no", "a team may decide over others: {refused}");
+        let allowed = self.desk.run(&format!("{tenants} --as-group=TEAM || true"))?;
+        ensure!(allowed.trim() == "no", "a team can create KafkaTenants: {allowed}");
         Ok(())
     }
 
-    fn replaces_a_disk(&self, page: &mut Page) -> Result<()> {
+    fn replace_volume(&self, page: &mut Page) -> Result<()> {
         self.stage.settled(CLUSTER, READY_MAX)?;
         let disk = format!("pvc/data-{BROKER}");
         let before = self.stage.uid(&disk)?;
@@ -201,7 +205,7 @@ impl<'a> Person<'a> {
         Ok(())
     }
 
-    fn restarts_brokers(&self, page: &mut Page) -> Result<()> {
+    fn restart_brokers(&self, page: &mut Page) -> Result<()> {
         let pod = format!("pod/{BROKER}");
         for commands in ["restart 1", "rollout restart"] {
             self.stage.ready(&pod)?;
@@ -212,18 +216,18 @@ impl<'a> Person<'a> {
         Ok(())
     }
 
-    fn looks_things_up(&self) -> Result<()> {
+    fn run_reference_examples(&self) -> Result<()> {
         let mut page = Page::open("docs/operator-reference.md", Reader::Kubernetes)?;
         for commands in ["drain-2=true", "plaintext-nodes=true"] {
             let printed = page.run(&self.desk, commands)?;
             ensure!(printed.contains("annotated"), "{commands}: {printed:?}");
         }
         page.run(&self.desk, "get secret events-tls")?;
-        let authority = self.desk.run("cat ca.crt")?;
-        ensure!(authority.contains("BEGIN CERTIFICATE"), "the authority is {authority:?}");
+        let ca = self.desk.run("cat ca.crt")?;
+        ensure!(ca.contains("BEGIN CERTIFICATE"), "ca.crt contains {ca:?}");
         page.run(&self.desk, "replace=true")?;
-        self.stage.kubernetes.until("clients know another authority", READY_MAX, || {
-            self.mounts("orders-app")?;
+        self.stage.kubernetes.until("clients trust a second CA", READY_MAX, || {
+            self.mount_secret("orders-app")?;
             let known = fs::read_to_string(self.folder.join("user/ca.crt"))?;
             Ok(known.matches("BEGIN CERTIFICATE").count() == 2)
         })?;

@@ -1,6 +1,6 @@
-//! A cluster whose nodes talk plaintext, as in the first release, gets a listener for KafkaUsers,
-//! and with it mutual TLS among its nodes, under the load of a default client and without the
-//! operator for a while. Then the open listener goes.
+//! Adds authenticated listeners to a cluster with plaintext between nodes, as in the first release,
+//! which enables mTLS between the nodes. Runs under load with an operator outage, then removes the
+//! plaintext listener.
 
 use std::process::Command;
 use std::time::Duration;
@@ -18,12 +18,12 @@ use crate::scenario::brokers::{Brokers, Patience, THREE};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
 use crate::scenario::operator;
 use crate::scenario::user::User;
-use crate::scenario::watch::{Pods, Watch, always_ready};
+use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "opened";
-/// How often each node is restarted: all understand TLS, all speak it, nobody speaks anything else.
+/// Restarts per node: to accept TLS, to use it, and to require it.
 const ROLLS: usize = 3;
-/// How long that may take, the time without an operator included.
+/// Timeout for all restarts, including the operator outage.
 const ROLLED_MAX: Duration = Duration::from_secs(1_200);
 
 /// Three rolling updates under load, then one more.
@@ -53,7 +53,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
     brokers.judge(load)?;
-    Pods::of(&pods.finish()?).each_replaced(3, &(ROLLS..=ROLLS))?;
+    PodHistory::of(&pods.finish()?).each_replaced(3, &(ROLLS..=ROLLS))?;
     always_ready(&states.finish()?)?;
 
     stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
@@ -70,11 +70,14 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         ensure!(read == count, "{read} records instead of {count}");
     }
     let address = brokers.list()?.first().context("no broker")?.address.clone();
-    ensure!(Connection::open(&format!("{address}:9092")).is_err(), "the open listener is there");
+    ensure!(
+        Connection::open(&format!("{address}:9092")).is_err(),
+        "the plaintext listener is still open"
+    );
     Ok(())
 }
 
-/// Java finds the key of a user with a certificate in its PKCS#12 store.
+/// Checks that `keytool` finds the user's key in the PKCS#12 store.
 fn java_opens_store(user: &User<'_>) -> Result<()> {
     packages::ensure(&[("keytool", "openjdk-17-jdk-headless")])?;
     let mut keytool = Command::new("keytool");

@@ -1,5 +1,5 @@
-//! Clients outside of the pod network and in a pod send to every broker and read from it, by each
-//! type of listener, with nothing but the Secret of a KafkaUser and the addresses in the status.
+//! External and in-cluster clients produce to and consume from every broker through each listener
+//! type, using only a KafkaUser's Secret and the addresses in the status.
 
 mod clients;
 mod routes;
@@ -21,7 +21,7 @@ const TOPIC: &str = "orders";
 const USER: &str = "app";
 /// The ids of the brokers, each of which leads a partition.
 const BROKERS: [u8; 3] = [0, 1, 2];
-/// The port of the page for a laptop. Beds that live side by side have others.
+/// The port in the documentation's laptop example. Each test cluster substitutes its own.
 const LAPTOP_PORT: &str = "30050";
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: office, port: 9094, tls: true, authentication: {type: scram-sha-512}, type: nodePort}
@@ -46,11 +46,11 @@ const LISTENERS: &str = "  - {name: clients, port: 9092}
     ingressClass: nginx
   - {name: inside, port: 9097, tls: true, authentication: {type: scram-sha-512}}
 ";
-/// What asks for Ingresses.
+/// The spec line that enables Ingresses.
 const INGRESS_CLASS: &str = "    ingressClass: nginx\n";
 const ROUTES_CRD: &str = "crd/tlsroutes.gateway.networking.k8s.io";
-/// What a cluster is made of, as far as checkov has rules for it. Secrets are left out.
-const MADE: &str = "pods,statefulsets,services,serviceaccounts,configmaps,networkpolicies,\
+/// The cluster's resource types that checkov has rules for, except Secrets.
+const OWNED_KINDS: &str = "pods,statefulsets,services,serviceaccounts,configmaps,networkpolicies,\
                     poddisruptionbudgets,ingresses";
 
 /// One cluster with all types of listeners.
@@ -60,7 +60,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let port = stage.bed.slot().node_port().to_string();
     let listeners = LISTENERS.replace(LAPTOP_PORT, &port);
     stage.apply(&cluster_with(CLUSTER, &listeners, THREE))?;
-    give_load_balancers(stage)?;
+    assign_load_balancers(stage)?;
     // The brokers start meanwhile.
     Pod::load_image(stage)?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -78,41 +78,41 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     let outside = Outside::new(stage, &user)?;
     let pod = Pod::start(stage, USER)?;
-    through(stage, "inside", &pod)?;
+    round_trip(stage, "inside", &pod)?;
     for listener in ["office", "partners"] {
-        through(stage, listener, &outside)?;
-        through(stage, listener, &pod)?;
+        round_trip(stage, listener, &outside)?;
+        round_trip(stage, listener, &pod)?;
     }
-    follow_the_page(stage, &outside)?;
+    run_doc_examples(stage, &outside)?;
     for start in [routes::gateway, routes::ingress_controller] {
         let _router = start(stage)?;
-        through(stage, "world", &outside)?;
-        through(stage, "world", &pod)?;
+        round_trip(stage, "world", &outside)?;
+        round_trip(stage, "world", &pod)?;
     }
-    take_ingresses_back(stage, &listeners)?;
+    disable_ingresses(stage, &listeners)?;
 
     let after = Brokers::new(stage, CLUSTER).list()?;
     ensure!(after == before, "restarted: {before:?} became {after:?}");
-    // The operator makes missing routes again until the cluster is gone, and that goes last.
+    // Do not wait: the operator recreates routes until the cluster is deleted, which happens last.
     stage.kubectl(&["delete", ROUTES_CRD, "--wait=false"]).map(|_| ())
 }
 
-/// The objects of the running cluster keep to the same rules as the manifests.
+/// Checks the live objects against the same checkov rules as the manifests.
 fn passes_checkov(stage: &Stage<'_>) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("objects.yaml");
     let label = format!("kafka.barnabas.dev/cluster={CLUSTER}");
-    fs::write(&file, stage.kubectl(&["get", MADE, "-l", &label, "-o", "yaml"])?)?;
+    fs::write(&file, stage.kubectl(&["get", OWNED_KINDS, "-l", &label, "-o", "yaml"])?)?;
     let printed = process::output(checkov::check()?.arg("-f").arg(&file))?;
     let counts = printed.lines().find(|line| line.starts_with("Passed checks: "));
     let counts = counts.filter(|counts| !counts.starts_with("Passed checks: 0,"));
-    let counts = counts.context("checkov has found nothing to look at")?;
+    let counts = counts.context("checkov ran no checks")?;
     stage.say(&format!("checkov: {counts}"));
     Ok(())
 }
 
 /// Sends a record to each partition and reads all, with the addresses that the status has.
-fn through(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<()> {
+fn round_trip(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<()> {
     let status = stage.get(&format!("kafkacluster/{CLUSTER}"))?["status"].clone();
     let mut listeners = status["listeners"].as_array().into_iter().flatten();
     let found = listeners.find(|found| found["name"] == listener).context(listener)?;
@@ -126,15 +126,15 @@ fn through(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<()>
     Ok(())
 }
 
-/// Does what a platform with load balancers does. kube-proxy is the load balancer.
-fn give_load_balancers(stage: &Stage<'_>) -> Result<()> {
+/// Simulates a load balancer controller. kube-proxy does the forwarding.
+fn assign_load_balancers(stage: &Stage<'_>) -> Result<()> {
     for id in BROKERS {
         let service = format!("service/{CLUSTER}-{id}-partners");
-        stage.kubernetes.until(&format!("there is {service}"), READY_MAX, || {
+        stage.kubernetes.until(&format!("{service} exists"), READY_MAX, || {
             Ok(stage.kubernetes.get(&stage.namespace, &service)?.is_some())
         })?;
         let address = stage.bed.slot().load_balancer(id + 1).to_string();
-        // Pods look for it in their own subnet, where somebody has to answer.
+        // The address is in the pod subnet, so an interface there must own it.
         let own = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
         process::output(stage.bed.inside("ip").args(own))?;
         let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": address}]}}});
@@ -151,8 +151,8 @@ fn give_load_balancers(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Forwards ports as docs/outside.md says, and types its other commands meanwhile.
-fn follow_the_page(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
+/// Runs the examples of docs/outside.md, with its port-forward in the background.
+fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let port = stage.bed.slot().node_port();
     let own = [
@@ -168,18 +168,18 @@ fn follow_the_page(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
     for id in BROKERS {
         forwarded.listens(port + u16::from(id))?;
     }
-    through(stage, "laptop", client)?;
+    round_trip(stage, "laptop", client)?;
     page.run(&desk, "get secret")?;
     let read = page.run(&desk, "echo hello | kcat")?;
     ensure!(read.lines().any(|line| line == "hello"), "the page reads {read:?}");
     page.end()
 }
 
-/// Asks for no Ingresses any more.
-fn take_ingresses_back(stage: &Stage<'_>, listeners: &str) -> Result<()> {
+/// Removes `ingressClass` and checks that the Ingresses are deleted.
+fn disable_ingresses(stage: &Stage<'_>, listeners: &str) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, &listeners.replace(INGRESS_CLASS, ""), THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
     let left = stage.kubectl(&["get", "ingresses", "-o", "name"])?;
-    ensure!(left.trim().is_empty(), "nobody asks for these Ingresses any more: {left}");
+    ensure!(left.trim().is_empty(), "leftover Ingresses: {left}");
     Ok(())
 }

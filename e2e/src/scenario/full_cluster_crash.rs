@@ -10,12 +10,12 @@ use crate::scenario::brokers::{Broker, Brokers, Patience, THREE};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of};
 
 const CLUSTER: &str = "outage";
-/// What runs in their pods.
+/// The broker's process name.
 const BROKER: &str = "barnabas-broker";
 const ROUNDS: usize = 2;
 
-/// The second time, the kubelet waits for ten seconds and more before it starts them again
-/// (`CrashLoopBackOff`): that part of the longest wait is printed, for it is not the cluster's.
+/// In the second round the kubelet delays restarts by 10 s or more (`CrashLoopBackOff`). That delay
+/// is printed separately, because the cluster does not cause it.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;

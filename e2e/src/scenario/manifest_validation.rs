@@ -1,4 +1,4 @@
-//! The API server refuses bad manifests with a message that says what to do, and takes good ones.
+//! The API server must accept valid manifests and reject invalid ones with an actionable message.
 
 use std::fs;
 use std::path::PathBuf;
@@ -12,10 +12,10 @@ use tokio::runtime::Runtime;
 
 use crate::scenario::context::Stage;
 
-/// Updates that are refused to protect disks (`crds/src/cluster/rules.rs`). The API server takes
-/// them if the operator was fast enough to say that a node has no disk yet. The tests of the
-/// definitions run without an operator, and have these refused.
-const FOR_DISKS: [&str; 4] = [
+/// Updates rejected to protect volumes (`crds/src/cluster/rules.rs`). They are accepted if the
+/// operator has already reported that the node has no volume yet. The CRD tests, which run without
+/// an operator, verify their rejection.
+const VOLUME_RULES: [&str; 4] = [
     "pool-with-a-disk-removed.yaml",
     "storage-class-added.yaml",
     "storage-class-changed.yaml",
@@ -31,11 +31,11 @@ const WIDER_IF_PRUNED: [&str; 4] = [
     "user-acl-type-deny.yaml",
 ];
 
-/// Each file of the corpus starts with the part of the message that it expects. A file with two
-/// documents is an update: the first is accepted, the second refused.
+/// Each corpus file starts with the expected message fragment. A file with two documents is an
+/// update: the first is accepted and the second rejected.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let creator = Creator::new(stage)?;
-    accept_good_ones(&creator)?;
+    let dry_run = DryRunClient::new(stage)?;
+    accepts_valid(&dry_run)?;
     let files = manifests("bad")?;
     ensure!(files.len() >= 60, "the corpus has only {} manifests", files.len());
     let mut accepted = Vec::new();
@@ -46,7 +46,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         let expected = first.strip_prefix("# rejected: ").context("no expected message")?;
         let name = file.display().to_string();
         let refusal = match rest.split_once("\n---\n") {
-            None => creator.refusal(rest).context(&name)?,
+            None => dry_run.refusal(rest).context(&name)?,
             Some((before, after)) => update(stage, before, after).context(&name)?,
         };
         match refusal {
@@ -57,36 +57,36 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
             Some(_) => {}
         }
     }
-    stage.say(&format!("{} of {} refused at apply", files.len() - accepted.len(), files.len()));
-    ensure!(unclear.is_empty(), "refused with another message:\n{}", unclear.join("\n"));
-    accepted.retain(|file| !FOR_DISKS.iter().any(|name| file.ends_with(name)));
+    stage.say(&format!("{} of {} rejected at apply", files.len() - accepted.len(), files.len()));
+    ensure!(unclear.is_empty(), "rejected with another message:\n{}", unclear.join("\n"));
+    accepted.retain(|file| !VOLUME_RULES.iter().any(|name| file.ends_with(name)));
     ensure!(accepted.is_empty(), "accepted: {accepted:#?}");
-    check_helm_validation(&Creator { validation: "Warn", ..creator })
+    check_helm_validation(&DryRunClient { validation: "Warn", ..dry_run })
 }
 
-fn check_helm_validation(creator: &Creator<'_>) -> Result<()> {
+fn check_helm_validation(dry_run: &DryRunClient<'_>) -> Result<()> {
     for name in WIDER_IF_PRUNED {
         let text = fs::read_to_string(repository().join("crds/tests/bad").join(name))?;
-        ensure!(creator.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");
+        ensure!(dry_run.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");
     }
     Ok(())
 }
 
 /// Only the first document of each file: the others are updates, some of which need a status.
-fn accept_good_ones(creator: &Creator<'_>) -> Result<()> {
+fn accepts_valid(dry_run: &DryRunClient<'_>) -> Result<()> {
     let files = manifests("good")?;
     ensure!(files.len() >= 20, "there are only {} good manifests", files.len());
     for file in files {
         let text = fs::read_to_string(&file)?;
         let first = text.split("\n---\n").next().unwrap_or_default();
-        if let Some(refusal) = creator.refusal(first).context(file.display())? {
-            fail!("{} is refused: {refusal}", file.display());
+        if let Some(refusal) = dry_run.refusal(first).context(file.display())? {
+            fail!("{} was rejected: {refusal}", file.display());
         }
     }
     Ok(())
 }
 
-/// The files of a folder of the corpus.
+/// Lists the files of a corpus directory.
 fn manifests(folder: &str) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(repository().join("crds/tests").join(folder))?;
     let files = entries.map(|entry| entry.map(|entry| entry.path()));
@@ -95,19 +95,19 @@ fn manifests(folder: &str) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Why `kubectl apply` refuses an update, if it does.
+/// Applies an update and returns the rejection message, if any.
 fn update(stage: &Stage<'_>, before: &str, after: &str) -> Result<Option<String>> {
     stage.apply(before)?;
     let refusal = stage.apply(after).err().map(|error| error.to_string());
-    // The next update begins with an object of its own, perhaps of the same name.
+    // The next update may reuse the object name.
     let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers";
     stage.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
     Ok(refusal)
 }
 
-/// Asks whether objects can be created, by the request that `kubectl apply --dry-run=server` sends.
-/// A process for each manifest would take minutes.
-struct Creator<'a> {
+/// Sends the request of `kubectl apply --dry-run=server` directly, because one process per manifest
+/// would take minutes.
+struct DryRunClient<'a> {
     runtime: Runtime,
     client: Client,
     namespace: &'a str,
@@ -115,14 +115,14 @@ struct Creator<'a> {
     validation: &'static str,
 }
 
-impl<'a> Creator<'a> {
+impl<'a> DryRunClient<'a> {
     fn new(stage: &'a Stage<'_>) -> Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let client = runtime.block_on(stage.kubernetes.client())?;
         Ok(Self { runtime, client, namespace: &stage.namespace, validation: "Strict" })
     }
 
-    /// Why the API server refuses an object, if it does.
+    /// Returns the API server's rejection message, if any.
     fn refusal(&self, manifest: &str) -> Result<Option<String>> {
         let object: Value = serde_yaml::from_str(manifest)?;
         let kind = object["kind"].as_str().context("no kind")?;

@@ -1,5 +1,5 @@
-//! Prometheus scrapes a live cluster and has data for all that the dashboards and the alerts of the
-//! chart ask for. Brokers and a consumer that hang, and a wrong resource, raise their alerts.
+//! Every query in the chart's dashboards and alerts must return data from a live cluster. Hung
+//! brokers, a stuck consumer and an invalid resource must trigger their alerts.
 
 mod alerts;
 mod dashboards;
@@ -24,49 +24,49 @@ use crate::scenario::context::{Stage, cluster_with};
 use crate::scenario::operator;
 
 const CLUSTER: &str = "watched";
-/// The second one brings certificates, and one of them ends soon.
+/// The second listener has a user-provided certificate that expires soon.
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: users, port: 9093, tls: true, certificate: web, authentication: {type: scram-sha-512}}
 ";
-/// One of the resources that alerts look at.
+/// A KafkaUser, so that resource alerts have a series for one.
 const USER: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: watcher}
 spec: {clusterRef: {name: watched}, authentication: {type: scram-sha-512}}
 ";
-/// What people do with a cluster. Each broker leads a partition of `single`, which nobody else has,
-/// and `strict` needs all of them.
+/// Setup commands. Each broker is the only replica of a partition of `single`, and `strict` needs
+/// all brokers in sync.
 const COMMANDS: [&str; 3] = [
     "topic create orders --partitions 3",
     "topic create single --partitions 3 --replicas 1 --set min.insync.replicas=1",
     "topic create strict --partitions 3 --replicas 3 --set min.insync.replicas=3",
 ];
 const CHART: &str = "charts/barnabas-operator";
-/// What has no series while all is well, or here.
+/// Query fragments that have no series in a healthy test cluster.
 const QUIET: [&str; 4] = [
-    // The kubelet has them.
+    // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
     "type=\"Stalled\"",
-    // The first one begins them.
+    // These series appear with the first event.
     "barnabas_operator_failures_total",
     "kafka_server_request_throttle_time_ms_total",
 ];
-/// How metrics begin. `up` is Prometheus' own.
+/// Metric name prefixes, apart from Prometheus's own `up`.
 const METRICS: [&str; 3] = ["barnabas_", "kafka_", "process_"];
 /// A label that looks like a metric.
 const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
-/// Some series need several scrapes, and a look of the brokers at their groups.
+/// Some series need several scrapes and a lag computation by the brokers.
 const SHOWN_MAX: Duration = Duration::from_secs(120);
 
-/// Asks for everything while all is well, and for alerts after faults.
+/// Runs all queries on a healthy cluster, then injects faults and checks the alerts.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    faults::bring_an_old_certificate(stage)?;
+    faults::create_expiring_certificate(stage)?;
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
     stage.apply(USER)?;
     stage.ready("kafkauser/watcher")?;
-    use_it(stage)?;
+    generate_activity(stage)?;
     let chart = Monitoring::render(stage)?;
     let folder = tempfile::tempdir()?;
     let rules = folder.path().join("rules.yaml");
@@ -75,11 +75,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let mut targets = monitor::targets(stage, &chart.monitor)?;
     targets.extend(operator::targets(stage)?);
     let prometheus = Prometheus::start(&targets, &rules)?;
-    let mut left = chart.of_dashboards(&stage.namespace)?;
+    let mut left = chart.dashboard_queries(&stage.namespace)?;
     left.extend(chart.of_alerts()?);
     let count = left.len();
     stage.kubernetes.until("every query returns data", SHOWN_MAX, || {
-        left.retain(|query| !prometheus.ask(query).is_ok_and(|answer| !answer.is_empty()));
+        left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
         ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
         Ok(true)
     })?;
@@ -87,13 +87,13 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let failed = prometheus.ask("sum(prometheus_rule_evaluation_failures_total) > 0")?;
     ensure!(failed.is_empty(), "a rule cannot be evaluated: {failed}");
     strimzi::dashboards_have_series(stage, &prometheus)?;
-    dashboards::folder_has_data(stage, &prometheus)?;
+    dashboards::check_external(stage, &prometheus)?;
     faults::raise_alerts(stage, &prometheus)?;
     screenshots::draw(stage, &prometheus, &chart.dashboards)
 }
 
-/// Leaves a group behind the end of what it reads.
-fn use_it(stage: &Stage<'_>) -> Result<()> {
+/// Creates topics, traffic and a lagging group.
+fn generate_activity(stage: &Stage<'_>) -> Result<()> {
     let command = |line: &str| -> Result<Command> {
         let mut command = stage.barnabas()?;
         command.args(["-c", CLUSTER]).args(line.split(' '));
@@ -108,16 +108,16 @@ fn use_it(stage: &Stage<'_>) -> Result<()> {
     faults::prepare(stage)
 }
 
-/// What the chart brings for Prometheus and Grafana.
+/// The chart's Prometheus and Grafana resources.
 struct Monitoring {
-    /// Of the nodes of clusters.
+    /// The PodMonitor for Kafka nodes.
     monitor: Value,
     rules: Value,
     dashboards: Vec<Value>,
 }
 
 impl Monitoring {
-    /// As helm installs it.
+    /// Renders the chart with Helm.
     fn render(stage: &Stage<'_>) -> Result<Self> {
         let chart = repository().join(CHART).display().to_string();
         let values = "crds.enabled=false,monitoring.enabled=true,monitoring.strimziLabels=true";
@@ -128,7 +128,7 @@ impl Monitoring {
             objects.push(Value::deserialize(document)?);
         }
         let of_kind = |kind: &str| objects.iter().find(|it| it["kind"] == kind);
-        // The operator's own comes second.
+        // The operator's PodMonitor is the second one.
         let monitor = of_kind("PodMonitor").context("the chart has no monitors")?;
         let rules = of_kind("PrometheusRule").context("the chart has no rules")?;
         let files = of_kind("ConfigMap").context("the chart has no dashboards")?["data"].clone();
@@ -141,15 +141,15 @@ impl Monitoring {
     }
 
     /// The queries of all panels and variables, for this cluster.
-    fn of_dashboards(&self, namespace: &str) -> Result<Vec<String>> {
+    fn dashboard_queries(&self, namespace: &str) -> Result<Vec<String>> {
         let queries: Vec<String> = self.dashboards.iter().flat_map(queries::of_dashboard).collect();
         ensure!(queries.len() > 40, "the dashboards have {} queries", queries.len());
         let filled = queries.iter().map(|query| queries::fill(query, namespace, CLUSTER));
-        let asked = filled.filter(|query| !is_quiet(query));
-        Ok(asked.map(|query| without_limit(&query).to_owned()).collect())
+        let expected = filled.filter(|query| !is_quiet(query));
+        Ok(expected.map(|query| without_limit(&query).to_owned()).collect())
     }
 
-    /// The series that alerts look at: while all is well, the alerts themselves are empty.
+    /// Returns the series that alerts use. The full expressions are empty on a healthy cluster.
     fn of_alerts(&self) -> Result<Vec<String>> {
         let mut alerts = Vec::new();
         queries::expressions(&self.rules, &mut alerts);
@@ -157,12 +157,12 @@ impl Monitoring {
         found.sort_unstable();
         found.dedup();
         found.retain(|query| !is_quiet(query));
-        ensure!(found.len() > 20, "the alerts look at {found:?}");
+        ensure!(found.len() > 20, "too few series in alerts: {found:?}");
         Ok(found)
     }
 }
 
-/// A panel may show only what is beyond a limit: nothing, while all is well.
+/// Strips a threshold, which would leave the result empty on a healthy cluster.
 fn without_limit(query: &str) -> &str {
     query.strip_suffix(" > 0").unwrap_or(query)
 }

@@ -1,4 +1,4 @@
-//! Another namespace has topics and users of a cluster, as far as a KafkaTenant allows it.
+//! A KafkaTenant grants another namespace limited topics and users on a cluster.
 
 mod tenant_cli;
 
@@ -12,7 +12,7 @@ use crate::scenario::user::User;
 
 const CLUSTER: &str = "shared";
 
-/// The team `shop` comes and asks for too much.
+/// Onboards the tenant `shop` and exceeds its limits.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&scram_cluster(CLUSTER))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
@@ -41,10 +41,10 @@ spec:
     shop.ready("kafkatopic/orders")?;
     topic(stage, shop, "foreign", "salaries", (1, 1_000_000))?;
     shop.refused("kafkatopic/foreign", "TopicPrefix")?;
-    for (name, asked, rule) in
+    for (name, size, rule) in
         [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
     {
-        topic(stage, shop, name, &format!("{}.{name}", shop.namespace), asked)?;
+        topic(stage, shop, name, &format!("{}.{name}", shop.namespace), size)?;
         shop.refused(&format!("kafkatopic/{name}"), rule)?;
     }
 
@@ -58,8 +58,8 @@ spec:
     ensure!(app.receive(&own)? == "ours\n", "the tenant does not get its own record back");
     let seen = app.topics()?;
     ensure!(seen == [own.as_str()], "the tenant sees {seen:?}, not only its own topic");
-    ensure!(app.receive("salaries").is_err(), "the tenant reads a topic of others");
-    ensure!(app.send("salaries", "theirs\n").is_err(), "the tenant fills a topic of others");
+    ensure!(app.receive("salaries").is_err(), "the tenant can read a foreign topic");
+    ensure!(app.send("salaries", "theirs\n").is_err(), "the tenant can write a foreign topic");
 
     let uses = || -> Result<bool> {
         let tenant = stage.get("kafkatenant/shop")?;
@@ -71,18 +71,18 @@ spec:
         }
         Err(Failure::new(tenant["status"].to_string()))
     };
-    stage.kubernetes.until("the KafkaTenant says what is used", READY_MAX, uses)?;
-    by_command_line(stage, &shop.namespace)?;
+    stage.kubernetes.until("the KafkaTenant reports its usage", READY_MAX, uses)?;
+    check_cli_usage(stage, &shop.namespace)?;
     tenant_cli::run(stage, shop, &own)?;
     reports_grants(stage, shop)?;
     let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
     shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
     stage.topic_settled("salaries", READY_MAX)?;
-    ensure!(id()? == before, "the topic of others went with the resource of the tenant");
+    ensure!(id()? == before, "deleting the tenant's KafkaTopic deleted a foreign topic");
     stage.kubectl(&["delete", "kafkatenant", "shop"])?;
     shop.refused("kafkauser/app", "NotGranted")?;
-    ensure!(app.receive(&own).is_err(), "the user keeps its rights without a KafkaTenant");
+    ensure!(app.receive(&own).is_err(), "the user keeps its ACLs without a KafkaTenant");
     Ok(())
 }
 
@@ -117,8 +117,8 @@ spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes:
     stage.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
 }
 
-/// The command line shows the same beside the limits.
-fn by_command_line(stage: &Stage<'_>, tenant: &str) -> Result<()> {
+/// Checks that the CLI shows usage and limits.
+fn check_cli_usage(stage: &Stage<'_>, tenant: &str) -> Result<()> {
     let top = ["top", "tenants", "--output", "json"];
     let shown = process::output(stage.barnabas()?.args(top))?;
     let shown: Value = serde_json::from_str(&shown)?;
@@ -126,11 +126,11 @@ fn by_command_line(stage: &Stage<'_>, tenant: &str) -> Result<()> {
         "name": tenant, "tenant": "shop", "of": "partitions", "used": 2, "limit": 3, "percent": 66,
     });
     let has_it = shown.as_array().is_some_and(|rows| rows.contains(&expected));
-    ensure!(has_it, "the command line shows {shown}");
+    ensure!(has_it, "the CLI shows {shown}");
     Ok(())
 }
 
-/// Applies a topic with so many partitions, and so many bytes to keep in each.
+/// Applies a topic with the given partition count and `retention.bytes`.
 fn topic(
     stage: &Stage<'_>,
     shop: &Stage<'_>,
@@ -149,7 +149,7 @@ fn topic(
     shop.apply(&topic_of(&cluster, name, &more))
 }
 
-/// Applies a user that may write to some topics, and so many bytes a second.
+/// Applies a user with access to `topics` and a produce quota of `rate` bytes/s.
 fn user(
     stage: &Stage<'_>,
     shop: &Stage<'_>,

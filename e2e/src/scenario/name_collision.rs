@@ -1,5 +1,5 @@
-//! Two clusters whose pools make the same name are created at once: one gets it and serves, the
-//! status of the other says whose it is.
+//! Two clusters whose pools produce the same object name are created together. One becomes Ready,
+//! and the other's status names the owner.
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
@@ -8,21 +8,27 @@ use crate::scenario::context::{READY_MAX, Stage, cluster_of};
 
 /// Clusters with their pools.
 const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "brokers")];
-/// What both make of that.
+/// The colliding object.
 const NAME: &str = "configmap/shop-eu-brokers";
 
-/// Either may be the first.
+/// Either cluster may win.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let manifests = CLUSTERS.map(|(cluster, pool)| {
         cluster_of(cluster, &format!("  - {{name: {pool}, storage: {{size: 1Gi}}}}\n"))
     });
     stage.apply(&manifests.join("---\n"))?;
     let mut owner = String::new();
-    stage.kubernetes.until_object(&stage.namespace, NAME, "it is there", READY_MAX, |object| {
-        let name = object["metadata"]["ownerReferences"][0]["name"].as_str();
-        name.unwrap_or_default().clone_into(&mut owner);
-        Ok(!owner.is_empty())
-    })?;
+    stage.kubernetes.until_object(
+        &stage.namespace,
+        NAME,
+        "the ConfigMap exists",
+        READY_MAX,
+        |object| {
+            let name = object["metadata"]["ownerReferences"][0]["name"].as_str();
+            name.unwrap_or_default().clone_into(&mut owner);
+            Ok(!owner.is_empty())
+        },
+    )?;
     let other = if owner == "shop" { "shop-eu" } else { "shop" };
     let message = stage.until_condition(other, "Stalled", "NameTaken", READY_MAX)?;
     ensure!(message.contains(&format!("belongs to KafkaCluster {owner}:")), "{message}");

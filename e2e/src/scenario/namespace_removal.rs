@@ -1,4 +1,4 @@
-//! A namespace goes away when it is deleted, whatever state its clusters, topics and users are in.
+//! Namespace deletion must complete regardless of the state of its clusters, topics and users.
 
 use barnabas_testkit::error::{Context, Result};
 
@@ -9,7 +9,7 @@ const LISTENER: &str =
     "  - {name: users, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
 const POOL: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 
-/// Healthy; with a cluster that never got ready; with topics of a cluster that never was.
+/// Covers a healthy cluster, a cluster that is never Ready, and topics of a nonexistent cluster.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for name in ["healthy", "unready", "orphaned"] {
         let gone = stage.in_another(name, |inner| match name {

@@ -1,4 +1,4 @@
-//! The operator: where it shows its metrics, and how it is taken away in the middle of something.
+//! Helpers to scrape, kill and restart the operator.
 
 use barnabas_testkit::deployment::SYSTEM;
 use barnabas_testkit::error::Result;
@@ -7,17 +7,14 @@ use barnabas_testkit::prometheus::Target;
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::context::{READY_MAX, Stage};
 
-/// How its processes are named.
+/// The operator's process name.
 const PROGRAM: &str = "barnabas-operator";
-/// The lease of whoever acts, named as the release of the chart.
+/// The leader election Lease, named after the Helm release.
 const LEASE: &str = "barnabas-operator";
-/// Where it shows its metrics.
+/// The metrics port.
 const PORT: u16 = 8080;
 
-/// Its pods, for a Prometheus that wants to know only of the resources of this scenario.
-///
-/// # Errors
-/// When they cannot be listed.
+/// Returns the operator's pods as scrape targets, filtered to this scenario's namespace.
 pub(super) fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
     let path = "jsonpath={.items[*].status.podIP}";
     let arguments = ["get", "pods", "-n", SYSTEM, "-l", OPERATOR_LABEL, "-o", path];
@@ -30,32 +27,23 @@ pub(super) fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
     Ok(listed.split_whitespace().map(target).collect())
 }
 
-/// Kills it. Its pod goes with it, for Kubernetes waits longer from time to time before it starts a
-/// container again. The next pod has to wait until the lease of this one ends.
-///
-/// # Errors
-/// When there is none.
+/// Kills the operator and deletes its pod to avoid the restart backoff. The next pod must wait for
+/// the Lease to expire.
 pub(super) fn kill(stage: &Stage<'_>) -> Result<()> {
-    // Another scenario may have taken it away just now.
+    // Another scenario may have just killed the operator.
     let killed = || stage.bed.kill(PROGRAM).map(|()| true);
     stage.kubernetes.until("an operator runs", READY_MAX, killed)?;
     delete(stage, &["--grace-period=0", "--force"])
 }
 
-/// Kills it as [`kill`] does, and has the next one start at once: the lease of the dead one goes.
-///
-/// # Errors
-/// When there is no operator.
+/// Like [`kill`], but also deletes the Lease so that the next operator starts immediately.
 pub(super) fn kill_without_lease(stage: &Stage<'_>) -> Result<()> {
     kill(stage)?;
     let arguments = ["delete", "lease", "-n", SYSTEM, LEASE, "--ignore-not-found"];
     stage.kubernetes.kubectl(&arguments).map(|_| ())
 }
 
-/// Has its pod replaced, as a drain does: it gives up its lease.
-///
-/// # Errors
-/// When Kubernetes refuses.
+/// Deletes the pod gracefully, as a node drain does, so that the Lease is released.
 pub(super) fn restart(stage: &Stage<'_>) -> Result<()> {
     delete(stage, &["--wait=false"])
 }

@@ -1,4 +1,4 @@
-//! The operator, killed at any point of a cluster's making, finishes it when it is back.
+//! An operator that is killed at any point of cluster creation must complete it after a restart.
 
 use std::time::Duration;
 
@@ -7,8 +7,7 @@ use barnabas_testkit::error::{Context, Result};
 use crate::scenario::context::{Stage, cluster, topic_of};
 use crate::scenario::operator;
 
-/// Milliseconds after the apply at which the operator is killed: from before it has seen the
-/// object until after everything is there.
+/// Delays between apply and kill, from before the first reconciliation until after the last.
 const KILLED_AFTER_MS: [u64; 4] = [0, 150, 600, 2_500];
 
 /// One cluster and topic for each point.
@@ -18,7 +17,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         stage.apply(&cluster(&name))?;
         stage.apply(&topic_of(&name, &name, "  partitions: 3\n"))?;
         std::thread::sleep(Duration::from_millis(after));
-        // Others are without an operator for as long as its lease lasts: here it would only wait.
+        // Other scenarios cover Lease expiry, which would only add waiting here.
         operator::kill_without_lease(stage).context("killing the operator")?;
         stage.ready(&format!("kafkacluster/{name}")).context(format!("after {after} ms"))?;
         stage.ready(&format!("kafkatopic/{name}")).context(format!("after {after} ms"))?;

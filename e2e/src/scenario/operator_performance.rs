@@ -1,5 +1,5 @@
-//! How fast and how small the operator is. The figures are printed with their goals; only what is
-//! far off fails, for machines differ.
+//! Measures operator latency, throughput and memory. Only results far off their goals fail, because
+//! machines differ.
 
 use std::pin::pin;
 use std::time::{Duration, Instant};
@@ -14,11 +14,11 @@ use serde_json::Value;
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::context::{Stage, topic_of};
 
-/// How often a miss of a goal is forgiven to a slow machine.
+/// Factor by which a goal may be missed.
 const SLACK: f64 = 3.0;
 const TOPICS: usize = 1_000;
 
-/// Topics one by one, a thousand at once, and a minute of rest.
+/// Creates topics one by one, then 1,000 at once, then measures the idle operator.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("figures")?;
     let one = one_by_one(stage)?;
@@ -40,8 +40,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Timestamps of the API server are whole seconds, so the time is taken here, with a watch that is
-/// open before the apply. The first topic opens it, and does not count.
+/// Measures with a watch opened before the apply, because API server timestamps have one-second
+/// resolution. The first topic opens the watch and is excluded.
 fn one_by_one(stage: &Stage<'_>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut times: Vec<f64> = Vec::new();
@@ -89,7 +89,7 @@ fn at_once(stage: &Stage<'_>) -> Result<f64> {
     Ok(begun.elapsed().as_secs_f64())
 }
 
-/// Writes of a quiet minute are seen by the resource versions of everything the operator owns.
+/// Counts idle writes by comparing the resource versions of everything the operator owns.
 fn at_rest(stage: &Stage<'_>) -> Result<(f64, f64)> {
     let versions = || {
         let kinds = "kafkaclusters,kafkatopics,statefulsets,services,configmaps,\

@@ -1,6 +1,5 @@
-//! A KafkaUser gets a new password, and the old one stays valid for a while. Whoever logs in with
-//! what the Secret has at that moment is let in. Another KafkaUser has a password that its owner
-//! chose.
+//! Rotates a KafkaUser's password with a grace period for the old one. The Secret's current
+//! password must always authenticate. Also covers a user-provided password.
 
 mod user_provided;
 
@@ -26,12 +25,12 @@ const LISTENERS: &str =
   - {name: sha-256, port: 9094, tls: true, authentication: {type: scram-sha-256}}
 ";
 const USER: &str = "orders-app";
-/// Between two logins at a broker: the machine has other things to do.
+/// Pause between probe connections to a broker, to limit CPU load.
 const PAUSE: Duration = Duration::from_millis(50);
-/// When the operator has looked at all users again: it must not replace the password twice.
-const NEXT_PASS: Duration = Duration::from_secs(5);
+/// Time for another reconciliation of all users, which must not rotate the password again.
+const NEXT_RECONCILE: Duration = Duration::from_secs(5);
 
-/// One client has the old Secret, another the new one, and others log in all the time.
+/// Tests the old and the new Secret while a probe authenticates continuously.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -46,8 +45,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         stage.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
         replaced_once(stage, &old, &clients[0])
     };
-    let logins = auth_probe::during(replace, (&brokers, &clients, PAUSE))?;
-    stage.say(&format!("{logins} logins while the password was replaced, none refused"));
+    let attempts = auth_probe::during(replace, (&brokers, &clients, PAUSE))?;
+    stage.say(&format!("{attempts} authentications during the rotation, none rejected"));
     let new = User::of(stage, USER)?;
     new.send(TOPIC, "by the new one\n")?;
     let records = old.receive(TOPIC)?;
@@ -55,7 +54,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     user_provided::replace(stage, &brokers)
 }
 
-/// Hands each new Secret to the clients at once, until the operator is done with the new password.
+/// Passes each Secret update to the clients immediately, until the rotation is complete.
 fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let first = old.files.text("password")?;
@@ -68,11 +67,11 @@ fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result
         passwords.insert(password);
         Ok(is_new)
     };
-    let (place, secret) = (&stage.namespace, format!("secret/{USER}"));
+    let (namespace, secret) = (&stage.namespace, format!("secret/{USER}"));
     let what = "there is a new password";
-    stage.kubernetes.until_object(place, &secret, what, READY_MAX, &mut take)?;
+    stage.kubernetes.until_object(namespace, &secret, what, READY_MAX, &mut take)?;
     stage.ready(&format!("kafkauser/{USER}"))?;
-    thread::sleep(NEXT_PASS);
+    thread::sleep(NEXT_RECONCILE);
     take(&stage.get(&secret)?)?;
     ensure!(passwords.len() == 2, "the password was replaced {} times", passwords.len() - 1);
     Ok(())

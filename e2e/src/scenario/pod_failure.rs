@@ -9,7 +9,7 @@ use crate::scenario::context::{READY_MAX, Stage, topic_of};
 const RECORDS: i64 = 1_000;
 const GROUP: &str = "readers";
 
-/// A cluster with a topic; records and a committed offset; then the two ends.
+/// Writes records and commits an offset, then deletes the pod and kills the broker.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let took = stage.cluster("durable")?;
     stage.say(&format!("cluster apply to Ready: {:.1} s (goal 15 s)", took.as_secs_f64()));
@@ -26,7 +26,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     let before = stage.pod("durable")?;
     stage.kubectl(&["delete", &before, "--wait=true"])?;
-    everything_is_there(stage).context("after the deletion of the pod")?;
+    verify_data(stage).context("after the deletion of the pod")?;
 
     let uid = container_of(stage)?;
     stage.bed.kill_in_pods("barnabas-broker", &[stage.pod_uid("durable")?])?;
@@ -35,20 +35,20 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         READY_MAX,
         || Ok(container_of(stage)? != uid),
     )?;
-    everything_is_there(stage).context("after kill -9")
+    verify_data(stage).context("after kill -9")
 }
 
-fn everything_is_there(stage: &Stage<'_>) -> Result<()> {
+fn verify_data(stage: &Stage<'_>) -> Result<()> {
     let mut link = stage.connect("durable")?;
     for partition in 0..3 {
         let end = link.connection.end_offset_when_led("ledger", partition)?;
         ensure!(end == RECORDS, "partition {partition} ends at {end}");
         let values = kafka::read_values(&mut link.connection, "ledger", partition, 0, end)?;
-        let right = values
+        let is_intact = values
             .iter()
             .enumerate()
             .all(|(n, value)| *value == format!("{partition}-{n}").into_bytes());
-        ensure!(right, "partition {partition} holds something else");
+        ensure!(is_intact, "partition {partition} holds something else");
     }
     let committed = link.connection.committed(GROUP, "ledger", 1)?;
     ensure!(committed == 417, "the group is at {committed}");

@@ -1,5 +1,5 @@
-//! Somebody who changes metadata all the time and looks at the quorum: a change is acknowledged
-//! only when a majority of the voters has it.
+//! Continuously changes metadata and samples the quorum. A change is acknowledged only once a
+//! majority of voters has it.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,24 +15,22 @@ use crate::scenario::context::Stage;
 
 /// The topic whose config is changed.
 const TOPIC: &str = "witness";
-/// Between two changes.
+/// Pause between changes.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long a change may take before it is tried again.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
 /// The quorum, right after a change of metadata was acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Sight {
-    /// When it was seen.
+pub(super) struct Sample {
     pub at: Instant,
-    /// Who votes.
     pub voters: BTreeSet<i32>,
     /// The active controller.
     pub leader: i32,
 }
 
-/// A witness at work.
-pub(super) struct Witness {
+/// A running probe.
+pub(super) struct QuorumProbe {
     shared: Arc<Shared>,
     thread: JoinHandle<()>,
 }
@@ -40,33 +38,27 @@ pub(super) struct Witness {
 #[derive(Default)]
 struct Shared {
     is_over: AtomicBool,
-    sights: Mutex<Vec<Sight>>,
+    samples: Mutex<Vec<Sample>>,
 }
 
 impl Shared {
-    fn sights(&self) -> MutexGuard<'_, Vec<Sight>> {
-        self.sights.lock().unpoisoned()
+    fn samples(&self) -> MutexGuard<'_, Vec<Sample>> {
+        self.samples.lock().unpoisoned()
     }
 }
 
-impl Witness {
-    /// Begins to change metadata through the broker at this address.
-    ///
-    /// # Errors
-    /// When it cannot be done even once.
+impl QuorumProbe {
+    /// Starts changing metadata through the broker at `address`.
     pub(super) fn start(address: &str) -> Result<Self> {
         let mut connection = Connection::open(address)?;
         connection.create_replicated(TOPIC, 1, 3, &[])?;
         let shared = Arc::new(Shared::default());
         let (address, theirs) = (address.to_owned(), Arc::clone(&shared));
-        let thread = std::thread::spawn(move || witness(&address, &theirs));
+        let thread = std::thread::spawn(move || run_probe(&address, &theirs));
         Ok(Self { shared, thread })
     }
 
-    /// Waits until something holds of who votes.
-    ///
-    /// # Errors
-    /// When it does not within `limit`.
+    /// Waits up to `limit` until the voter set satisfies `holds`.
     pub(super) fn until(
         &self,
         stage: &Stage<'_>,
@@ -74,41 +66,38 @@ impl Witness {
         limit: Duration,
         holds: impl Fn(&BTreeSet<i32>) -> bool,
     ) -> Result<()> {
-        let look = || match self.shared.sights().last() {
-            Some(sight) if holds(&sight.voters) => Ok(true),
+        let take_sample = || match self.shared.samples().last() {
+            Some(sample) if holds(&sample.voters) => Ok(true),
             last => Err(Failure::new(format!("{last:?}"))),
         };
-        stage.kubernetes.until(what, limit, look).map(|_| ())
+        stage.kubernetes.until(what, limit, take_sample).map(|_| ())
     }
 
-    /// Ends, and returns all that was seen.
-    ///
-    /// # Errors
-    /// When nothing was.
-    pub(super) fn finish(self) -> Result<Testimony> {
+    /// Stops the probe and returns its samples. Fails if there are none.
+    pub(super) fn finish(self) -> Result<QuorumHistory> {
         self.shared.is_over.store(true, Ordering::Relaxed);
-        self.thread.join().map_err(|_| Failure::new("the witness panicked"))?;
-        let sights = std::mem::take(&mut *self.shared.sights());
-        sights.first().context("no change of metadata was acknowledged")?;
-        Ok(Testimony { sights })
+        self.thread.join().map_err(|_| Failure::new("the quorum probe panicked"))?;
+        let samples = std::mem::take(&mut *self.shared.samples());
+        samples.first().context("no change of metadata was acknowledged")?;
+        Ok(QuorumHistory { samples })
     }
 }
 
-fn witness(address: &str, shared: &Shared) {
+fn run_probe(address: &str, shared: &Shared) {
     let mut connection = None;
     let mut number = 0;
     while !shared.is_over.load(Ordering::Relaxed) {
         number += 1;
-        match look(&mut connection, address, number) {
-            Ok(sight) => shared.sights().push(sight),
-            // What is missing is what takes long: the verdict says how long.
+        match take_sample(&mut connection, address, number) {
+            Ok(sample) => shared.samples().push(sample),
+            // Failures appear as gaps between samples.
             Err(_) => connection = None,
         }
         std::thread::sleep(PAUSE);
     }
 }
 
-fn look(kept: &mut Option<Connection>, address: &str, number: u64) -> Result<Sight> {
+fn take_sample(kept: &mut Option<Connection>, address: &str, number: u64) -> Result<Sample> {
     let connection = match kept {
         Some(connection) => connection,
         None => kept.insert(Connection::open(address)?),
@@ -118,29 +107,29 @@ fn look(kept: &mut Option<Connection>, address: &str, number: u64) -> Result<Sig
     connection.set_topic_config(TOPIC, "retention.ms", &retention)?;
     let quorum = connection.quorum()?;
     let voters = quorum.voters.into_iter().map(|(id, _)| id).collect();
-    Ok(Sight { at: Instant::now(), voters, leader: quorum.leader })
+    Ok(Sample { at: Instant::now(), voters, leader: quorum.leader })
 }
 
-/// What a witness has seen.
-pub(super) struct Testimony {
-    sights: Vec<Sight>,
+/// The samples that a probe collected.
+pub(super) struct QuorumHistory {
+    samples: Vec<Sample>,
 }
 
-impl Testimony {
+impl QuorumHistory {
     /// The longest time without an acknowledged change of metadata.
     pub(super) fn longest_wait(&self) -> Duration {
         self.waits().last().copied().unwrap_or_default()
     }
 
-    /// The median of such times: how fast the machine is.
-    pub(super) fn usual_wait(&self) -> Duration {
+    /// The median gap between changes, as a measure of machine speed.
+    pub(super) fn median_wait(&self) -> Duration {
         let waits = self.waits();
         waits.get(waits.len() / 2).copied().unwrap_or_default()
     }
 
     /// The times between two acknowledged changes, from the shortest to the longest.
     fn waits(&self) -> Vec<Duration> {
-        let pairs = self.sights.windows(2);
+        let pairs = self.samples.windows(2);
         let mut waits: Vec<Duration> = pairs.map(|pair| pair[1].at - pair[0].at).collect();
         waits.sort_unstable();
         waits
@@ -148,12 +137,12 @@ impl Testimony {
 
     /// How many changes were acknowledged.
     pub(super) fn changes(&self) -> usize {
-        self.sights.len()
+        self.samples.len()
     }
 
-    /// Who was active, one after the other.
+    /// The sequence of active controllers.
     pub(super) fn leaders(&self) -> Vec<i32> {
-        let mut leaders: Vec<_> = self.sights.iter().map(|sight| sight.leader).collect();
+        let mut leaders: Vec<_> = self.samples.iter().map(|sample| sample.leader).collect();
         leaders.dedup();
         leaders
     }

@@ -1,4 +1,4 @@
-//! The files of a release that `make release` has made, to test exactly these.
+//! Prebuilt artifacts from `make release`.
 
 use std::path::{Path, PathBuf};
 
@@ -6,15 +6,12 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::release;
 use barnabas_testkit::test_cluster::Bed;
 
-/// The folder that `BARNABAS_RELEASE` names, if it is set.
+/// The directory in `BARNABAS_RELEASE`, if set.
 pub(super) fn given() -> Option<PathBuf> {
     std::env::var_os("BARNABAS_RELEASE").map(PathBuf::from)
 }
 
-/// Loads both images of a release into every node.
-///
-/// # Errors
-/// When a file is missing, or containerd refuses it.
+/// Loads both release images into every node.
 pub(super) fn load(bed: &Bed, folder: &Path) -> Result<()> {
     for image in ["broker", "operator"] {
         bed.load_archive(&folder.join(release::image_file(image)))?;
@@ -22,10 +19,7 @@ pub(super) fn load(bed: &Bed, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The names of its images, the broker's first.
-///
-/// # Errors
-/// When there is no list of them.
+/// Returns the release's image names, broker first.
 pub(super) fn images(folder: &Path) -> Result<Vec<String>> {
     let list = folder.join("images.txt");
     let text = std::fs::read_to_string(&list).context(list.display())?;

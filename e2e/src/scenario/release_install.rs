@@ -1,6 +1,6 @@
-//! The files of a release are all that is needed: they install the operator, with and without helm,
-//! run a cluster on their images, and reach it from outside as `kubectl barnabas`. Then they are
-//! published, and installed from there, and a cluster of Strimzi moves in.
+//! Uses only release artifacts to install the operator with and without Helm, run a cluster and
+//! reach it with `kubectl barnabas`. Then publishes them, installs from the registry and imports a
+//! Strimzi cluster.
 
 mod registry;
 mod strimzi;
@@ -21,18 +21,18 @@ use barnabas_testkit::test_cluster::{Bed, packages};
 use barnabas_testkit::{ensure, ports, process};
 
 use crate::docs::{Desk, Page, Reader};
-use crate::quickstart::{Budget, beside_budget};
+use crate::quickstart::{Budget, format_with_budget};
 use crate::scenario::brokers::{Brokers, THREE};
 use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
-use crate::scenario::{await_removal, leave, release_files};
+use crate::scenario::{await_removal, clean_up, release_files};
 use registry::Registry;
 
-/// No other image is below it.
+/// A prefix that no other image uses.
 const REGISTRY: &str = "localhost/release";
 const CLUSTER: &str = "released";
 const LISTENER: &str =
     "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
-/// The command line connects as the only user that there is.
+/// The only user, which the CLI selects automatically.
 const USER: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: admin}
@@ -44,12 +44,12 @@ spec:
   - {resource: {type: Cluster}, operations: [All]}
 ";
 const LINE: &str = "outlives its operator\n";
-/// Waits for an operator that was just installed, and makes room for the next one. Only the removal
-/// of the last one has to take finalizers off.
+/// Waits for a newly installed operator, then uninstalls it. Only the last uninstall needs the
+/// hooks that remove finalizers.
 const REPLACE: &str = "kubectl rollout status deployment/barnabas-operator -n barnabas-system \
      --timeout=120s
 helm uninstall barnabas-operator -n barnabas-system --no-hooks --wait";
-/// What a broker of the samples runs.
+/// Prints the image of a sample broker.
 const IMAGE: &str =
     "kubectl get pod events-brokers-0 -n kafka -o jsonpath='{.spec.containers[0].image}'";
 
@@ -59,7 +59,7 @@ const RECORD_READ: Budget = ("a topic is created, a record sent and read", 10);
 const STATUS_SHOWN: Budget = ("the status is shown", 1);
 const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
 
-/// First the manifest, then the chart in its place: the brokers do not notice.
+/// Installs the manifest, then replaces it with the chart without restarting brokers.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let folder = match release_files::given() {
@@ -81,10 +81,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let before = brokers.list()?;
     for broker in &before {
-        runs_an_image_of(stage, &broker.pod, &folder)?;
+        check_release_image(stage, &broker.pod, &folder)?;
     }
     let person = Person::new(stage, &folder, temporary.path())?;
-    person.uses_the_cluster()?;
+    person.run_quickstart()?;
 
     // The custom resources have no such label, and stay.
     let labelled = ["delete", "-f", &manifest, "-l", "app.kubernetes.io/name=barnabas-operator"];
@@ -99,20 +99,20 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     deployment::uninstall(&stage.kubernetes)?;
     ensure!(brokers.list()? == before, "the removal of the operator touched a broker");
-    as_the_manual_says(stage, &folder)?;
-    // What comes next expects the operator of the checkout.
+    run_doc_examples(stage, &folder)?;
+    // Later scenarios expect the operator built from the checkout.
     deployment::install(&stage.kubernetes, &[])
 }
 
-/// Does something, and prints how long it takes beside its budget.
+/// Runs `work` and prints its duration and budget.
 fn timed<T>(stage: &Stage<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let begun = Instant::now();
     let done = work()?;
-    stage.say(&beside_budget(begun.elapsed(), budget));
+    stage.say(&format_with_budget(begun.elapsed(), budget));
     Ok(done)
 }
 
-/// A release of the programs that the other scenarios test.
+/// Packages the binaries under test as a release.
 fn packed(parent: &Path) -> Result<PathBuf> {
     let Binaries { broker, operator } = Binaries::build()?;
     let command_line = artifacts::command_line()?;
@@ -128,13 +128,13 @@ fn packed(parent: &Path) -> Result<PathBuf> {
     Ok(folder)
 }
 
-/// As in a release, without what only a debugger needs: that is more than half of a binary.
+/// Strips debug info, which is over half of a binary, as a release does.
 fn stripped(binary: &Path, target: &Path) -> Result<PathBuf> {
     process::output(Command::new("strip").arg("--strip-debug").arg("-o").arg(target).arg(binary))?;
     Ok(target.to_owned())
 }
 
-fn runs_an_image_of(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()> {
+fn check_release_image(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()> {
     let images = release_files::images(folder)?;
     let path = "jsonpath={.spec.containers[0].image}";
     let image = stage.kubectl(&["get", "pod", pod, "-o", path])?;
@@ -142,7 +142,7 @@ fn runs_an_image_of(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Makes the command line of a release a plugin of kubectl.
+/// Installs the release's CLI as a kubectl plugin.
 fn unpack_plugin(folder: &Path, programs: &Path) -> Result<()> {
     let mut unpack = Command::new("tar");
     unpack.arg("-xzf").arg(folder.join(release::command_line_file(Architecture::Amd64)));
@@ -150,27 +150,27 @@ fn unpack_plugin(folder: &Path, programs: &Path) -> Result<()> {
     Ok(fs::rename(programs.join("barnabas"), programs.join("kubectl-barnabas"))?)
 }
 
-/// Types what the manual has about a release, in namespaces that are not there yet.
-fn as_the_manual_says(stage: &Stage<'_>, folder: &Path) -> Result<()> {
-    let (place, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
+/// Runs the documentation's release examples in new namespaces.
+fn run_doc_examples(stage: &Stage<'_>, folder: &Path) -> Result<()> {
+    let (work_dir, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let registry = Registry::start(stage.bed, stored.path())?;
     let stages = ["manual", "moved"].map(|name| stage.beside(name));
-    let desk = desk(&stages, place.path(), &std::path::absolute(folder)?, &registry)?;
-    let typed = type_commands(&desk, &registry);
-    let left = stages.each_ref().map(leave);
-    typed?;
-    for (stage, left) in stages.iter().zip(left) {
-        left?;
+    let desk = desk(&stages, work_dir.path(), &std::path::absolute(folder)?, &registry)?;
+    let result = run_pages(&desk, &registry);
+    let cleaned = stages.each_ref().map(clean_up);
+    result?;
+    for (stage, cleaned) in stages.iter().zip(cleaned) {
+        cleaned?;
         await_removal(&stage.kubernetes, &stage.namespace)?;
     }
     Ok(())
 }
 
-/// The desk of somebody who has the files of a release, and an account at a registry. The stages
-/// are for the namespaces `kafka` and `events`.
+/// Builds a shell with the release artifacts and a registry account. `inner` and `moved` replace
+/// the namespaces `kafka` and `events`.
 fn desk(
     [inner, moved]: &[Stage<'_>; 2],
-    place: &Path,
+    work_dir: &Path,
     folder: &Path,
     registry: &Registry,
 ) -> Result<Desk> {
@@ -179,7 +179,7 @@ fn desk(
     let Registry { writers, readers, .. } = registry;
     let account = Registry::account();
     let values = format!("global.imageRegistry={readers},image.useGlobalRegistry=true");
-    let own = vec![
+    let substitutions = vec![
         ("-n kafka", format!("-n {}", inner.namespace)),
         ("namespace kafka", format!("namespace {}", inner.namespace)),
         ("-n events", format!("-n {}", moved.namespace)),
@@ -189,39 +189,39 @@ fn desk(
         ("skopeo copy", "skopeo copy --dest-tls-verify=false".to_owned()),
         ("helm registry login", format!("helm registry login --plain-http {account}")),
         ("oci://", "--plain-http oci://".to_owned()),
-        // The images have the name of another one.
+        // The images are named for a different registry.
         ("--create-namespace", format!("--create-namespace --set {values}")),
         ("REGISTRY", format!("{writers}/{path}")),
         ("HOST", writers.clone()),
         ("VERSION", release::VERSION.to_owned()),
         ("FOLDER", folder.display().to_string()),
     ];
-    let desk = Desk::new(place, own);
+    let desk = Desk::new(work_dir, substitutions);
     for name in [release::image_file("broker"), release::image_file("operator")] {
         desk.link(&name, &folder.join(&name))?;
     }
     desk.link(&release::chart_file(), &folder.join(release::chart_file()))?;
     desk.install_for(inner.bed, "kubectl")?;
-    install_publishers(&desk, inner.bed, place)?;
-    unpack_plugin(folder, place)?;
-    desk.link("barnabas", &place.join("kubectl-barnabas"))?;
+    install_publishers(&desk, inner.bed, work_dir)?;
+    unpack_plugin(folder, work_dir)?;
+    desk.link("barnabas", &work_dir.join("kubectl-barnabas"))?;
     Ok(desk)
 }
 
-/// Installs the programs that talk to the registry. They keep its password in this folder.
-fn install_publishers(desk: &Desk, bed: &Bed, place: &Path) -> Result<()> {
+/// Installs skopeo and helm, with their registry credentials stored in `work_dir`.
+fn install_publishers(desk: &Desk, bed: &Bed, work_dir: &Path) -> Result<()> {
     packages::ensure(&[("skopeo", "skopeo")])?;
     let mut skopeo = bed.inside("env");
-    skopeo.arg(format!("REGISTRY_AUTH_FILE={}", place.join("skopeo.json").display()));
-    // Which signatures this machine asks for does not matter here.
+    skopeo.arg(format!("REGISTRY_AUTH_FILE={}", work_dir.join("skopeo.json").display()));
+    // Ignore the host's signature policy.
     desk.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
     let mut helm = bed.inside("env");
     helm.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
-    helm.arg(format!("HELM_REGISTRY_CONFIG={}", place.join("helm.json").display()));
+    helm.arg(format!("HELM_REGISTRY_CONFIG={}", work_dir.join("helm.json").display()));
     desk.install("helm", helm.arg(bed.programs().join("helm")))
 }
 
-/// Where an image is below the host of its registry: the chart looks for it there in any other one.
+/// Returns an image's path below the registry host, which the chart keeps for other registries.
 fn path_of(image: &str) -> &str {
     let is_host = |part: &str| part == "localhost" || part.contains(['.', ':']);
     let below = image.split_once('/').filter(|(first, _)| is_host(first));
@@ -229,7 +229,7 @@ fn path_of(image: &str) -> &str {
     path.rsplit_once('/').map_or("", |(path, _)| path)
 }
 
-fn type_commands(desk: &Desk, registry: &Registry) -> Result<()> {
+fn run_pages(desk: &Desk, registry: &Registry) -> Result<()> {
     let mut releases = Page::open("docs/releases.md", Reader::Release)?;
     releases.run(desk, "helm push")?;
     releases.run(desk, "helm install")?;
@@ -248,7 +248,10 @@ fn type_commands(desk: &Desk, registry: &Registry) -> Result<()> {
     ensure!(image.starts_with(&registry.readers), "a broker runs {image}");
     let mut examples = Page::open("docs/cli.md", Reader::Release)?;
     let applied = examples.run(desk, "topic create orders")?;
-    ensure!(applied.contains("kafkatopic.kafka.barnabas.dev/orders"), "applied is {applied:?}");
+    ensure!(
+        applied.contains("kafkatopic.kafka.barnabas.dev/orders"),
+        "unexpected output: {applied:?}"
+    );
     strimzi::import(desk, &mut examples)?;
     examples.end()?;
 
@@ -259,10 +262,10 @@ fn type_commands(desk: &Desk, registry: &Registry) -> Result<()> {
     operator.end()
 }
 
-/// Somebody outside of the network of pods, with kubectl and the command line of the release.
+/// Runs the release's CLI as a kubectl plugin, from outside the pod network.
 struct Person<'a> {
     stage: &'a Stage<'a>,
-    /// Where kubectl finds the command line.
+    /// A `PATH` that includes the plugin.
     path: String,
 }
 
@@ -275,8 +278,8 @@ impl<'a> Person<'a> {
         Ok(Self { stage, path: format!("{}:{others}", programs.display()) })
     }
 
-    /// Does what most people do first.
-    fn uses_the_cluster(&self) -> Result<()> {
+    /// Runs the quickstart steps.
+    fn run_quickstart(&self) -> Result<()> {
         let settings = timed(self.stage, USER_READY, || {
             self.stage.apply(USER)?;
             self.stage.ready("kafkauser/admin")?;
@@ -292,15 +295,15 @@ impl<'a> Person<'a> {
         let shown = timed(self.stage, STATUS_SHOWN, || self.types("status --wait 60"))?;
         ensure!(shown.contains("DAYS-LEFT"), "no certificate is shown: {shown}");
         let listed = self.types("topic list --output name")?;
-        ensure!(listed == "kept\n", "there are the topics {listed:?}");
+        ensure!(listed == "kept\n", "unexpected topics: {listed:?}");
         self.types("group reset readers --topic kept --to start")?;
         let listed = self.types("group list --output name")?;
-        ensure!(listed == "readers\n", "there are the groups {listed:?}");
+        ensure!(listed == "readers\n", "unexpected groups: {listed:?}");
         packages::ensure(&[("kcat", "kcat")])?;
         timed(self.stage, RECORD_FORWARDED, || self.forwards())
     }
 
-    /// kcat knows nothing of Kubernetes.
+    /// Checks that plain kcat can read through `forward`.
     fn forwards(&self) -> Result<()> {
         let [port] = ports::free()?;
         let mut forward = self.command(&format!("forward --port {port}"));
@@ -324,7 +327,7 @@ impl<'a> Person<'a> {
         kubectl
     }
 
-    /// Types a command, and prints how long it takes.
+    /// Runs a command and prints its duration.
     fn types(&self, line: &str) -> Result<String> {
         let begun = Instant::now();
         let printed = process::output(&mut self.command(line))?;

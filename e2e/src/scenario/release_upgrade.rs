@@ -17,16 +17,15 @@ use crate::scenario::brokers::{Brokers, Patience, THREE};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
 use crate::scenario::release_files;
 use crate::scenario::user::User;
-use crate::scenario::watch::{Pods, Watch, always_ready};
+use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "veteran";
-/// The images of the earlier release. Those of this one have the names that its chart expects.
+/// Image of the earlier release. The current release uses the chart's default names.
 const BROKER: &str = "localhost/barnabas/broker:earlier";
 const OPERATOR: &str = "localhost/barnabas/operator:earlier";
-/// helm goes on with the values of the release before, unless it is given some: these are those of
-/// the chart.
+/// The chart's defaults. Helm reuses the previous release's values unless some are given.
 const DEFAULTS: &[&str] = &["image.tag=", "brokerImage="];
-/// How long all nodes may take, each up to four times.
+/// Timeout for up to four restarts of every node.
 const ROLLED_MAX: Duration = Duration::from_secs(480);
 
 /// Restarts of each 0.1.0 node: for the new image, to start using TLS, and to require it.
@@ -110,7 +109,7 @@ fn upgrade(
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
     brokers.judge(load)?;
-    Pods::of(&pods.finish()?).each_replaced(3, &restarts)?;
+    PodHistory::of(&pods.finish()?).each_replaced(3, &restarts)?;
     always_ready(&states.finish()?)?;
     let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
     let image = cluster["status"]["image"].as_str();
@@ -118,7 +117,7 @@ fn upgrade(
     Ok(())
 }
 
-/// What `make release` has made, or else the checkout. Returns the image of its brokers.
+/// Installs the prebuilt release if given, otherwise the checkout. Returns the broker image.
 fn install_next(stage: &Stage<'_>) -> Result<String> {
     let Some(folder) = release_files::given() else {
         deployment::load_into_bed(stage.bed, &Binaries::build()?)?;

@@ -15,27 +15,27 @@ use serde_json::json;
 use crate::scenario::brokers::{Broker, Brokers, PARTITIONS, Patience, TOPIC};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
 use crate::scenario::operator;
-use crate::scenario::watch::{Change, Watch, reason};
+use crate::scenario::watch::{Watch, WatchEvent, reason};
 
 const CLUSTER: &str = "moving";
 /// The topic with the data.
 const BULK: &str = "bulk";
 const BULK_PARTITIONS: i32 = 3;
 const BULK_REPLICAS: i32 = 2;
-/// Its records of each partition, in batches.
+/// Batches per partition.
 const BATCHES: usize = 8;
 const BATCH_RECORDS: usize = 512;
 const RECORD_BYTES: usize = 1024;
-/// Bytes per second that each broker may receive of replicas that move.
+/// Reassignment throttle per broker, in bytes per second.
 const THROTTLE: i32 = 1_000_000;
-/// How much faster than its limit a throttle may let replicas move: it counts over windows.
+/// Tolerated overshoot of the throttle, which measures over windows.
 const THROTTLE_SLACK: f64 = 1.5;
-/// How long seven nodes may take to start, beside others that do.
+/// Timeout for seven nodes to start on a shared machine.
 const STARTED_MAX: Duration = Duration::from_secs(240);
-/// How long replicas may take to move, while others take the operator away, too.
+/// Reassignment timeout. Other scenarios may restart the operator meanwhile.
 const MOVED_MAX: Duration = Duration::from_secs(240);
 
-/// From one node pool to another, throttled; then to two racks, as fast as can be.
+/// Moves to another node pool with a throttle, then to two racks without one.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest())?;
     stage.settled(CLUSTER, STARTED_MAX)?;
@@ -45,7 +45,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.ready(&format!("kafkatopic/{BULK}"))?;
     brokers.create_topic("  placement: {pools: [first]}\n")?;
     let first: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id < 20).collect();
-    are_on(brokers, &first)?;
+    check_placement(brokers, &first)?;
     fill(brokers, &all)?;
     let mut load = brokers.load(Patience::Default)?;
 
@@ -55,19 +55,19 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
     let states = states.finish()?;
-    holds_the_same(brokers, &all).context("after the move to another pool")?;
+    verify_data(brokers, &all).context("after the move to another pool")?;
 
     stage.change(CLUSTER, &json!({"replicationThrottle": null}))?;
     stage.settled(CLUSTER, READY_MAX)?;
     to_two_racks(stage, &all)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
-    holds_the_same(brokers, &all).context("after the move to two racks")?;
+    verify_data(brokers, &all).context("after the move to two racks")?;
     brokers.judge(load)?;
     check_progress(stage, &states)
 }
 
-/// The limit holds, begins with the move and ends with it, although another operator ends it.
+/// Checks that the throttle is set, enforced and removed, even across an operator restart.
 fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let begun = Instant::now();
@@ -105,19 +105,20 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     Ok(())
 }
 
-/// Waits until the status says that replicas move.
+/// Waits until the status reports `MovingReplicas`.
 fn until_reported(stage: &Stage<'_>) -> Result<()> {
-    let (object, what) = (format!("kafkatopic/{BULK}"), "the status says that replicas move");
-    let said = stage.kubernetes.until_object(&stage.namespace, &object, what, READY_MAX, |topic| {
-        let conditions = topic["status"]["conditions"].to_string();
-        ensure!(conditions.contains("MovingReplicas"), "{conditions}");
-        Ok(true)
-    });
-    said.map(drop)
+    let (object, what) = (format!("kafkatopic/{BULK}"), "the status reports MovingReplicas");
+    let reported =
+        stage.kubernetes.until_object(&stage.namespace, &object, what, READY_MAX, |topic| {
+            let conditions = topic["status"]["conditions"].to_string();
+            ensure!(conditions.contains("MovingReplicas"), "{conditions}");
+            Ok(true)
+        });
+    reported.map(drop)
 }
 
-/// Waits until all replicas of a topic are throttled, or none. A broker learns it after the
-/// controllers, and so perhaps after the operator has written the status.
+/// Waits until a topic's throttle is set or removed. Brokers apply it after the controllers,
+/// possibly after the status update.
 fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> {
     let mut connection = connect(broker)?;
     let what = format!("{topic} is {}throttled", if is_wanted { "" } else { "no longer " });
@@ -133,7 +134,7 @@ fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> 
     seen.map(drop)
 }
 
-/// Fewer replicas, and in two of three racks.
+/// Reduces the replication factor and restricts placement to two of three racks.
 fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let zones = zones(stage, all)?;
@@ -155,15 +156,15 @@ fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     Ok(())
 }
 
-/// The status reported how many partitions still move: fewer and fewer.
-fn check_progress(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()> {
+/// Checks that the status reported reassignment progress.
+fn check_progress(stage: &Stage<'_>, states: &[WatchEvent<KafkaTopic>]) -> Result<()> {
     let mut progress: Vec<&str> = Vec::new();
-    for Change { object, .. } in states {
+    for WatchEvent { object, .. } in states {
         let is_bulk = object.metadata.name.as_deref() == Some(BULK);
         let Some(status) = object.status.as_ref().filter(|_| is_bulk) else { continue };
         let ready = status.conditions.iter().find(|condition| condition.type_ == "Ready");
         let ready = ready.context("a topic without Ready")?;
-        // A broker that has not heard of the newest replicas makes the operator ask once more.
+        // A broker with stale metadata makes the operator retry.
         let is_repeated = ["Changing", "TryingAgain"].contains(&ready.reason.as_str());
         let is_fine = ready.status == "True" || is_repeated || progress.is_empty();
         ensure!(is_fine, "not Ready meanwhile: {ready:?}");
@@ -172,16 +173,12 @@ fn check_progress(stage: &Stage<'_>, states: &[Change<KafkaTopic>]) -> Result<()
         }
     }
     progress.dedup();
-    ensure!(!progress.is_empty(), "the status did not say that replicas move");
-    stage.say(&format!(
-        "status of {BULK}: {}; {}",
-        progress.join("; "),
-        "the topic matches the spec"
-    ));
+    ensure!(!progress.is_empty(), "the status never reported MovingReplicas");
+    stage.say(&format!("status of {BULK}: {}; {}", progress.join("; "), "the topic matches the spec"));
     Ok(())
 }
 
-/// Records that all differ.
+/// Generates distinct record values.
 fn values(partition: i32) -> impl Iterator<Item = Vec<u8>> {
     (0..BATCHES * BATCH_RECORDS).map(move |number| {
         let mut value = format!("{partition}-{number}-").into_bytes();
@@ -207,7 +204,7 @@ fn fill(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
     Ok(())
 }
 
-fn holds_the_same(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
+fn verify_data(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
     for partition in brokers.topic(BULK)? {
         let (mut connection, index) = (leader_of(&partition, all)?, partition.index);
         let end = connection.end_offset_when_led(BULK, index)?;
@@ -226,11 +223,11 @@ fn connect(broker: &Broker) -> Result<Connection> {
     Connection::open(&format!("{}:9092", broker.address))
 }
 
-fn are_on(brokers: Brokers<'_>, ids: &BTreeSet<i32>) -> Result<()> {
+fn check_placement(brokers: Brokers<'_>, ids: &BTreeSet<i32>) -> Result<()> {
     for topic in [BULK, TOPIC] {
         let partitions = brokers.topic(topic)?;
-        let right = partitions.iter().all(|partition| is_within(partition, ids));
-        ensure!(right, "{topic} is not on {ids:?}: {partitions:?}");
+        let is_placed = partitions.iter().all(|partition| is_within(partition, ids));
+        ensure!(is_placed, "{topic} is not on {ids:?}: {partitions:?}");
     }
     Ok(())
 }
@@ -254,7 +251,7 @@ fn zones(stage: &Stage<'_>, all: &[Broker]) -> Result<BTreeMap<i32, String>> {
     Ok(all.iter().filter_map(zone).collect())
 }
 
-/// Configs that say whose replicas are throttled.
+/// Topic configs that list the throttled replicas.
 const THROTTLED: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 

@@ -1,6 +1,5 @@
-//! A config that needs a restart, changed under the load of a default client: one node at a time,
-//! brokers before controllers, the active one last, and nobody who sends or reads notices more
-//! than a wait.
+//! Changes a static config under load. Nodes must restart one at a time, brokers first and the
+//! active controller last, and clients may see only delays.
 
 use std::time::{Duration, Instant};
 
@@ -12,14 +11,14 @@ use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience};
 use crate::scenario::context::{READY_MAX, Stage, cluster_of};
-use crate::scenario::watch::{Change, Pods, Watch, always_ready, reason};
+use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
 
 const CLUSTER: &str = "rolling";
 const POOLS: &str = "  - {name: control, roles: [controller], replicas: 3, storage: {size: 1Gi}}
   - {name: brokers, roles: [broker], replicas: 3, firstNodeId: 10, storage: {size: 1Gi}}
 ";
 const NODES: usize = 6;
-/// How long all nodes may take.
+/// Timeout for restarting all nodes.
 const ROLLED_MAX: Duration = Duration::from_secs(180);
 
 /// One roll of three brokers and three controllers.
@@ -42,15 +41,15 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.say(&format!("six nodes restarted in {took:.1} s, longest wait {wait:.2} s"));
     brokers.judge(load)?;
 
-    let (pods, states) = (Pods::of(&pods.finish()?), states.finish()?);
+    let (pods, states) = (PodHistory::of(&pods.finish()?), states.finish()?);
     one_at_a_time(&pods, &states)?;
     check_status(&pods, &states)
 }
 
-/// Every node once, never two away, the active controller last.
-fn one_at_a_time(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
-    let away = &pods.most_away;
-    ensure!(away.len() == 1, "these did not serve at the same time: {away:?}");
+/// Checks that each node restarted once, one at a time, with the active controller last.
+fn one_at_a_time(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
+    let unavailable = &pods.max_unavailable;
+    ensure!(unavailable.len() == 1, "unavailable at the same time: {unavailable:?}");
     let names = pods.names();
     let mut each = names.clone();
     each.sort_unstable();
@@ -62,30 +61,30 @@ fn one_at_a_time(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
     let before = states.iter().rev().filter(|state| state.at < *last);
     let mut leaders =
         before.filter_map(|state| state.object.status.as_ref()?.quorum.as_ref()?.leader_id);
-    let leader = leaders.next().context("nobody said who is active")?;
+    let leader = leaders.next().context("no active controller was reported")?;
     ensure!(name.ends_with(&format!("-{leader}")), "{leader} was active, the order {names:?}");
     Ok(())
 }
 
-/// Ready all the time; at work, for the new generation, until every node was replaced.
-fn check_status(pods: &Pods, states: &[Change<KafkaCluster>]) -> Result<()> {
+/// Checks that the cluster stayed Ready and was Reconciling until every node was replaced.
+fn check_status(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
     let generation = states.last().context("no status")?.object.metadata.generation;
     always_ready(states)?;
     let mut rolled = false;
     let mut done = None;
-    for Change { at, object, .. } in states {
+    for WatchEvent { at, object, .. } in states {
         let status = object.status.as_ref().context("a cluster without status")?;
         let conditions = &status.conditions;
-        let at_work = reason(conditions, "Reconciling");
+        let reconciling = reason(conditions, "Reconciling");
         let is_new = status.observed_generation == generation;
-        rolled |= is_new && at_work == Some("RollingUpdate");
-        if is_new && at_work.is_none() && reason(conditions, "Stalled").is_none() {
+        rolled |= is_new && reconciling == Some("RollingUpdate");
+        if is_new && reconciling.is_none() && reason(conditions, "Stalled").is_none() {
             done = done.or(Some(*at));
         }
     }
-    ensure!(rolled, "the status did not say RollingUpdate for generation {generation:?}");
+    ensure!(rolled, "RollingUpdate was not reported for generation {generation:?}");
     let (last, name) = pods.replaced.last().context("nothing was restarted")?;
-    let done = done.context("the status did not say that the roll is over")?;
-    ensure!(done > *last, "the status said that the roll is over before {name} was restarted");
+    let done = done.context("the status never reported completion")?;
+    ensure!(done > *last, "the status reported completion before {name} was restarted");
     Ok(())
 }

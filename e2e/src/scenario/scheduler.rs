@@ -1,101 +1,113 @@
-//! Which scenario starts next: several share the machine and the operator, as far as each bears
-//! what the others take from it.
+//! Picks the next scenario. Scenarios run concurrently if they tolerate each other's disruptions.
 
-/// How many run at the same time on few cores, and on many. They wait for pods for most of their
-/// time. With more of them on two cores, pods would not start within the limits that scenarios set.
-/// With more of them on many cores, all would still wait for the longest one.
-const ROOM: [usize; 2] = [3, 5];
+/// Minimum and maximum concurrency. Scenarios mostly wait for pods. More on two cores would make
+/// pods miss their timeouts, and more on many cores would still wait for the longest scenario.
+const CAPACITY: [usize; 2] = [3, 5];
 
-/// What a scenario takes from those beside it for a while.
+/// The shared resource that a scenario disrupts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Loss {
+enum Disruption {
     Nothing,
     /// The operator is restarted or killed.
     Operator,
-    /// A node dies, or the time that something takes is judged.
+    /// A node is killed, or timings are checked.
     Machine,
 }
 
-/// With whom a scenario can run.
+/// The disruption that a scenario causes and the disruption it tolerates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Company {
-    takes: Loss,
-    bears: Loss,
+pub(super) struct Isolation {
+    causes: Disruption,
+    tolerates: Disruption,
 }
 
-impl Company {
-    /// It needs the operator all the time.
-    pub(super) const SHARED: Self = Self { takes: Loss::Nothing, bears: Loss::Nothing };
-    /// It can wait for another operator.
-    pub(super) const PATIENT: Self = Self { takes: Loss::Nothing, bears: Loss::Operator };
-    /// It takes the operator away, and bears that others do.
-    pub(super) const ROUGH: Self = Self { takes: Loss::Operator, bears: Loss::Operator };
-    /// It takes the operator away at a moment that counts: nobody else may.
-    pub(super) const EXACT: Self = Self { takes: Loss::Operator, bears: Loss::Nothing };
-    /// Nobody runs beside it.
-    pub(super) const ALONE: Self = Self { takes: Loss::Machine, bears: Loss::Nothing };
+impl Isolation {
+    /// Needs the operator throughout.
+    pub(super) const SHARED: Self =
+        Self { causes: Disruption::Nothing, tolerates: Disruption::Nothing };
+    /// Tolerates operator outages.
+    pub(super) const TOLERANT: Self =
+        Self { causes: Disruption::Nothing, tolerates: Disruption::Operator };
+    /// Causes and tolerates operator outages.
+    pub(super) const DISRUPTIVE: Self =
+        Self { causes: Disruption::Operator, tolerates: Disruption::Operator };
+    /// Causes precisely timed operator outages and tolerates no others.
+    pub(super) const SOLE_DISRUPTOR: Self =
+        Self { causes: Disruption::Operator, tolerates: Disruption::Nothing };
+    /// Runs exclusively.
+    pub(super) const ALONE: Self =
+        Self { causes: Disruption::Machine, tolerates: Disruption::Nothing };
 
-    fn suits(self, other: Self) -> bool {
-        self.takes <= other.bears && other.takes <= self.bears
+    fn is_compatible(self, other: Self) -> bool {
+        self.causes <= other.tolerates && other.causes <= self.tolerates
     }
 }
 
-/// How many may run at the same time on a machine with so many cores.
-pub(super) fn room(cores: usize) -> usize {
-    let [few, many] = ROOM;
+/// Returns the maximum number of concurrent scenarios for `cores`.
+pub(super) fn capacity(cores: usize) -> usize {
+    let [few, many] = CAPACITY;
     (cores / 2 + 1).clamp(few, many)
 }
 
-/// The first of those that wait which suits all that run, if there is room for one more.
-pub(super) fn next(room: usize, running: &[Company], waiting: &[Company]) -> Option<usize> {
-    if running.len() >= room {
+/// Returns the first waiting scenario that is compatible with all running ones, if below
+/// `capacity`.
+pub(super) fn next(capacity: usize, running: &[Isolation], waiting: &[Isolation]) -> Option<usize> {
+    if running.len() >= capacity {
         return None;
     }
-    waiting.iter().position(|one| running.iter().all(|other| one.suits(*other)))
+    waiting.iter().position(|one| running.iter().all(|other| one.is_compatible(*other)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const ALL: [Company; 5] =
-        [Company::SHARED, Company::PATIENT, Company::ROUGH, Company::EXACT, Company::ALONE];
+    const ALL: [Isolation; 5] = [
+        Isolation::SHARED,
+        Isolation::TOLERANT,
+        Isolation::DISRUPTIVE,
+        Isolation::SOLE_DISRUPTOR,
+        Isolation::ALONE,
+    ];
 
     #[test]
-    fn whoever_waits_longest_starts_when_nobody_runs() {
+    fn first_waiting_scenario_starts_when_idle() {
         for first in ALL {
-            assert_eq!(next(1, &[], &[first, Company::SHARED]), Some(0));
+            assert_eq!(next(1, &[], &[first, Isolation::SHARED]), Some(0));
         }
         assert_eq!(next(1, &[], &[]), None);
     }
 
     #[test]
-    fn nobody_runs_beside_one_that_needs_the_machine() {
+    fn exclusive_scenario_runs_alone() {
         for other in ALL {
-            assert_eq!(next(2, &[Company::ALONE], &[other]), None);
-            assert_eq!(next(2, &[other], &[Company::ALONE]), None);
+            assert_eq!(next(2, &[Isolation::ALONE], &[other]), None);
+            assert_eq!(next(2, &[other], &[Isolation::ALONE]), None);
         }
     }
 
     #[test]
-    fn the_operator_is_taken_only_from_those_that_bear_it() {
-        let waiting = [Company::ROUGH, Company::EXACT, Company::SHARED];
-        assert_eq!(next(3, &[Company::SHARED], &waiting), Some(2));
-        assert_eq!(next(3, &[Company::PATIENT], &waiting), Some(0));
-        assert_eq!(next(3, &[Company::PATIENT, Company::ROUGH], &waiting), Some(0));
-        assert_eq!(next(3, &[Company::EXACT], &waiting), None);
-        assert_eq!(next(3, &[Company::EXACT], &[Company::SHARED, Company::PATIENT]), Some(1));
+    fn operator_outages_overlap_only_with_tolerant_scenarios() {
+        let waiting = [Isolation::DISRUPTIVE, Isolation::SOLE_DISRUPTOR, Isolation::SHARED];
+        assert_eq!(next(3, &[Isolation::SHARED], &waiting), Some(2));
+        assert_eq!(next(3, &[Isolation::TOLERANT], &waiting), Some(0));
+        assert_eq!(next(3, &[Isolation::TOLERANT, Isolation::DISRUPTIVE], &waiting), Some(0));
+        assert_eq!(next(3, &[Isolation::SOLE_DISRUPTOR], &waiting), None);
+        assert_eq!(
+            next(3, &[Isolation::SOLE_DISRUPTOR], &[Isolation::SHARED, Isolation::TOLERANT]),
+            Some(1)
+        );
     }
 
     #[test]
-    fn there_is_an_end_to_sharing() {
-        let running = [Company::SHARED; 3];
-        assert_eq!(next(3, &running, &[Company::SHARED]), None);
-        assert_eq!(next(3, &running[1..], &[Company::SHARED]), Some(0));
+    fn respects_capacity() {
+        let running = [Isolation::SHARED; 3];
+        assert_eq!(next(3, &running, &[Isolation::SHARED]), None);
+        assert_eq!(next(3, &running[1..], &[Isolation::SHARED]), Some(0));
     }
 
     #[test]
-    fn more_scenarios_share_a_machine_with_more_cores() {
-        assert_eq!([1, 2, 4, 6, 8, 64].map(room), [3, 3, 3, 4, 5, 5]);
+    fn capacity_grows_with_cores() {
+        assert_eq!([1, 2, 4, 6, 8, 64].map(capacity), [3, 3, 3, 4, 5, 5]);
     }
 }

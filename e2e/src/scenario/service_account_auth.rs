@@ -1,4 +1,4 @@
-//! Pods connect with the token of their ServiceAccount: nobody copies a secret.
+//! Pods authenticate with ServiceAccount tokens instead of copied credentials.
 
 use std::fs;
 
@@ -14,13 +14,13 @@ const CLUSTER: &str = "tokens";
 const TOPIC: &str = "orders";
 const ACCOUNT: &str = "orders-app";
 const SECOND: &str = "orders-worker";
-/// Brokers listen for tokens, and for whoever has none: the command line.
+/// A plaintext listener for the CLI and a token listener.
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: tokens, port: 9093, tls: true, authentication: {type: service-account}}
 ";
-/// A config of the group that the ServiceAccounts may use, which is not its default.
+/// A non-default config for the ServiceAccounts' group.
 const CONFIG: (&str, u32) = ("consumer.session.timeout.ms", 50_000);
-/// Where the Secret says that the token is.
+/// The token path in the Secret's client properties.
 const MOUNTED: &str = "/var/run/secrets/kafka/token";
 
 /// A client in Java has the Secret and a token, as in a pod that mounts both.
@@ -38,12 +38,12 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let token = stage.kubectl(&["create", "token", ACCOUNT, &audience])?;
     let seen = topics(stage, &user, &token)?;
     ensure!(seen.trim() == TOPIC, "the ServiceAccount sees {seen:?}");
-    let of_kubernetes = stage.kubectl(&["create", "token", ACCOUNT])?;
-    let seen = topics(stage, &user, &of_kubernetes);
-    ensure!(seen.is_err(), "a token for the API server is good for Kafka, too");
+    let api_token = stage.kubectl(&["create", "token", ACCOUNT])?;
+    let seen = topics(stage, &user, &api_token);
+    ensure!(seen.is_err(), "Kafka accepted a token for the API server");
     stage.kubectl(&["create", "serviceaccount", SECOND])?;
     let second = stage.kubectl(&["create", "token", SECOND, &audience])?;
-    hand_over(stage)?;
+    transfer_acls(stage)?;
     let seen = [topics(stage, &user, &second)?, topics(stage, &user, &token)?];
     ensure!(seen.each_ref().map(|seen| seen.trim()) == [TOPIC, ""], "after a change: {seen:?}");
     limit_other_accounts(stage)
@@ -66,9 +66,8 @@ fn limit_other_accounts(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// The second ServiceAccount gets the rights of the first, which then loses them. Their group gets
-/// a config.
-fn hand_over(stage: &Stage<'_>) -> Result<()> {
+/// Moves the ACLs from the first ServiceAccount to the second, and sets a group config.
+fn transfer_acls(stage: &Stage<'_>) -> Result<()> {
     let (config, value) = CONFIG;
     let user = format!("kafkauser/{ACCOUNT}");
     for accounts in [&[ACCOUNT, SECOND][..], &[SECOND]] {
@@ -91,7 +90,7 @@ fn hand_over(stage: &Stage<'_>) -> Result<()> {
     stage.kubernetes.until("the group has its config", READY_MAX, has_config).map(|_| ())
 }
 
-/// The topics that the owner of a token sees, with the settings of the manual for the JVM.
+/// Lists topics with a token, using the documented JVM options.
 fn topics(stage: &Stage<'_>, user: &User<'_>, token: &str) -> Result<String> {
     let file = user.files.path("token");
     fs::write(&file, token.trim())?;

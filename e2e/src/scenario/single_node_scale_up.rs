@@ -1,5 +1,5 @@
-//! From one broker to three, under the load of a default client: new topics have three replicas.
-//! Those that exist get them when their spec says so. The internal topics get them by themselves.
+//! Scales from one broker to three under load. New and internal topics get three replicas
+//! automatically; existing topics get them when their spec changes.
 
 use std::time::{Duration, Instant};
 
@@ -18,20 +18,18 @@ const CLUSTER: &str = "small";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
   - {name: more, roles: [broker], replicas: 2, firstNodeId: 1, storage: {size: 1Gi}}
 ";
-/// Where the brokers keep groups, transactions and share groups. Each is made when somebody first
-/// needs it.
+/// Internal topics, each created on first use.
 const INTERNAL: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
-/// How long it takes until two more brokers serve and the first has the config of three.
+/// Timeout for two brokers to join and the first to be reconfigured.
 const GROWN_MAX: Duration = Duration::from_secs(120);
 
-/// The smallest cluster grows.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster(CLUSTER)?;
     let ledger = format!("  partitions: {PARTITIONS}\n");
     stage.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;
     let brokers = Brokers::new(stage, CLUSTER);
-    make_internal_topics(stage, brokers)?;
+    create_internal_topics(stage, brokers)?;
     let mut load = brokers.load(Patience::Default)?;
 
     let begun = Instant::now();
@@ -43,26 +41,26 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
     stage.ready("kafkatopic/newer")?;
     let newer = brokers.topic("newer")?;
-    let is_whole =
+    let is_replicated =
         |partition: &Partition| partition.replicas.len() == 3 && partition.in_sync.len() == 3;
-    ensure!(newer.iter().all(is_whole), "a new topic has not three replicas: {newer:?}");
+    ensure!(newer.iter().all(is_replicated), "a new topic must have three replicas: {newer:?}");
     for topic in INTERNAL {
-        brokers.until(topic, "it has three replicas", GROWN_MAX, is_whole)?;
+        brokers.until(topic, "it has three replicas", GROWN_MAX, is_replicated)?;
     }
 
     stage.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
-    brokers.until(TOPIC, "the older topic has three replicas", GROWN_MAX, is_whole)?;
+    brokers.until(TOPIC, "the older topic has three replicas", GROWN_MAX, is_replicated)?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;
     brokers.whole(3)?;
     brokers.judge(load)
 }
 
-/// A group, a producer with transactions and a share group come while there is one broker.
-fn make_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
+/// Triggers creation of the internal topics while there is one broker.
+fn create_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
     brokers.ask(|connection| connection.commit("early", TOPIC, 0, 0))?;
     brokers.ask(|connection| connection.init_producer("early"))?;
-    stage.kubernetes.until("a share group begins", READY_MAX, || {
-        brokers.ask(begin_share_group).map(|()| true)
+    stage.kubernetes.until("a share group is created", READY_MAX, || {
+        brokers.ask(create_share_group).map(|()| true)
     })?;
     for topic in INTERNAL {
         let partitions = brokers.topic(topic)?;
@@ -72,8 +70,8 @@ fn make_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Lets a share group begin at the first record.
-fn begin_share_group(connection: &mut Connection) -> Result<()> {
+/// Creates a share group with start offset 0.
+fn create_share_group(connection: &mut Connection) -> Result<()> {
     let partition = AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset: 0 };
     let topic = AlterShareGroupOffsetsRequestTopic {
         topic_name: TOPIC.to_owned(),
@@ -85,7 +83,7 @@ fn begin_share_group(connection: &mut Connection) -> Result<()> {
     let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
     let codes = partitions.map(|partition| partition.error_code);
     for code in std::iter::once(answer.error_code).chain(codes) {
-        ensure!(code.is_none(), "the share group cannot begin: {code:?}");
+        ensure!(code.is_none(), "failed to create the share group: {code:?}");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! A router that passes connections on by the names in their TLS handshakes, and decrypts nothing.
+//! A TLS passthrough router that routes by SNI.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,32 +12,29 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::fail;
 use rustls::server::Acceptor;
 
-/// No client of a test sends a longer first message.
+/// Maximum ClientHello size of the test clients.
 const HELLO_MAX: usize = 16 * 1024;
 
-/// Routes connections as long as it lives.
+/// Routes connections until dropped.
 pub(super) struct Router {
     address: SocketAddr,
-    ends: Arc<AtomicBool>,
+    stopped: Arc<AtomicBool>,
 }
 
 impl Router {
-    /// Listens at an address, at port 443. `routes` has the address behind each name.
-    ///
-    /// # Errors
-    /// When it cannot listen there.
+    /// Listens on port 443 of `address`. `routes` maps server names to backend addresses.
     pub(super) fn start(address: Ipv4Addr, routes: BTreeMap<String, String>) -> Result<Self> {
         let listener = TcpListener::bind((address, 443)).context("port 443 for a router")?;
-        let (routes, ends) = (Arc::new(routes), Arc::new(AtomicBool::new(false)));
-        let router = Self { address: listener.local_addr()?, ends: Arc::clone(&ends) };
+        let (routes, stopped) = (Arc::new(routes), Arc::new(AtomicBool::new(false)));
+        let router = Self { address: listener.local_addr()?, stopped: Arc::clone(&stopped) };
         thread::spawn(move || {
             for client in listener.incoming().map_while(io::Result::ok) {
-                if ends.load(Ordering::Relaxed) {
+                if stopped.load(Ordering::Relaxed) {
                     return;
                 }
                 let routes = Arc::clone(&routes);
                 thread::spawn(move || {
-                    if let Err(error) = pass_on(&client, &routes) {
+                    if let Err(error) = proxy(&client, &routes) {
                         println!("    the router closes a connection: {error}");
                     }
                 });
@@ -49,13 +46,13 @@ impl Router {
 
 impl Drop for Router {
     fn drop(&mut self) {
-        self.ends.store(true, Ordering::Relaxed);
-        // It looks when somebody connects.
+        self.stopped.store(true, Ordering::Relaxed);
+        // Wake the accept loop so that it checks the flag.
         let _woken = TcpStream::connect(self.address);
     }
 }
 
-fn pass_on(client: &TcpStream, routes: &BTreeMap<String, String>) -> Result<()> {
+fn proxy(client: &TcpStream, routes: &BTreeMap<String, String>) -> Result<()> {
     let name = name_of(client)?;
     let server = TcpStream::connect(routes.get(&name).context(format!("no route to {name}"))?)?;
     let (mut from_client, mut to_server) = (client.try_clone()?, server.try_clone()?);
@@ -69,7 +66,7 @@ fn pass_on(client: &TcpStream, routes: &BTreeMap<String, String>) -> Result<()> 
     Ok(())
 }
 
-/// The name that a client asks for. What it has sent stays to be read.
+/// Peeks the SNI name without consuming the ClientHello.
 fn name_of(client: &TcpStream) -> Result<String> {
     let mut hello = vec![0; HELLO_MAX];
     loop {

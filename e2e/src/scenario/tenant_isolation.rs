@@ -1,5 +1,5 @@
-//! A tenant that wants far more than its KafkaTenant allows does not slow down others. A neighbour
-//! sends to two equal clusters by turns, and the tenant is greedy at only one of them.
+//! A tenant that far exceeds its KafkaTenant quotas must not slow down others. A neighbour
+//! alternates between two identical clusters, only one of which the tenant floods.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -14,59 +14,55 @@ use crate::scenario::brokers::{Broker, Brokers};
 use crate::scenario::context::{Stage, cluster_with};
 use crate::scenario::user::User;
 
-/// The cluster with the greedy user, and the one without. The tenant has a user of each, with the
-/// same name as the cluster.
+/// The flooded and the idle cluster. The tenant has a user on each, named after the cluster.
 const CLUSTERS: [&str; 2] = [BUSY, "quiet"];
 const BUSY: &str = "busy";
 const LISTENERS: &str = "  - {name: clients, port: 9092}
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";
-/// The kernel stops a broker that has used its 10 ms of a tenth of a second, until the next one
-/// begins. So a small load is enough to slow it down, and takes little from the machine.
+/// The CPU limit throttles a broker after 10 ms of each 100 ms period, so a small load saturates it
+/// without loading the machine.
 const POOLS: &str = "  - name: brokers
     storage: {size: 1Gi}
     resources: {limits: {cpu: 100m}}
 ";
-/// What the tenant may have of each cluster: bytes a second, and percent of a thread.
+/// The tenant's quotas per cluster, in bytes/s and percent of a thread.
 const PRODUCER_BYTE_RATE: u32 = 10_000;
 const REQUEST_PERCENTAGE: u32 = 1;
-/// The metric of a broker for a user that had to wait.
+/// The broker's per-user throttle metric.
 const THROTTLED: &str = "kafka_server_request_throttle_time_ms_total";
 /// The topic of the neighbour.
 const ORDERS: &str = "orders";
 
-/// Connections of the greedy user. Half of them send records, and half only ask.
+/// Connections of the greedy user. Half produce, and half request metadata.
 const CONNECTIONS: usize = 16;
-/// Between two requests of such a connection.
-const BREATH: Duration = Duration::from_millis(1);
-/// How long they go on at most. The neighbour needs a fraction of it.
+/// Pause between requests on each of these connections.
+const FLOOD_PAUSE: Duration = Duration::from_millis(1);
+/// Maximum flood duration, far more than the neighbour needs.
 const LOAD_MAX: Duration = Duration::from_secs(180);
-/// How often the neighbour sends to each cluster in one try, and its pause before each time.
+/// The neighbour's sends per cluster and attempt.
 const SENDS: usize = 200;
 const PAUSE: Duration = Duration::from_millis(10);
-/// How many times as long as at the quiet cluster a send may take at the busy one, by the median
-/// and by the 99th percentile, as [`Waits::growth`] compares them.
+/// Maximum slowdown of median and p99 on the busy cluster.
 ///
-/// Without limits, the greedy user takes the 10 ms of the broker as soon as they begin. The next
-/// send of the neighbour comes two pauses later, and waits for the rest of the tenth of a second.
-/// That is more than 70 ms, and a send alone takes about one: both would be dozens of times as
-/// long.
+/// Without quotas, the greedy user consumes the broker's 10 ms at the start of each period. The
+/// neighbour's next send, two pauses later, then waits over 70 ms instead of about 1 ms.
 const SLOWER_MAX: f64 = 2.0;
-/// How many tries the 99th percentile has. Quotas are averages over 11 s: in each 11 s, a user may
-/// take its share at once, and a few sends wait for that. A try takes about 5 s, so that some have
-/// no such burst. Without limits, each has. The median has to hold in all of them.
+/// Attempts for the p99. Quotas average over 11 s, so a user may burst once per window and delay a
+/// few sends. An attempt takes about 5 s, so some contain no burst; without quotas all would. The
+/// median must pass in every attempt.
 const TRIES: usize = 5;
 
-/// The tenant has a namespace of its own, and the neighbour is beside the clusters.
+/// The tenant has its own namespace, and the neighbour uses that of the clusters.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     for cluster in CLUSTERS {
         stage.apply(&cluster_with(cluster, LISTENERS, POOLS))?;
     }
-    stage.in_another("shop", |shop| beside_tenant(stage, shop))
+    stage.in_another("shop", |shop| check_isolation(stage, shop))
 }
 
-/// The neighbour sends while the tenant does what it can.
-fn beside_tenant(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+/// Measures the neighbour's latency while the tenant floods the busy cluster.
+fn check_isolation(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     let [busy, quiet] = CLUSTERS.map(|cluster| broker(stage, cluster));
     let (busy, quiet) = (busy?, quiet?);
     let clicks = format!("{}.clicks", shop.namespace);
@@ -81,7 +77,7 @@ fn beside_tenant(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
 
     let order = kafka::batch(kafka::now_ms(), [b"an order".as_slice()]);
     let send = |at: usize| neighbour[at].produce(ORDERS, 0, order.clone()).map(|_| ());
-    beside_greed(
+    during_flood(
         || Connection::open_to(&address, host, &access),
         &clicks,
         || compare(stage, send),
@@ -90,7 +86,7 @@ fn beside_tenant(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
         format!("/api/v1/namespaces/{}/pods/{}:8080/proxy/metrics", stage.namespace, busy.pod);
     let scraped = stage.kubernetes.kubectl(&["get", "--raw", &metrics])?;
     let throttled = format!("{THROTTLED}{{user=\"{}\"}}", user.files.text("sasl.username")?);
-    ensure!(scraped.contains(&throttled), "the greedy user never had to wait");
+    ensure!(scraped.contains(&throttled), "the greedy user was never throttled");
     Ok(())
 }
 
@@ -100,7 +96,7 @@ fn broker(stage: &Stage<'_>, cluster: &'static str) -> Result<Broker> {
     Brokers::new(stage, cluster).list()?.pop().context("no pod has an address")
 }
 
-/// Connects the neighbour, and makes its topic and that of the tenant.
+/// Connects the neighbour and creates its topic and the tenant's.
 fn connect(broker: &Broker, clicks: &str) -> Result<Connection> {
     let mut connection = Connection::open(&format!("{}:9092", broker.address))?;
     for topic in [ORDERS, clicks] {
@@ -109,8 +105,7 @@ fn connect(broker: &Broker, clicks: &str) -> Result<Connection> {
     Ok(connection)
 }
 
-/// Limits what the tenant may have of a cluster. Its user gets no more than that, and then all of
-/// it.
+/// Sets the tenant's limits. A user above them must be rejected, and a user at them accepted.
 fn limit(stage: &Stage<'_>, shop: &Stage<'_>, cluster: &str, clicks: &str) -> Result<()> {
     stage.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
@@ -124,7 +119,7 @@ spec:
 ",
         shop.namespace
     ))?;
-    let ask_for = |percentage: u32| {
+    let apply_user = |percentage: u32| {
         shop.apply(&format!(
             "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
@@ -139,9 +134,9 @@ spec:
         ))
     };
     let user = format!("kafkauser/{cluster}");
-    ask_for(REQUEST_PERCENTAGE + 1)?;
+    apply_user(REQUEST_PERCENTAGE + 1)?;
     shop.refused(&user, "RequestLimit")?;
-    ask_for(REQUEST_PERCENTAGE)?;
+    apply_user(REQUEST_PERCENTAGE)?;
     shop.ready(&user)
 }
 
@@ -159,36 +154,36 @@ fn compare(stage: &Stage<'_>, mut send: impl FnMut(usize) -> Result<()>) -> Resu
         slowest.push(format!("{p99:.1}"));
     }
     let times = slowest.join(", ");
-    Err(Failure::new(format!("one send in 100 takes {times} times as long as alone")))
+    Err(Failure::new(format!("p99 slowdowns: {times}")))
 }
 
-/// Does some work while the greedy user sends to its topic and asks as often as it can.
-fn beside_greed<T>(
+/// Runs `work` while the greedy user floods the broker with Produce and Metadata requests.
+fn during_flood<T>(
     open: impl Fn() -> Result<Connection> + Sync,
     topic: &str,
     work: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
     let is_over = AtomicBool::new(false);
     let clicks = kafka::batch(kafka::now_ms(), [[0; 1_000].as_slice()]);
-    let want = |number: usize| -> Result<()> {
+    let flood = |number: usize| -> Result<()> {
         let begun = Instant::now();
         let mut connection = open()?;
         while !is_over.load(Ordering::Relaxed) {
-            // Without the greedy user, the neighbour would prove nothing.
+            // The measurement is valid only during the flood.
             ensure!(begun.elapsed() < LOAD_MAX, "the neighbour is not done after {LOAD_MAX:?}");
             if number.is_multiple_of(2) {
                 connection.produce(topic, 0, clicks.clone())?;
             } else {
                 connection.brokers()?;
             }
-            thread::sleep(BREATH);
+            thread::sleep(FLOOD_PAUSE);
         }
         Ok(())
     };
     thread::scope(|scope| {
-        let want = &want;
+        let flood = &flood;
         let threads: Vec<_> =
-            (0..CONNECTIONS).map(|number| scope.spawn(move || want(number))).collect();
+            (0..CONNECTIONS).map(|number| scope.spawn(move || flood(number))).collect();
         let worked = work();
         is_over.store(true, Ordering::Relaxed);
         for thread in threads {

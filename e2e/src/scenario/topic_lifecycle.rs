@@ -1,4 +1,4 @@
-//! A topic's life: created, grown, reconfigured, drift reverted, deleted as its policy says.
+//! Topic creation, partition and config changes, drift correction, adoption and deletion policies.
 
 use std::time::Duration;
 
@@ -8,12 +8,10 @@ use barnabas_testkit::kubernetes::condition;
 
 use crate::scenario::context::{Link, READY_MAX, Stage, topic_of};
 
-/// How soon what somebody changed behind the operator's back is put right, s, and after how long
-/// something is wrong: three times the goal, as for the other figures of the operator.
+/// Goal for reverting drift, in seconds. As with other operator goals, three times this fails.
 const DRIFT_GOAL: u32 = 5;
 const DRIFT_MAX: Duration = Duration::from_secs(15);
 
-/// One topic through its life, then one that the cluster had before.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("topics")?;
     let mut link = stage.connect("topics")?;
@@ -26,7 +24,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     };
     stage.apply(&config(3, 3_600_000))?;
     stage.ready("kafkatopic/orders")?;
-    ensure!(link.connection.partitions("orders")? == Some(3), "it has not 3 partitions");
+    ensure!(link.connection.partitions("orders")? == Some(3), "expected 3 partitions");
     let set = link.connection.topic_config("orders", "retention.ms")?;
     ensure!(set.as_deref() == Some("3600000"), "retention.ms is {set:?}");
 
@@ -43,20 +41,20 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 fn drift(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     link.connection.set_topic_config("orders", "retention.ms", "1000")?;
-    let took = until(stage, "the retention is put right", DRIFT_MAX, || {
+    let took = until(stage, "the retention is reverted", DRIFT_MAX, || {
         let set = link.connection.topic_config("orders", "retention.ms")?;
         Ok(set.as_deref() == Some("7200000"))
     })?;
     let seconds = took.as_secs_f64();
     stage.say(&format!("drift reverted after {seconds:.1} s, goal {DRIFT_GOAL}"));
     link.connection.delete_topic("orders")?;
-    until(stage, "the topic is there again", DRIFT_MAX, || {
+    until(stage, "the topic is recreated", DRIFT_MAX, || {
         Ok(link.connection.partitions("orders")? == Some(6))
     })?;
     Ok(())
 }
 
-/// A topic that the cluster has already is taken over with its records.
+/// Checks that an existing topic is adopted with its records.
 fn adoption(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     link.connection.create_topic("older", 2, &[])?;
     let batch =
@@ -68,10 +66,10 @@ fn adoption(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
 
     keeps_its_configs(stage, link)?;
 
-    // Partitions cannot be taken away: the topic keeps them, and its status says why.
+    // The partition count cannot decrease, which the status must report.
     link.connection.create_topic("wide", 4, &[])?;
     stage.apply(&topic_of("topics", "wide", "  partitions: 2\n"))?;
-    until(stage, "fewer partitions are refused in status", READY_MAX, || {
+    until(stage, "the status rejects fewer partitions", READY_MAX, || {
         let object = stage.kubernetes.get(&stage.namespace, "kafkatopic/wide")?;
         let object = object.unwrap_or_default();
         Ok(condition(&object, "Stalled")?["status"] == "True")
@@ -79,7 +77,7 @@ fn adoption(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     Ok(())
 }
 
-/// A topic that keeps records for ever is not adopted by a spec that does not say so.
+/// Checks that a topic with infinite retention is not adopted by a spec that omits the config.
 fn keeps_its_configs(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     link.connection.create_topic("forever", 1, &[("retention.ms", "-1")])?;
     stage.apply(&topic_of("topics", "forever", "  partitions: 1\n"))?;
@@ -98,7 +96,7 @@ fn keeps_its_configs(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     stage.ready("kafkatopic/forever")
 }
 
-/// `Retain`, the default, keeps the records; `Delete` does what it says.
+/// Checks that `Retain`, the default, keeps the topic and `Delete` deletes it.
 fn deletion(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     stage.kubectl(&["delete", "kafkatopic", "orders", "--timeout=30s"])?;
     ensure!(link.connection.partitions("orders")? == Some(6), "Retain has deleted the topic");

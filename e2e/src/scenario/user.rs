@@ -1,4 +1,4 @@
-//! A client that has nothing but the Secret of a KafkaUser: kcat, in the network of the bed.
+//! A kcat client in the test cluster's network, configured only from a KafkaUser's Secret.
 
 use std::process::Command;
 
@@ -10,23 +10,20 @@ use tempfile::TempDir;
 
 use crate::scenario::context::Stage;
 
-/// How long kcat may take to be let in, s: it tries again and again.
+/// Seconds for which kcat retries authentication.
 const PATIENCE: &str = "5";
 
 /// A KafkaUser.
 pub(super) struct User<'a> {
     stage: &'a Stage<'a>,
     name: String,
-    /// The files of its Secret.
+    /// The files of the user's Secret.
     pub files: UserFiles,
     folder: TempDir,
 }
 
 impl<'a> User<'a> {
-    /// Creates a user that may read and write these topics, and takes its Secret when it is Ready.
-    ///
-    /// # Errors
-    /// When it does not get Ready.
+    /// Creates a user with read and write access to `topics` and loads its Secret once it is Ready.
     pub(super) fn create(
         stage: &'a Stage<'a>,
         (cluster, name): (&str, &str),
@@ -46,10 +43,7 @@ spec:
         Self::of(stage, name)
     }
 
-    /// Takes the Secret of a user when it is Ready.
-    ///
-    /// # Errors
-    /// When it does not get Ready.
+    /// Loads an existing user's Secret once it is Ready.
     pub(super) fn of(stage: &'a Stage<'a>, name: &str) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         stage.ready(&format!("kafkauser/{name}"))?;
@@ -58,37 +52,25 @@ spec:
         Ok(Self { stage, name: name.to_owned(), files, folder })
     }
 
-    /// Takes its Secret anew.
-    ///
-    /// # Errors
-    /// When there is none.
+    /// Reloads the Secret.
     pub(super) fn renew(&mut self) -> Result<()> {
         let secret = self.stage.get(&format!("secret/{}", self.name))?;
         self.files = UserFiles::write(&secret, self.folder.path())?;
         Ok(())
     }
 
-    /// Sends lines to a topic, each as a record.
-    ///
-    /// # Errors
-    /// When kcat fails.
+    /// Produces one record per line.
     pub(super) fn send(&self, topic: &str, lines: &str) -> Result<()> {
         let mut kcat = self.kcat()?;
         process::output_with_input(kcat.args(["-P", "-t", topic]), lines.as_bytes()).map(|_| ())
     }
 
-    /// The records of a topic, each as a line.
-    ///
-    /// # Errors
-    /// When kcat fails, as it does if the user may not read the topic.
+    /// Returns a topic's records, one per line. Fails if the user may not read the topic.
     pub(super) fn receive(&self, topic: &str) -> Result<String> {
         process::output(self.kcat()?.args(["-C", "-q", "-e", "-t", topic]))
     }
 
-    /// The topics that the brokers show it.
-    ///
-    /// # Errors
-    /// When kcat fails.
+    /// Lists the topics visible to the user.
     pub(super) fn topics(&self) -> Result<Vec<String>> {
         let shown = process::output(self.kcat()?.args(["-L", "-m", PATIENCE]))?;
         let name = |line: &str| {
@@ -98,11 +80,8 @@ spec:
         Ok(shown.lines().filter_map(name).collect())
     }
 
-    /// Whether the brokers let it in over a new connection.
-    ///
-    /// # Errors
-    /// When its files cannot be read.
-    pub(super) fn is_let_in(&self) -> Result<bool> {
+    /// Whether a new connection authenticates.
+    pub(super) fn can_authenticate(&self) -> Result<bool> {
         Ok(process::output(self.kcat()?.args(["-L", "-m", PATIENCE])).is_ok())
     }
 

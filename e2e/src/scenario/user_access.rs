@@ -1,5 +1,5 @@
-//! The Secret of a KafkaUser is all that clients need. They can do what its ACLs say, until the
-//! resource is deleted. What others change of the user in Kafka is set back.
+//! A KafkaUser's Secret is enough to connect, and grants exactly its ACLs until the resource is
+//! deleted. Out-of-band changes to the user are reverted.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -27,11 +27,11 @@ const PROPERTIES: [&str; 6] = [
     "sasl.username",
     "sasl.password",
 ];
-/// How long a deleted user may go on.
-const REFUSED_GOAL: Duration = Duration::from_secs(2);
-/// The same while other scenarios share the machine and the operator.
-const REFUSED_MAX: Duration = Duration::from_secs(20);
-/// How long statuses may change one after the other.
+/// Goal for revoking a deleted user.
+const REVOKE_GOAL: Duration = Duration::from_secs(2);
+/// Revocation timeout while other scenarios share the machine and the operator.
+const REVOKE_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout for status updates to stop.
 const DIFFERS_MAX: Duration = Duration::from_secs(20);
 
 /// The samples, used by kcat and by Java.
@@ -51,9 +51,9 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     lines.sort_unstable();
     ensure!(lines == ["first", "second"], "these records came back: {lines:?}");
     ensure!(user.receive(foreign).is_err(), "the user reads {foreign}, which no ACL allows");
-    by_properties(stage, &user)?;
-    by_java(stage, &user)?;
-    by_command_line(stage)?;
+    check_librdkafka(stage, &user)?;
+    check_java(stage, &user)?;
+    check_cli(stage)?;
     shows_no_secret(stage, &user)?;
     reports(stage, &user)?;
     reverts_drift(stage)?;
@@ -63,8 +63,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.kubernetes.until("its Secret is gone", READY_MAX, is_gone).map(|_| ())
 }
 
-/// Tools for GitOps apply a resource again as long as it differs from git. The samples have few
-/// fields, and no KafkaTenant: one joins them for a while, with a user that has most fields.
+/// Checks that live resources do not differ from their manifests, or GitOps tools would keep
+/// reapplying them. Temporarily adds a KafkaTenant and a fuller KafkaUser to cover more fields.
 fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
     let read = |name: &str| {
         let path = repository().join("crds/tests/good").join(name);
@@ -86,16 +86,16 @@ fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
             stage.kubectl(&["diff", way, "-f", &samples, "-f", &more]).map(|_| true)
         })?;
     }
-    // The command line chooses a user by itself only if there is one.
+    // The CLI selects a user automatically only if there is exactly one.
     stage.kubectl(&["delete", "-f", &more, "--timeout=60s"]).map(|_| ())
 }
 
-/// librdkafka takes the keys with its names as they are, without a file.
-fn by_properties(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+/// Checks that the Secret's keys work directly as librdkafka properties.
+fn check_librdkafka(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let mut kcat = stage.bed.inside("kcat");
     kcat.args(["-F", "none", "-L"]);
     for name in PROPERTIES {
-        // In a file, kcat takes no value with line breaks.
+        // kcat config files do not support multi-line values.
         kcat.arg("-X").arg(format!("{name}={}", user.files.text(name)?));
     }
     let seen = process::output(&mut kcat)?;
@@ -104,8 +104,8 @@ fn by_properties(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Java takes the file with all properties, and the same authorities as PKCS#12.
-fn by_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+/// Checks the Java client with `client.properties` and with the PKCS#12 trust store.
+fn check_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let whole = user.files.path("client.properties");
     let pkcs12 = user.files.path("pkcs12.properties");
     let text = format!(
@@ -131,20 +131,20 @@ fn by_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     Ok(())
 }
 
-/// From outside of the pod network, with nothing but the kubeconfig.
-fn by_command_line(stage: &Stage<'_>) -> Result<()> {
-    let types = |line: &str| process::output(stage.barnabas()?.args(line.split(' ')));
+/// Checks the CLI from outside the pod network, with only a kubeconfig.
+fn check_cli(stage: &Stage<'_>) -> Result<()> {
+    let run_cli = |line: &str| process::output(stage.barnabas()?.args(line.split(' ')));
     // There is no other user.
     for line in ["topic list --output name", "--user orders-app topic list --output name"] {
-        let seen = types(line)?;
-        ensure!(seen.trim() == TOPICS[0], "with `{line}`, the command line sees {seen:?}");
+        let seen = run_cli(line)?;
+        ensure!(seen.trim() == TOPICS[0], "with `{line}`, the CLI lists {seen:?}");
     }
-    let read = types("consume orders --exit")?;
-    ensure!(read.lines().count() == 2, "the command line reads {read:?}");
+    let read = run_cli("consume orders --exit")?;
+    ensure!(read.lines().count() == 2, "the CLI read {read:?}");
     Ok(())
 }
 
-/// The archive for others has what Kubernetes knows, and no password.
+/// Checks that the support bundle has Kubernetes data and no secrets.
 fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let path = folder.path().join("report.tar.gz");
@@ -170,8 +170,8 @@ fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Somebody else gives the user a right, and makes a user without a KafkaUser. The operator takes
-/// back the first, and has nothing to do with the second.
+/// Adds an ACL to a managed user and creates an unmanaged user. The operator must revert the first
+/// and ignore the second.
 fn reverts_drift(stage: &Stage<'_>) -> Result<()> {
     stage.apply(
         "apiVersion: kafka.barnabas.dev/v1alpha1
@@ -184,35 +184,37 @@ spec:
 ",
     )?;
     stage.ready("kafkauser/admin")?;
-    let types = |line: &str| {
+    let run_cli = |line: &str| {
         process::output(stage.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
     };
-    types("user create stranger")?;
+    run_cli("user create stranger")?;
     for user in ["stranger", "orders-app"] {
-        types(&format!("acl create {user} --on topic:salaries --operation read"))?;
+        run_cli(&format!("acl create {user} --on topic:salaries --operation read"))?;
     }
-    stage.kubernetes.until("the right of others is taken back", READY_MAX, || {
+    stage.kubernetes.until("the extra ACL is reverted", READY_MAX, || {
         let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
         let events = stage.kubectl(&["get", "events", selector, "-o", "name"])?;
-        Ok(!events.is_empty() && !types("acl list orders-app")?.contains("salaries"))
+        Ok(!events.is_empty() && !run_cli("acl list orders-app")?.contains("salaries"))
     })?;
-    let users = types("user list --output name")?;
-    ensure!(users.lines().any(|user| user == "stranger"), "a user of others is gone: {users}");
-    let rights = types("acl list stranger")?;
-    ensure!(rights.contains("salaries"), "a user of others has lost its rights: {rights}");
+    let users = run_cli("user list --output name")?;
+    ensure!(
+        users.lines().any(|user| user == "stranger"),
+        "the unmanaged user was deleted: {users}"
+    );
+    let acls = run_cli("acl list stranger")?;
+    ensure!(acls.contains("salaries"), "the unmanaged user lost its ACLs: {acls}");
     Ok(())
 }
 
-/// Deletes the user, and waits until all brokers refuse it. One of them has to refuse its records
-/// over a connection from before, too.
+/// Deletes the user and waits until all brokers reject it and an existing connection is denied.
 fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let (access, brokers) = (user.files.access()?, Brokers::new(stage, "events").list()?);
     let open =
         |broker: &Broker| Connection::open_to(&format!("{}:{port}", broker.address), host, &access);
-    let lets_in = |broker: &Broker| open(broker).is_ok();
-    ensure!(brokers.iter().all(lets_in), "a broker refuses the user before it is deleted");
+    let accepts = |broker: &Broker| open(broker).is_ok();
+    ensure!(brokers.iter().all(accepts), "a broker rejects the user before it is deleted");
     let topic = TOPICS[0];
     let partitions = open(brokers.first().context("no broker")?)?.topic_state(topic)?;
     let leader = partitions.first().context("no partition")?.leader;
@@ -227,20 +229,20 @@ fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let refused = || {
         let sent = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?);
         let is_refused = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        ensure!(is_refused, "over a connection from before, a record leads to {sent:?}");
-        ensure!(!brokers.iter().any(lets_in), "a broker lets the user in");
+        ensure!(is_refused, "producing on an existing connection returned {sent:?}");
+        ensure!(!brokers.iter().any(accepts), "a broker still accepts the user");
         Ok(true)
     };
-    stage.kubernetes.until("the user is refused", REFUSED_MAX, refused)?;
+    stage.kubernetes.until("the user is rejected", REVOKE_TIMEOUT, refused)?;
     let taken = begun.elapsed();
-    let (seconds, goal) = (taken.as_secs_f64(), REFUSED_GOAL.as_secs());
-    let message = format!("refused {seconds:.2} s after its deletion, goal {goal}");
+    let (seconds, goal) = (taken.as_secs_f64(), REVOKE_GOAL.as_secs());
+    let message = format!("rejected {seconds:.2} s after its deletion, goal {goal}");
     stage.say(&message);
-    ensure!(stage.is_shared || taken <= REFUSED_GOAL, "the user is {message}");
+    ensure!(stage.is_shared || taken <= REVOKE_GOAL, "the user is {message}");
     Ok(())
 }
 
-/// Whoever may look at resources, Events, metrics and the log of the operator learns no password.
+/// Checks that resources, Events, metrics and the operator log contain no secrets.
 fn shows_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let password = user.files.text("password")?;
     let all = "events,kafkausers,kafkaclusters,statefulsets,configmaps,pods";

@@ -1,6 +1,5 @@
-//! A thousand KafkaUsers applied at once, and changes of one among thousands. A cost must not grow
-//! faster than the number of users. Figures are printed with their goals: a released operator that
-//! runs alone has to reach them.
+//! Applies 1,000 KafkaUsers at once and updates one among thousands. Cost must grow at most
+//! linearly. The printed goals are enforced only for a release build that runs alone.
 
 mod baseline;
 
@@ -27,28 +26,27 @@ const CLUSTER: &str = "crowded";
 const LISTENERS: &str =
     "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
-/// How many users there are first, to compare with.
+/// Baseline number of users.
 const FEW: u32 = 100;
 /// How many more are applied at once.
 const MANY: u32 = 1_000;
-/// How many there are in the end.
+/// Final number of users.
 const ALL: u32 = 5_000;
-/// How often one of them is changed.
+/// Number of updates to one user.
 const CHANGES: i64 = 100;
-/// Resources that are created at the same time.
+/// Concurrent create requests.
 const WRITES: usize = 32;
-/// After so long, something hangs.
-const HANGS: Duration = Duration::from_secs(1_200);
-/// How many times as much as among few a user may cost among many.
+/// Timeout that indicates a hang.
+const HANG_TIMEOUT: Duration = Duration::from_secs(1_200);
+/// Maximum per-user cost relative to the baseline.
 const GROWTH_MAX: f64 = 3.0;
-/// Memory that the operator may take, MiB.
+/// Operator memory goal in MiB.
 const MEMORY: f64 = 40.0;
-/// How many times as much an operator with assertions may take.
+/// Memory factor allowed for a build with assertions.
 const MEMORY_SLACK: f64 = 2.5;
 
-/// First few users, then many, then all.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    // Only a released operator has to reach the goals.
+    // Goals apply only to release builds.
     let alone = artifacts::wants_release().then(|| baseline::measure(stage)).transpose()?;
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -107,7 +105,7 @@ fn create(stage: &Stage<'_>, numbers: Range<u32>) -> Result<f64> {
             }
             Ok::<_, Failure>(begun.elapsed().as_secs_f64())
         };
-        let both = timeout(HANGS, try_join(created, all_ready)).await;
+        let both = timeout(HANG_TIMEOUT, try_join(created, all_ready)).await;
         let ((), seconds) = both.context("not all users get Ready")??;
         Ok(seconds)
     })
@@ -137,8 +135,7 @@ fn spec_of(name: &str) -> Value {
     })
 }
 
-/// Changes the first user again and again. Returns the median and the 99th percentile of the
-/// seconds until a change is in force.
+/// Updates the first user repeatedly. Returns the median and p99 reconciliation time in seconds.
 fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut times: Vec<f64> = Vec::new();
@@ -159,7 +156,7 @@ fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
                 }
                 fail!("the watch ended")
             };
-            times.push(timeout(HANGS, in_force).await.context("a changed user")??);
+            times.push(timeout(HANG_TIMEOUT, in_force).await.context("a changed user")??);
         }
         Ok::<(), Failure>(())
     })?;
@@ -176,7 +173,7 @@ fn name_of(number: u32) -> String {
     format!("user{number:05}")
 }
 
-/// Whether a user is as its newest spec says.
+/// Whether a user is Ready at its latest generation.
 fn is_ready(user: &KafkaUser) -> bool {
     user.status.as_ref().is_some_and(|status| {
         let mut conditions = status.conditions.iter();

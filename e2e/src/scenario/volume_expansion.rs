@@ -1,5 +1,5 @@
-//! A larger size in the spec makes the volume grow, without a restart of the broker. One that the
-//! storage cannot give can be corrected. A smaller one changes nothing, and the status says so.
+//! Volumes expand without a broker restart, an unsatisfiable size can be corrected, and shrinking
+//! is reported in the status and ignored.
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
@@ -7,8 +7,8 @@ use serde_json::json;
 
 use crate::scenario::context::{READY_MAX, Stage};
 
-/// From 1 GiB to 2 GiB, after 10 TiB by mistake. The StorageClass of the bed grows a volume by its
-/// numbers alone, and not to so much.
+/// Expands from 1 GiB to 2 GiB after a mistaken 10 TiB. The test StorageClass only updates the
+/// reported capacity, and does not grant 10 TiB.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("growing")?;
     let started = restart(stage)?;
@@ -30,8 +30,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Has the broker restarted by hand, which the operator must not do once more when the StatefulSet
-/// is made again for the larger disk. Answers with the uid of the new pod.
+/// Restarts the broker manually and returns the new pod's UID. The operator must not repeat the
+/// restart when it recreates the StatefulSet for the larger volume.
 fn restart(stage: &Stage<'_>) -> Result<String> {
     let before = stage.pod_uid("growing")?;
     let sets = "kafka.barnabas.dev/cluster=growing";

@@ -1,4 +1,4 @@
-//! A node loses its disk under load: it comes back empty, votes again, and gets everything back.
+//! A node loses its volume under load, restarts empty, rejoins the quorum and re-replicates.
 
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ use crate::scenario::context::{READY_MAX, Stage, cluster_of};
 
 const CLUSTER: &str = "diskless";
 
-/// The disk of the active controller, which is a broker too.
+/// Deletes the PVC of the active controller, which is also a broker.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.settled(CLUSTER, READY_MAX)?;
@@ -22,17 +22,17 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let begun = Instant::now();
     let active = brokers.ask(Connection::quorum)?.leader;
     let pod = brokers.of(active)?.pod;
-    let disk = format!("pvc/data-{pod}");
-    let before = stage.uid(&disk)?;
-    stage.kubectl(&["delete", &disk, "--wait=false"])?;
+    let pvc = format!("pvc/data-{pod}");
+    let before = stage.uid(&pvc)?;
+    stage.kubectl(&["delete", &pvc, "--wait=false"])?;
     stage.kubectl(&["delete", "pod", &pod, "--grace-period=0", "--force"])?;
     let wait = load.mark()?;
-    stage.another(&disk, &before, READY_MAX)?;
+    stage.another(&pvc, &before, READY_MAX)?;
     brokers.whole(3)?;
     let took = begun.elapsed().as_secs_f64();
     let wait = load.mark()?.max(wait).as_secs_f64();
     stage.say(&format!(
-        "active controller without its disk: longest wait {wait:.2} s, {took:.1} s until whole"
+        "active controller lost its volume: longest wait {wait:.2} s, recovered in {took:.1} s"
     ));
 
     let quorum = brokers.ask(Connection::quorum)?;

@@ -1,4 +1,4 @@
-//! Every state that objects went through, not only those that a look now and then would find.
+//! Records every state of watched objects, including those that polling would miss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -22,25 +22,23 @@ use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
 /// How long the first list may take.
-const BEGUN_MAX: Duration = Duration::from_secs(30);
-/// The code of the answer to a watch that goes on from a version that is forgotten.
+const LIST_TIMEOUT: Duration = Duration::from_secs(30);
+/// HTTP status for a watch that resumes from an expired resource version.
 const GONE: u16 = 410;
 
 /// A state of an object.
 #[derive(Clone, Debug)]
-pub(super) struct Change<K> {
-    /// When it was seen.
+pub(super) struct WatchEvent<K> {
     pub at: Instant,
-    /// The object; if it is gone, as it was last.
+    /// The object, or its last state if it was deleted.
     pub object: K,
-    /// Whether it is gone.
-    pub is_gone: bool,
+    pub is_deleted: bool,
 }
 
-/// A watch that goes on.
+/// A running watch.
 pub(super) struct Watch<K> {
     stop: oneshot::Sender<()>,
-    thread: JoinHandle<Result<Vec<Change<K>>>>,
+    thread: JoinHandle<Result<Vec<WatchEvent<K>>>>,
 }
 
 impl<K> Watch<K>
@@ -48,42 +46,35 @@ where
     K: Resource<Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + 'static,
     K::DynamicType: Default,
 {
-    /// Watches the objects of a namespace that have these labels, and returns when it has seen
-    /// those that there are.
-    ///
-    /// # Errors
-    /// When the API server does not list them.
+    /// Watches the objects that match `labels`, and returns after the initial list.
     pub(super) fn start(kubernetes: &Kubernetes, namespace: &str, labels: &str) -> Result<Self> {
         let (stop, stopped) = oneshot::channel();
-        let (begun, has_begun) = mpsc::channel();
+        let (listed, has_listed) = mpsc::channel();
         let kubernetes = kubernetes.clone();
         let (namespace, labels) = (namespace.to_owned(), labels.to_owned());
         let thread = std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(async {
                 let api: Api<K> = Api::namespaced(kubernetes.client().await?, &namespace);
-                follow(api, &labels, &begun, stopped).await
+                follow(api, &labels, &listed, stopped).await
             })
         });
-        match has_begun.recv_timeout(BEGUN_MAX) {
+        match has_listed.recv_timeout(LIST_TIMEOUT) {
             Ok(()) => Ok(Self { stop, thread }),
             Err(_) if thread.is_finished() => Err(ended(thread)),
-            Err(_) => Err(Failure::new("the API server does not list what is to be watched")),
+            Err(_) => Err(Failure::new("the initial list timed out")),
         }
     }
 
-    /// Ends the watch.
-    ///
-    /// # Errors
-    /// When it has ended before.
-    pub(super) fn finish(self) -> Result<Vec<Change<K>>> {
-        // It may have ended by itself: then its result says why.
+    /// Stops the watch and returns its events. Fails if the watch had already ended.
+    pub(super) fn finish(self) -> Result<Vec<WatchEvent<K>>> {
+        // If the watch has already ended, its result has the reason.
         let _ended = self.stop.send(());
         self.thread.join().map_err(|_| Failure::new("the watch panicked"))?
     }
 }
 
-fn ended<K>(thread: JoinHandle<Result<Vec<Change<K>>>>) -> Failure {
+fn ended<K>(thread: JoinHandle<Result<Vec<WatchEvent<K>>>>) -> Failure {
     match thread.join() {
         Ok(Err(error)) => error,
         _ => Failure::new("the watch has ended"),
@@ -93,9 +84,9 @@ fn ended<K>(thread: JoinHandle<Result<Vec<Change<K>>>>) -> Failure {
 async fn follow<K>(
     api: Api<K>,
     labels: &str,
-    begun: &mpsc::Sender<()>,
+    listed: &mpsc::Sender<()>,
     mut stopped: oneshot::Receiver<()>,
-) -> Result<Vec<Change<K>>>
+) -> Result<Vec<WatchEvent<K>>>
 where
     K: Resource + Clone + Debug + DeserializeOwned + Send + 'static,
 {
@@ -108,75 +99,71 @@ where
             event = events.next() => event.context("the watch has ended")?,
         };
         let event = match event {
-            // The API server has a new definition of the resource: the watcher lists all again.
+            // The CRD was updated, and the watcher relists.
             Err(watcher::Error::WatchError(status)) if status.code == GONE => continue,
             event => event?,
         };
-        let (object, is_gone) = match event {
+        let (object, is_deleted) = match event {
             Event::Apply(object) | Event::InitApply(object) => (object, false),
             Event::Delete(object) => (object, true),
             Event::Init => continue,
             Event::InitDone => {
-                // Nobody waits for the second list.
-                let _waiting = begun.send(());
+                // Only the first list has a receiver.
+                let _waiting = listed.send(());
                 continue;
             }
         };
-        changes.push(Change { at: Instant::now(), object, is_gone });
+        changes.push(WatchEvent { at: Instant::now(), object, is_deleted });
     }
 }
 
-/// What became of pods that are made again under their names.
+/// The replacement history of pods with stable names.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Pods {
+pub(super) struct PodHistory {
     /// The pods that were replaced, each when it began to stop.
     pub replaced: Vec<(Instant, String)>,
-    /// The most that did not serve at the same time.
-    pub most_away: BTreeSet<String>,
+    /// The largest set of pods that were unavailable at the same time.
+    pub max_unavailable: BTreeSet<String>,
 }
 
-impl Pods {
-    /// Follows the pods from one state to the next.
-    pub(super) fn of(changes: &[Change<Pod>]) -> Self {
+impl PodHistory {
+    /// Builds the history from watch events.
+    pub(super) fn of(changes: &[WatchEvent<Pod>]) -> Self {
         let mut pods = Self::default();
         let mut serving: BTreeMap<String, bool> = BTreeMap::new();
         let mut stopped: BTreeSet<String> = BTreeSet::new();
-        for Change { at, object, is_gone } in changes {
+        for WatchEvent { at, object, is_deleted } in changes {
             let name = object.name_any();
-            let stops = *is_gone || object.metadata.deletion_timestamp.is_some();
+            let stops = *is_deleted || object.metadata.deletion_timestamp.is_some();
             if stops && stopped.insert(object.uid().unwrap_or_default()) {
                 pods.replaced.push((*at, name.clone()));
             }
             serving.insert(name, !stops && is_ready(object));
-            let away = serving.iter().filter(|(_, serves)| !**serves).map(|(name, _)| name);
-            let away: BTreeSet<String> = away.cloned().collect();
-            if away.len() > pods.most_away.len() {
-                pods.most_away = away;
+            let unavailable = serving.iter().filter(|(_, serves)| !**serves).map(|(name, _)| name);
+            let unavailable: BTreeSet<String> = unavailable.cloned().collect();
+            if unavailable.len() > pods.max_unavailable.len() {
+                pods.max_unavailable = unavailable;
             }
         }
         pods
     }
 
-    /// The names of those that were replaced, in their order.
+    /// The names of the replaced pods, in order.
     pub(super) fn names(&self) -> Vec<&str> {
         self.replaced.iter().map(|(_, name)| name.as_str()).collect()
     }
 
-    /// Fails unless `count` pods were replaced, each as often as `times` allows, and never two at
-    /// the same time.
-    ///
-    /// # Errors
-    /// What became of them.
+    /// Fails unless `count` pods were replaced one at a time, each as often as `times` allows.
     pub(super) fn each_replaced(&self, count: usize, times: &RangeInclusive<usize>) -> Result<()> {
-        let away = &self.most_away;
-        ensure!(away.len() == 1, "these did not serve at the same time: {away:?}");
+        let unavailable = &self.max_unavailable;
+        ensure!(unavailable.len() == 1, "unavailable at the same time: {unavailable:?}");
         let mut replaced: BTreeMap<&str, usize> = BTreeMap::new();
         for name in self.names() {
             *replaced.entry(name).or_default() += 1;
         }
         let is_right =
             replaced.len() == count && replaced.values().all(|found| times.contains(found));
-        ensure!(is_right, "replaced, and how often: {replaced:?}");
+        ensure!(is_right, "unexpected replacement counts: {replaced:?}");
         Ok(())
     }
 }
@@ -186,12 +173,9 @@ fn is_ready(pod: &Pod) -> bool {
     conditions.is_some_and(|all| all.iter().any(|one| one.type_ == "Ready" && one.status == "True"))
 }
 
-/// Fails unless a cluster was Ready in every one of these states.
-///
-/// # Errors
-/// The conditions of the first in which it was not.
-pub(super) fn always_ready(states: &[Change<KafkaCluster>]) -> Result<()> {
-    for Change { object, .. } in states {
+/// Fails unless the cluster was Ready in all `states`.
+pub(super) fn always_ready(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
+    for WatchEvent { object, .. } in states {
         let status = object.status.as_ref().context("a cluster without status")?;
         let conditions = &status.conditions;
         ensure!(reason(conditions, "Ready").is_some(), "not Ready meanwhile: {conditions:?}");
@@ -211,7 +195,7 @@ mod tests {
 
     use super::*;
 
-    fn change(name: &str, uid: &str, state: &str) -> Change<Pod> {
+    fn change(name: &str, uid: &str, state: &str) -> WatchEvent<Pod> {
         let ready = if state == "ready" { "True" } else { "False" };
         let stopping = (state == "stopping").then_some("2026-01-01T00:00:00Z");
         let object = json!({
@@ -219,11 +203,11 @@ mod tests {
             "status": {"conditions": [{"type": "Ready", "status": ready}]},
         });
         let object = serde_json::from_value(object).unwrap();
-        Change { at: Instant::now(), object, is_gone: state == "gone" }
+        WatchEvent { at: Instant::now(), object, is_deleted: state == "gone" }
     }
 
     #[test]
-    fn pods_that_are_replaced_one_by_one_are_never_two_away() {
+    fn sequential_replacement_has_one_unavailable_pod() {
         let states = [
             ("a", "1", "ready"),
             ("b", "2", "ready"),
@@ -235,13 +219,13 @@ mod tests {
             ("b", "2", "gone"),
             ("b", "4", "ready"),
         ];
-        let pods = Pods::of(&states.map(|(name, uid, state)| change(name, uid, state)));
+        let pods = PodHistory::of(&states.map(|(name, uid, state)| change(name, uid, state)));
         assert_eq!(pods.names(), ["a", "b"]);
-        assert_eq!(pods.most_away.len(), 1);
+        assert_eq!(pods.max_unavailable.len(), 1);
     }
 
     #[test]
-    fn a_pod_that_goes_before_the_last_one_serves_is_seen() {
+    fn detects_overlapping_unavailability() {
         let states = [
             ("a", "1", "ready"),
             ("b", "2", "ready"),
@@ -251,7 +235,7 @@ mod tests {
             ("a", "3", "ready"),
             ("b", "4", "ready"),
         ];
-        let pods = Pods::of(&states.map(|(name, uid, state)| change(name, uid, state)));
-        assert_eq!(pods.most_away, BTreeSet::from(["a".to_owned(), "b".to_owned()]));
+        let pods = PodHistory::of(&states.map(|(name, uid, state)| change(name, uid, state)));
+        assert_eq!(pods.max_unavailable, BTreeSet::from(["a".to_owned(), "b".to_owned()]));
     }
 }

@@ -1,5 +1,5 @@
-//! Three brokers in three zones, under a load that knows what must come of it: a pod is killed, a
-//! node dies, a broker is cut off. Nothing that was acknowledged may be lost.
+//! Three brokers in three zones suffer a pod kill, a node failure and a network partition under
+//! load. No acknowledged record may be lost.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -12,10 +12,10 @@ use crate::scenario::brokers::{Brokers, Patience, THREE};
 use crate::scenario::context::{Stage, cluster_of};
 
 const CLUSTER: &str = "zones";
-/// How long a broker stays cut off after sends went on.
+/// How long the network partition continues after sends resume.
 const CUT_OFF: Duration = Duration::from_secs(5);
 
-/// One fault after the other, each when the one before has left nothing behind.
+/// Injects the faults in sequence, with full recovery in between.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let begun = Instant::now();
     stage.apply(&cluster_of(CLUSTER, THREE))?;
@@ -65,7 +65,7 @@ fn survived(stage: &Stage<'_>, load: &mut Remote, what: &str) -> Result<()> {
     let begun = Instant::now();
     Brokers::new(stage, CLUSTER).whole(3)?;
     let back = begun.elapsed().as_secs_f64();
-    // What was ordered may have happened only after the first mark.
+    // The fault may have taken effect only after the first mark.
     let wait = load.mark()?.max(wait).as_secs_f64();
     let what = format!("{what}: longest wait");
     stage.say(&format!("{what:<40} {wait:>6.2} s, in sync after {back:.1} s"));

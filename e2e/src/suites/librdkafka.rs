@@ -16,31 +16,31 @@ use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{cache, process, progress};
 
 use self::runner::Runner;
-use super::{Verdict, left_out};
+use super::{SuiteReport, left_out};
 use crate::docs::Desk;
 
-/// librdkafka knows zstd only if this header is there.
+/// librdkafka needs this header for zstd support.
 const ZSTD: (&str, &str) = ("/usr/include/zstd.h", "libzstd-dev");
 /// Fails without zstd, which 0171 sends.
 const BUILD: &str = "./configure --disable-gssapi && grep -q 'WITH_ZSTD 1' config.h && \
                      make -j2 libs && make -C tests build";
 
 /// Runs the tests whose names contain one of `only`, or all.
-pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<Verdict> {
+pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<SuiteReport> {
     let built = build()?;
     let scripts = kafka_scripts(folder)?;
     let skipped = left_out("librdkafka")?;
-    let verdict = Mutex::new(Verdict { left_out: skipped.len(), ..Verdict::default() });
+    let report = Mutex::new(SuiteReport { left_out: skipped.len(), ..SuiteReport::default() });
     let runner = Runner {
         built: &built,
         scripts: &scripts,
         folder,
         only,
         skipped: &skipped,
-        verdict: &verdict,
+        report: &report,
     };
     rounds::run(&runner, binary, &numbers(&built.join("tests"))?)?;
-    verdict.into_inner().map_err(|_| Failure::new("a worker panicked"))
+    report.into_inner().map_err(|_| Failure::new("a worker panicked"))
 }
 
 /// The numbers of all tests.
@@ -64,7 +64,7 @@ fn build() -> Result<PathBuf> {
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
     let folder = cache::folder("librdkafka", &[&lock, BUILD.as_bytes()], |folder| {
         progress::step("build librdkafka and its tests (once, about 4 minutes)", || {
-            let sources = super::rdkafka::crate_folder(&manifest, "rdkafka-sys")?;
+            let sources = super::rdkafka::crate_dir(&manifest, "rdkafka-sys")?;
             process::output(
                 Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(folder),
             )?;
@@ -75,7 +75,7 @@ fn build() -> Result<PathBuf> {
     Ok(folder.join("librdkafka"))
 }
 
-/// A few tests call Kafka's scripts: these call the same classes.
+/// Installs equivalents of the Kafka scripts that a few tests call.
 fn kafka_scripts(folder: &Path) -> Result<PathBuf> {
     let scripts = folder.join("kafka");
     let programs = scripts.join("bin");

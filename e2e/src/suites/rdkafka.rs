@@ -9,9 +9,9 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{cache, process, progress};
 
-use super::{Verdict, left_out};
+use super::{SuiteReport, left_out};
 
-/// What the tests take the broker for.
+/// The broker version that the tests assume.
 const KAFKA_VERSION: &str = "4.0.0";
 /// Some tests connect to localhost:9092, whatever address they are given.
 const PORT: u16 = 9092;
@@ -23,14 +23,14 @@ const PROPERTIES: &[&str] = &[
     "transaction.state.log.min.isr=1",
 ];
 
-pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<Verdict> {
+pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<SuiteReport> {
     let mut broker = Broker::start_on(PORT, binary, folder, PROPERTIES)?;
-    let verdict = tests(&broker.bootstrap(), only)?;
+    let report = tests(&broker.bootstrap(), only)?;
     broker.terminate()?;
-    Ok(verdict)
+    Ok(report)
 }
 
-fn tests(bootstrap: &str, only: &[String]) -> Result<Verdict> {
+fn tests(bootstrap: &str, only: &[String]) -> Result<SuiteReport> {
     let sources = sources()?;
     let skipped = left_out("rdkafka")?;
     let mut cargo = Command::new("cargo");
@@ -47,26 +47,26 @@ fn tests(bootstrap: &str, only: &[String]) -> Result<Verdict> {
     }
     cargo.args(only);
     let output = cargo.output().context("cargo test of the rdkafka crate")?;
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let mut verdict = Verdict { left_out: skipped.len(), ..Verdict::default() };
-    for line in said.lines().filter_map(|line| line.strip_prefix("test ")) {
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    let mut report = SuiteReport { left_out: skipped.len(), ..SuiteReport::default() };
+    for line in printed.lines().filter_map(|line| line.strip_prefix("test ")) {
         match line.split_once(" ... ") {
-            Some((_, "ok")) => verdict.passed += 1,
-            Some((name, "FAILED")) => verdict.failed.push(name.to_owned()),
+            Some((_, "ok")) => report.passed += 1,
+            Some((name, "FAILED")) => report.failed.push(name.to_owned()),
             _ => {}
         }
     }
-    if verdict.passed == 0 {
+    if report.passed == 0 {
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
         return Err(Failure::new(format!("the tests did not run\n{errors}")));
     }
-    for failure in &verdict.failed {
+    for failure in &report.failed {
         let mark = format!("---- {failure} stdout ----");
-        if let Some((_, after)) = said.split_once(&mark) {
+        if let Some((_, after)) = printed.split_once(&mark) {
             println!("{failure}: {}", after.lines().take(6).collect::<Vec<_>>().join("\n  "));
         }
     }
-    Ok(verdict)
+    Ok(report)
 }
 
 /// The crate's sources as a workspace of their own, where cargo may write a lock file.
@@ -76,7 +76,7 @@ fn sources() -> Result<PathBuf> {
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
     let folder = cache::folder("rdkafka-suite", &[&lock], |folder| {
         progress::step("copy the sources of the rdkafka crate", || {
-            let sources = crate_folder(&manifest, "rdkafka")?;
+            let sources = crate_dir(&manifest, "rdkafka")?;
             let copy = folder.join("rdkafka");
             process::output(Command::new("cp").arg("-r").arg(sources).arg(&copy))?;
             let manifest = copy.join("Cargo.toml");
@@ -89,7 +89,7 @@ fn sources() -> Result<PathBuf> {
 }
 
 /// Where cargo keeps the sources of a dependency.
-pub(super) fn crate_folder(manifest: &Path, name: &str) -> Result<PathBuf> {
+pub(super) fn crate_dir(manifest: &Path, name: &str) -> Result<PathBuf> {
     let described = process::output(
         Command::new("cargo")
             .args(["metadata", "--format-version", "1", "--locked", "--manifest-path"])

@@ -1,5 +1,5 @@
-//! `docs/configuration.md` as somebody follows it who starts one node: its smallest file, and its
-//! commands one after the other. Then `docs/migration.md`, for the offsets of a group.
+//! Runs the single-node examples of `docs/configuration.md`, then the group offset examples of
+//! `docs/migration.md`.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,6 @@ use tempfile::TempDir;
 use crate::docs::{Desk, Page, Reader};
 use crate::faults::Setting;
 
-/// Follows the page to its end.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
@@ -33,14 +32,14 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
         ("--entity-type broker-loggers", "Completed updating config for broker-logger 1"),
     ] {
         let printed = page.run(&desk, command)?;
-        ensure!(printed.contains(expected), "{command} does not say {expected}: {printed}");
+        ensure!(printed.contains(expected), "{command} did not print {expected}: {printed}");
     }
     page.end()?;
     move_offsets(&desk)?;
     broker.end()
 }
 
-/// Offsets of a group are written to a file, and set again.
+/// Exports a group's offsets to a file and imports them again.
 fn move_offsets(desk: &Desk) -> Result<()> {
     desk.run(
         "kafka-topics.sh --bootstrap-server HOST:PORT --create --topic moved
@@ -56,9 +55,9 @@ fn move_offsets(desk: &Desk) -> Result<()> {
     page.end()
 }
 
-/// What the reader has in the place of what the page has.
+/// Builds a shell with substitutions for the page's placeholders.
 fn desk(folder: &Path, binary: &Path, [clients, controllers]: [u16; 2]) -> Result<Desk> {
-    let own = vec![
+    let substitutions = vec![
         ("HOST:PORT", format!("127.0.0.1:{clients}")),
         ("://:9092", format!("://127.0.0.1:{clients}")),
         ("://:9093", format!("://127.0.0.1:{controllers}")),
@@ -68,7 +67,7 @@ fn desk(folder: &Path, binary: &Path, [clients, controllers]: [u16; 2]) -> Resul
         ("\"$(barnabas-broker random-uuid)\"", CLUSTER_ID.to_owned()),
         ("/var/lib/barnabas-broker", folder.join("data").display().to_string()),
     ];
-    let desk = Desk::new(folder, own);
+    let desk = Desk::new(folder, substitutions);
     desk.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
     desk.install_kafka_tools()?;
     Ok(desk)

@@ -1,5 +1,4 @@
-//! `docs/security.md` as somebody follows it who starts nodes of their own: a single one with all
-//! commands of the page, from top to bottom, and then three.
+//! Runs all examples of `docs/security.md` on a single node, then its three-node setup.
 
 use std::fs;
 use std::path::Path;
@@ -24,12 +23,12 @@ use tempfile::TempDir;
 use crate::docs::{Desk, Going, Page, Reader};
 use crate::faults::Setting;
 
-/// How long a broker may take to know of a password, or that it is gone.
+/// Timeout for a credential change to reach a broker.
 const KNOWN_MAX: Duration = Duration::from_secs(60);
 /// The passwords of the page.
 const PASSWORD: &str = "PASSWORD";
 const NEW_PASSWORD: &str = "NEW";
-/// The user of the nodes, who adds the others.
+/// The inter-broker user, which also creates the other users.
 const BROKER: User = User { name: "broker", mechanism: ScramMechanism::Sha512, password: PASSWORD };
 /// An application before and after it gets a new password.
 const APP: User = User { name: "app", ..BROKER };
@@ -38,31 +37,30 @@ const NEW_APP: User =
 /// The command that adds [`APP`].
 const ADD_APP: &str = "'SCRAM-SHA-512=[password=PASSWORD]'";
 
-/// What the reader has in the place of what the page has.
-type Own = Vec<(&'static str, String)>;
+/// Replacements for the page's placeholders.
+type Substitutions = Vec<(&'static str, String)>;
 
-/// Who logs in, and how.
+/// SCRAM credentials.
 struct User {
     name: &'static str,
     mechanism: ScramMechanism,
     password: &'static str,
 }
 
-/// A node, and its reader, who has come to some place of the page.
+/// A node and its position in the page.
 struct Node {
     page: Page,
     desk: Desk,
-    /// Its `server.properties`.
+    /// Content of `server.properties`.
     file: String,
-    /// What starts it.
+    /// The start command.
     command: String,
     process: Option<Going>,
-    /// Where it listens for clients.
+    /// The client port.
     port: u16,
     tls: Arc<ClientConfig>,
 }
 
-/// Follows the page to its end.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
@@ -84,7 +82,7 @@ fn one_node(binary: &Path, folder: &Path) -> Result<()> {
     let file = page.configuration("process.roles=")?.to_owned();
     let mut node = Node::format(page, desk, file, clients, folder)?;
     node.start()?;
-    node.comes_up()?;
+    node.await_ready()?;
     passwords(&mut node)?;
     node.restart_with("authorizer.class.name=")?;
     let acl = "principal=User:app, host=*, operation=READ, permissionType=ALLOW";
@@ -97,16 +95,16 @@ fn one_node(binary: &Path, folder: &Path) -> Result<()> {
 
 /// A user is added, and gets a new password while clients have the old one.
 fn passwords(node: &mut Node) -> Result<()> {
-    node.types(ADD_APP)?;
-    node.comes_to_admit(&APP)?;
-    node.types("'SCRAM-SHA-256=[password=NEW]'")?;
-    node.comes_to_admit(&NEW_APP)?;
-    node.admits(&APP)?;
-    node.types("--delete-config SCRAM-SHA-512")?;
-    until("the old password is refused", KNOWN_MAX, || {
-        Ok(node.admits(&APP).is_ok().then(|| "it still works".to_owned()))
+    node.run_next(ADD_APP)?;
+    node.await_accepts(&APP)?;
+    node.run_next("'SCRAM-SHA-256=[password=NEW]'")?;
+    node.await_accepts(&NEW_APP)?;
+    node.accepts(&APP)?;
+    node.run_next("--delete-config SCRAM-SHA-512")?;
+    until("the old password is rejected", KNOWN_MAX, || {
+        Ok(node.accepts(&APP).is_ok().then(|| "it still works".to_owned()))
     })?;
-    node.admits(&NEW_APP)
+    node.accepts(&NEW_APP)
 }
 
 /// The lines that the page changes for three nodes, with access control. They have the certificate
@@ -115,17 +113,17 @@ fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
     let (clients, controllers): ([u16; 3], [u16; 3]) = (ports::free()?, ports::free()?);
     let mut nodes = Vec::new();
     for (id, (clients, controller)) in (1..).zip(clients.into_iter().zip(controllers)) {
-        let mut own = vec![
+        let mut substitutions = vec![
             ("CONTROLLER://HOST1:9093", format!("CONTROLLER://{}", at(controller))),
             ("CONTROLLER://:9093", format!("CONTROLLER://{}", at(controller))),
         ];
         let voters = ["HOST1:9093", "HOST2:9093", "HOST3:9093"];
-        own.extend(voters.into_iter().zip(controllers.map(at)));
-        let desk = desk(binary, folder, id, clients, own)?;
+        substitutions.extend(voters.into_iter().zip(controllers.map(at)));
+        let desk = desk(binary, folder, id, clients, substitutions)?;
         let mut page = Page::open("docs/security.md", Reader::Security)?;
         page.take("openssl req -x509")?;
         page.take("-noout -subject")?;
-        // Of two lines for the same config, the last one counts.
+        // Later properties override earlier ones.
         let parts = ["process.roles=", "HOST1:", "authorizer.class.name=", "User:CN=broker"];
         let lines = parts.into_iter().map(|part| page.configuration(part));
         let file = lines.collect::<Result<String>>()?;
@@ -134,20 +132,26 @@ fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
         nodes.push(node);
     }
     for node in &nodes {
-        node.comes_up()?;
+        node.await_ready()?;
     }
-    nodes.first_mut().context("there is no node")?.types(ADD_APP)?;
+    nodes.first_mut().context("there is no node")?.run_next(ADD_APP)?;
     for node in &nodes {
-        node.comes_to_admit(&APP)?;
+        node.await_accepts(&APP)?;
     }
     Ok(())
 }
 
-/// The place of one node, which is named by its port. All have the same keys.
-fn desk(binary: &Path, folder: &Path, id: u32, clients: u16, mut own: Own) -> Result<Desk> {
+/// Builds a node's shell in a directory named after its port. All nodes share the same keys.
+fn desk(
+    binary: &Path,
+    folder: &Path,
+    id: u32,
+    clients: u16,
+    mut substitutions: Substitutions,
+) -> Result<Desk> {
     let home = folder.join(clients.to_string());
     fs::create_dir(&home).context(home.display())?;
-    own.extend([
+    substitutions.extend([
         ("HOST:PORT", at(clients)),
         ("HOST:9092", at(clients)),
         ("HOST1:9092", at(clients)),
@@ -158,19 +162,19 @@ fn desk(binary: &Path, folder: &Path, id: u32, clients: u16, mut own: Own) -> Re
         ("/etc/kafka", folder.join("keys").display().to_string()),
         ("/var/lib/barnabas-broker", home.join("data").display().to_string()),
     ]);
-    let desk = Desk::new(&home, own);
+    let desk = Desk::new(&home, substitutions);
     desk.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
     desk.install_kafka_tools()?;
     Ok(desk)
 }
 
-/// An address by the name that is in the certificate.
+/// Returns an address with the certificate's host name.
 fn at(port: u16) -> String {
     format!("localhost:{port}")
 }
 
-/// The settings of the administrator with the login of the application.
-fn of_new_app(admin: &str) -> String {
+/// Rewrites the admin's client properties with the credentials of [`NEW_APP`].
+fn app_properties(admin: &str) -> String {
     let quoted = |text: &str| format!("\"{text}\"");
     admin
         .replace(BROKER.mechanism.name(), NEW_APP.mechanism.name())
@@ -179,12 +183,12 @@ fn of_new_app(admin: &str) -> String {
 }
 
 impl Node {
-    /// Writes the files of the reader, and types the next command, which formats the node.
+    /// Writes the config files and runs the next block, which formats the node.
     fn format(mut page: Page, desk: Desk, file: String, port: u16, folder: &Path) -> Result<Self> {
         desk.write("server.properties", &file)?;
         let admin = page.configuration("security.protocol=SASL_SSL")?;
         desk.write("admin.properties", admin)?;
-        desk.write("app.properties", &of_new_app(admin))?;
+        desk.write("app.properties", &app_properties(admin))?;
         page.run(&desk, "barnabas-broker format")?;
         let command = page.take("barnabas-broker run")?.text;
         let tls = trusting(CertificateDer::from_pem_file(folder.join("keys/ca.pem"))?)?;
@@ -204,29 +208,29 @@ impl Node {
             process.end()?;
         }
         self.start()?;
-        self.comes_up()
+        self.await_ready()
     }
 
-    fn comes_up(&self) -> Result<()> {
+    fn await_ready(&self) -> Result<()> {
         if let Some(process) = &self.process {
             process.listens(self.port)?;
         }
-        self.comes_to_admit(&BROKER)
+        self.await_accepts(&BROKER)
     }
 
-    /// Types the next commands of the page.
-    fn types(&mut self, part: &str) -> Result<String> {
+    /// Runs the page's next block.
+    fn run_next(&mut self, part: &str) -> Result<String> {
         self.page.run(&self.desk, part)
     }
 
-    /// The next commands show what they have set.
+    /// Runs the next block and checks that it prints `expected`.
     fn shows(&mut self, part: &str, expected: &str) -> Result<()> {
-        let printed = self.types(part)?;
+        let printed = self.run_next(part)?;
         ensure!(printed.contains(expected), "{part} does not show {expected}: {printed}");
         Ok(())
     }
 
-    fn admits(&self, user: &User) -> Result<()> {
+    fn accepts(&self, user: &User) -> Result<()> {
         let login = Login {
             mechanism: Mechanism::Scram(user.mechanism),
             user: user.name.to_owned(),
@@ -236,9 +240,9 @@ impl Node {
         Connection::open_by(&at(self.port), &access).map(|_| ())
     }
 
-    fn comes_to_admit(&self, user: &User) -> Result<()> {
-        let what = format!("{} is let in by {}", user.name, user.mechanism.name());
-        until(&what, KNOWN_MAX, || self.admits(user).map(|()| None))?;
+    fn await_accepts(&self, user: &User) -> Result<()> {
+        let what = format!("{} authenticates with {}", user.name, user.mechanism.name());
+        until(&what, KNOWN_MAX, || self.accepts(user).map(|()| None))?;
         Ok(())
     }
 }

@@ -1,5 +1,5 @@
-//! VerifiableProducer and VerifiableConsumer while all brokers are killed, one after the other and
-//! again and again: what the one says was acknowledged, the other has read, at one offset.
+//! Runs VerifiableProducer and VerifiableConsumer while each broker is killed repeatedly. Every
+//! acknowledged record must be consumed at exactly one offset.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -18,14 +18,14 @@ use crate::faults::Setting;
 
 const TOPIC: &str = "verified";
 const PARTITIONS: i32 = 6;
-/// Records a second.
+/// Records per second.
 const RATE: &str = "500";
 const START_MAX: Duration = Duration::from_secs(60);
 const WHOLE_MAX: Duration = Duration::from_secs(60);
 /// How long the consumer may take to read the last record that was acknowledged.
 const READ_MAX: Duration = Duration::from_secs(90);
 
-/// Ten rounds of kills of all brokers, or two.
+/// Kills each broker twice in a short run, otherwise ten times.
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let rounds = if setting.is_short { 2 } else { 10 };
     let mut cluster = Cluster::start(&Plan::three(setting.system))?;
@@ -38,7 +38,7 @@ fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
     let folder = TempDir::with_prefix("barnabas-verifiable-")?;
     let bootstrap = cluster.bootstrap().join(",");
     let settings = folder.path().join("producer.properties");
-    // The tool would not retry, which no user of Kafka has as a default.
+    // The tool disables retries, unlike a default producer.
     fs::write(&settings, "retries=2147483647\nenable.idempotence=true\n")?;
     let settings = settings.display().to_string();
     let consumer = Tool::start(
@@ -85,11 +85,11 @@ fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
             cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
         }
     }
-    judge(producer, consumer)
+    verify(producer, consumer)
 }
 
-fn judge(mut producer: Tool, mut consumer: Tool) -> Result<()> {
-    // It waits for what it has sent.
+fn verify(mut producer: Tool, mut consumer: Tool) -> Result<()> {
+    // The producer flushes on shutdown.
     producer.terminate()?;
     let acked = producer.acknowledged()?;
     let begun = Instant::now();
@@ -105,15 +105,15 @@ fn judge(mut producer: Tool, mut consumer: Tool) -> Result<()> {
     let (_, duplicated) = consumer.read()?;
     let refused = producer.events("producer_send_error")?.len();
     println!(
-        "    {} acknowledged, {refused} refused, {missing} lost, {duplicated} duplicated",
+        "    {} acknowledged, {refused} rejected, {missing} lost, {duplicated} duplicated",
         acked.len()
     );
     ensure!(missing == 0, "{missing} of {} acknowledged records are lost", acked.len());
-    ensure!(duplicated == 0, "{duplicated} records are there twice");
+    ensure!(duplicated == 0, "{duplicated} records are duplicated");
     Ok(())
 }
 
-/// One of the tools, and what it prints.
+/// A running tool and its output file.
 struct Tool {
     process: Child,
     output: PathBuf,
@@ -136,7 +136,7 @@ impl Tool {
         Ok(())
     }
 
-    /// The events of a name. The last line may be half a line.
+    /// Returns the events with this name. The last line may be incomplete.
     fn events(&self, name: &str) -> Result<Vec<Value>> {
         let printed = fs::read_to_string(&self.output)?;
         let marker = format!("\"name\":\"{name}\"");
@@ -150,25 +150,26 @@ impl Tool {
         Ok(events.iter().filter_map(|event| value(&event["value"])).collect())
     }
 
-    /// The values that were read, and how many of them are at more than one place. A group that
-    /// loses its coordinator may read a record again: that is the same place.
+    /// Returns the consumed values and how many appear at more than one position. Rereading an
+    /// offset after a coordinator failure is not a duplicate.
     fn read(&self) -> Result<(BTreeSet<u64>, usize)> {
-        let mut places: BTreeMap<u64, BTreeSet<(i64, i64)>> = BTreeMap::new();
+        let mut positions: BTreeMap<u64, BTreeSet<(i64, i64)>> = BTreeMap::new();
         for event in self.events("record_data")? {
-            let place = (event["partition"].as_i64(), event["offset"].as_i64());
-            if let (Some(value), (Some(partition), Some(offset))) = (value(&event["value"]), place)
+            let position = (event["partition"].as_i64(), event["offset"].as_i64());
+            if let (Some(value), (Some(partition), Some(offset))) =
+                (value(&event["value"]), position)
             {
-                places.entry(value).or_default().insert((partition, offset));
+                positions.entry(value).or_default().insert((partition, offset));
             }
         }
-        let duplicated = places.values().filter(|places| places.len() > 1).count();
-        Ok((places.into_keys().collect(), duplicated))
+        let duplicated = positions.values().filter(|positions| positions.len() > 1).count();
+        Ok((positions.into_keys().collect(), duplicated))
     }
 }
 
 impl Drop for Tool {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have exited already.
         let _ended = self.process.kill();
         let _ended = self.process.wait();
     }

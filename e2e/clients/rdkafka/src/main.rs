@@ -18,7 +18,7 @@ use rdkafka::producer::{FutureProducer, FutureRecord};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use rdkafka::{ClientConfig, Message};
 
-/// How long to wait for what has to come, however slow the machine.
+/// Timeout for expected events, generous for slow machines.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 type Outcome = Result<(), Box<dyn Error>>;

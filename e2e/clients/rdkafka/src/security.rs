@@ -1,4 +1,4 @@
-//! The same client against listeners that ask who it is.
+//! The rdkafka client against listeners that require authentication.
 
 use std::error::Error;
 use std::fs;
@@ -14,7 +14,7 @@ use rdkafka::{ClientConfig, Message};
 
 use crate::{Outcome, Steps, TIMEOUT, expect};
 
-/// Gets tokens from a file, and keeps the errors that belong to no message.
+/// Reads tokens from a file and collects client-level errors.
 #[derive(Clone, Default)]
 struct Context {
     errors: Arc<Mutex<Vec<KafkaError>>>,
@@ -39,7 +39,7 @@ impl ClientContext for Context {
 
 impl ConsumerContext for Context {}
 
-/// A step for each settings file. Those that end with `.wrong` have to be refused.
+/// Runs one step per settings file. Settings named `*.wrong` must be rejected.
 pub async fn run(steps: &mut Steps, files: impl Iterator<Item = String>) {
     for file in files {
         let name = Path::new(&file).file_stem().unwrap_or_default().to_string_lossy();
@@ -60,7 +60,7 @@ fn config(file: &str) -> Result<ClientConfig, Box<dyn Error>> {
     Ok(config)
 }
 
-/// The broker creates the topic, for the admin client of this crate never gets a token.
+/// Relies on topic auto-creation, because rdkafka's admin client never obtains a token.
 async fn works(name: &str, file: &str) -> Outcome {
     let (mut config, topic) = (config(file)?, format!("{name}-rdkafka"));
     let producer: FutureProducer<Context> = config.create_with_context(Context::default())?;

@@ -39,13 +39,13 @@ use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Kind, Operation};
 use crate::authorization::resources::{ABSENT, DOOMED_GROUP, GROUP, Place, both};
 
-/// No member of any group.
+/// An unknown member id.
 const MEMBER: &str = "nobody";
-/// The last version that names topics.
+/// The last version that identifies topics by name.
 const NAMED: i16 = 9;
-/// The last version that asks for one group.
+/// The last single-group version.
 const ONE_GROUP: i16 = 7;
-/// The last version that asks for one coordinator.
+/// The last single-coordinator version.
 const ONE_COORDINATOR: i16 = 3;
 
 pub(super) fn rows() -> Vec<Row> {
@@ -140,7 +140,7 @@ fn offsets() -> Vec<Row> {
     ]
 }
 
-/// Share groups. [`GROUP`] is not one, and the answer says so to a user who may see it.
+/// Share group rows. [`GROUP`] is not a share group, which only authorized users learn.
 fn share() -> Vec<Row> {
     use Kind::{Group, Topic};
     use Operation::{Delete, Describe, Read};
@@ -219,7 +219,7 @@ fn fetch(topics: Option<[String; 2]>) -> OffsetFetchRequest {
     OffsetFetchRequest { groups: vec![group], ..OffsetFetchRequest::default() }
 }
 
-/// Asks for a member id, which is given and then forgotten.
+/// Requests a member id that is never used.
 fn join() -> JoinGroupRequest {
     let range = JoinGroupRequestProtocol { name: "range".to_owned(), ..Default::default() };
     JoinGroupRequest {

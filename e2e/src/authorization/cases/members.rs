@@ -1,4 +1,4 @@
-//! Members of groups, which read topics: who may see the group may not see all of its topics.
+//! Group members and subscriptions. Access to a group does not imply access to its topics.
 
 use std::time::Duration;
 
@@ -17,22 +17,22 @@ use crate::authorization::permission::{Kind, Operation, Right};
 use crate::authorization::resources::{GROUP, TOPIC, both};
 use crate::authorization::server::{ADMIN, Server, Side};
 
-/// No member of any group.
+/// An unknown member id.
 const MEMBER: &str = "nobody";
 /// A group with a member that reads [`TOPIC`].
 const READING: &str = "reading";
-/// How long it may take until the member has its partition.
+/// Timeout for the member's assignment.
 const ASSIGNED_MAX: Duration = Duration::from_secs(30);
 
 pub(super) fn rows() -> Vec<Row> {
     use Kind::{Group, Topic};
     use Operation::{Describe, Read};
-    const BEAT: [(&[Right], &str); 2] = [
+    const HEARTBEAT: [(&[Right], &str); 2] = [
         (&[(Read, Group)], "for topics, without them"),
         (&[(Read, Group), (Describe, Topic)], "for topics"),
     ];
     let mut rows = Vec::new();
-    for (rights, what) in BEAT {
+    for (rights, what) in HEARTBEAT {
         rows.extend([
             row(rights, |_| ConsumerGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
@@ -86,11 +86,11 @@ fn describe() -> ConsumerGroupDescribeRequest {
     }
 }
 
-/// Has a member of [`READING`] read [`TOPIC`].
+/// Joins [`READING`] with a member that subscribes to [`TOPIC`].
 fn read(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     let version = ConsumerGroupHeartbeatRequest::KEY.latest_stable_version();
-    // A full heartbeat is answered with the whole assignment.
+    // The response to a full heartbeat contains the whole assignment.
     let mut heartbeat = ConsumerGroupHeartbeatRequest {
         group_id: READING.to_owned(),
         member_id: "reader".to_owned(),

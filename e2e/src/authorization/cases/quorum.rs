@@ -1,4 +1,4 @@
-//! The metadata quorum. What could change it names another cluster, and is refused for that.
+//! The metadata quorum. Mutating requests carry a wrong cluster id so that they are rejected.
 
 use barnabas_wire::api::add_raft_voter::AddRaftVoterRequest;
 use barnabas_wire::api::begin_quorum_epoch::BeginQuorumEpochRequest;

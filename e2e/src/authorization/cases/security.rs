@@ -21,13 +21,13 @@ use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Kind, Operation, acl};
 use crate::authorization::resources::TOKEN_OWNER;
 
-/// Whose ACLs and credentials are asked for.
+/// The user whose ACLs and credentials the requests refer to.
 const USER: &str = "somebody";
-/// In a filter: whatever it is.
+/// Filter value that matches anything.
 const ANY: i8 = 1;
 const HOUR_MS: i64 = 3_600_000;
 
-/// What would prove that somebody has a token.
+/// An HMAC that matches no token.
 fn unknown() -> SecretBytes {
     SecretBytes(vec![1; 64].into())
 }
@@ -73,8 +73,8 @@ pub(super) fn rows() -> Vec<Row> {
     rows
 }
 
-/// Those that list tokens come first, while there is only that of [`TOKEN_OWNER`]. Whether somebody
-/// may renew or expire a token depends on the token, not on rights.
+/// Listing rows run first, while only [`TOKEN_OWNER`]'s token exists. Permission to renew or expire
+/// a token depends on the token, not on ACLs.
 fn tokens() -> Vec<Row> {
     use Kind::{DelegationToken, User};
     use Operation::{CreateTokens, Describe, DescribeTokens};
@@ -88,11 +88,11 @@ fn tokens() -> Vec<Row> {
             owner_principal_name: Some(TOKEN_OWNER.to_owned()),
             ..CreateDelegationTokenRequest::default()
         })
-        .called("for somebody else"),
+        .called("for another user"),
         row(&[], |_| renewal(unknown())),
-        row(&[], |place| renewal(place.token.clone())).called("of somebody else"),
+        row(&[], |place| renewal(place.token.clone())).called("of another user"),
         row(&[], |_| expiry(unknown())),
-        row(&[], |place| expiry(place.token.clone())).called("of somebody else"),
+        row(&[], |place| expiry(place.token.clone())).called("of another user"),
     ]
 }
 
@@ -100,7 +100,7 @@ fn renewal(hmac: SecretBytes) -> RenewDelegationTokenRequest {
     RenewDelegationTokenRequest { hmac, renew_period_ms: HOUR_MS }
 }
 
-/// Leaves the token to those who ask later.
+/// Keeps the token valid for later requests.
 fn expiry(hmac: SecretBytes) -> ExpireDelegationTokenRequest {
     ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: HOUR_MS }
 }

@@ -25,11 +25,11 @@ use crate::authorization::permission::{Kind, Operation};
 use crate::authorization::resources::{GROUP, Place, TOPIC, both};
 use crate::authorization::server::{ADMIN, Server, Side};
 
-/// No member of any group.
+/// An unknown member id.
 const MEMBER: &str = "nobody";
 /// A share group with offsets in [`TOPIC`], which the last rows delete.
 const SHARING: &str = "sharing";
-/// Where the offsets of share groups are, with as many partitions as it has by default.
+/// The share group state topic and its default partition count.
 const STATE: (&str, i32) = ("__share_group_state", 50);
 /// How long it may take until [`SHARING`] has offsets.
 const OFFSETS_MAX: Duration = Duration::from_secs(30);
@@ -90,7 +90,7 @@ fn delete_offsets() -> DeleteShareGroupOffsetsRequest {
     }
 }
 
-/// Makes [`SHARING`]. Apache Kafka would want three brokers for the topic with its offsets.
+/// Creates [`SHARING`]. Apache Kafka would need three brokers to auto-create the state topic.
 fn give_offsets(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     admin.create_topic(STATE.0, STATE.1, &[])?;
@@ -110,8 +110,8 @@ fn give_offsets(server: &Server) -> Result<()> {
     Ok(())
 }
 
-/// Begins a session and asks for no records: what an answer holds depends on nothing else. Apache
-/// Kafka's authorizer fails when it is asked about a topic that does not exist.
+/// Opens a session without fetching records, so that the response is deterministic. Apache Kafka's
+/// authorizer fails on a nonexistent topic.
 fn fetch(place: &Place) -> ShareFetchRequest {
     let partitions = vec![FetchPartition::default()];
     ShareFetchRequest {

@@ -1,4 +1,4 @@
-//! Topics and their partitions. Those that are deleted come last.
+//! Topics and partitions. Deletions run last.
 
 use barnabas_wire::api::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -73,22 +73,24 @@ fn metadata() -> Vec<Row> {
     use Kind::{Cluster, Topic};
     use Operation::Describe;
     vec![
-        row(&[(Describe, Topic)], |_| ask(Some(both().map(|name| named(&name)).into()))),
-        row(&[(Describe, Topic)], |_| ask(None)).called("all"),
+        row(&[(Describe, Topic)], |_| {
+            metadata_request(Some(both().map(|name| named(&name)).into()))
+        }),
+        row(&[(Describe, Topic)], |_| metadata_request(None)).called("all"),
         row(&[(Describe, Cluster)], |_| MetadataRequest {
             include_cluster_authorized_operations: true,
-            ..ask(Some(Vec::new()))
+            ..metadata_request(Some(Vec::new()))
         })
         .at(METADATA_OF_CLUSTER),
         row(&[(Describe, Topic)], |place| {
             let known = MetadataRequestTopic { topic_id: place.topic, name: None };
-            ask(Some(vec![known]))
+            metadata_request(Some(vec![known]))
         })
         .called("by id"),
     ]
 }
 
-/// Apache Kafka answers before the topics are there: nothing that lists topics may follow.
+/// Apache Kafka responds before the topics exist, so no later row may list topics.
 fn creating() -> Vec<Row> {
     use Kind::{Cluster, Topic};
     use Operation::{Create, Describe};
@@ -103,7 +105,7 @@ fn named(name: &str) -> MetadataRequestTopic {
     MetadataRequestTopic { name: Some(name.to_owned()), ..MetadataRequestTopic::default() }
 }
 
-fn ask(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataRequest {
+fn metadata_request(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataRequest {
     MetadataRequest {
         topics,
         allow_auto_topic_creation: false,
@@ -113,7 +115,7 @@ fn ask(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataRequest {
 }
 
 fn create(name: &str) -> MetadataRequest {
-    MetadataRequest { allow_auto_topic_creation: true, ..ask(Some(vec![named(name)])) }
+    MetadataRequest { allow_auto_topic_creation: true, ..metadata_request(Some(vec![named(name)])) }
 }
 
 fn pages(names: &[String]) -> DescribeTopicPartitionsRequest {

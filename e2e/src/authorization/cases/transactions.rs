@@ -1,5 +1,4 @@
-//! Transactions. Nobody coordinates a transactional id until the last rows, which have
-//! `__transaction_state` created.
+//! Transactions. There is no coordinator until the last rows create `__transaction_state`.
 
 use std::time::Duration;
 
@@ -28,14 +27,14 @@ use crate::authorization::server::{ADMIN, Server, Side};
 use crate::authorization::transactional;
 
 const ID: &str = "payments";
-/// What the last rows find and list.
+/// The transactional id that the last rows find and list.
 const COORDINATED: &str = "orders";
-/// How long it may take until somebody coordinates it.
+/// Timeout for the coordinator to become available.
 const COORDINATED_MAX: Duration = Duration::from_secs(30);
 /// The type of a transactional id in FindCoordinator.
 const TRANSACTION: i8 = 1;
 /// The last version of AddPartitionsToTxn that clients send.
-const OF_CLIENTS: i16 = 3;
+const CLIENT_VERSION: i16 = 3;
 /// A version of InitProducerId that both systems serve.
 const INIT_VERSION: i16 = 4;
 
@@ -46,7 +45,7 @@ pub(super) fn rows() -> Vec<Row> {
     rows
 }
 
-/// The right to the topic is not enough: the id may be somebody else's.
+/// Topic permission is not enough: the transactional id may belong to another user.
 fn records() -> Vec<Row> {
     use Kind::{Topic, TransactionalId};
     use Operation::Write;
@@ -62,7 +61,7 @@ fn records() -> Vec<Row> {
     ]
 }
 
-/// What a producer asks for, from the beginning of a transaction to its end.
+/// The requests that a producer sends during a transaction.
 fn steps() -> Vec<Row> {
     use Kind::{Cluster, Group, Topic, TransactionalId};
     use Operation::{ClusterAction, Describe, Read, Write};
@@ -74,9 +73,9 @@ fn steps() -> Vec<Row> {
         })
         .called("of a transactional producer"),
         row(&[(Write, TransactionalId)], |_| partitions())
-            .at(OF_CLIENTS)
+            .at(CLIENT_VERSION)
             .called("without the topic"),
-        row(&[(Write, TransactionalId), (Write, Topic)], |_| partitions()).at(OF_CLIENTS),
+        row(&[(Write, TransactionalId), (Write, Topic)], |_| partitions()).at(CLIENT_VERSION),
         row(&[(ClusterAction, Cluster)], |_| AddPartitionsToTxnRequest {
             transactions: vec![AddPartitionsToTxnTransaction {
                 transactional_id: ID.to_owned(),
@@ -100,7 +99,7 @@ fn steps() -> Vec<Row> {
     ]
 }
 
-/// Requests that ask about [`COORDINATED`].
+/// Requests for [`COORDINATED`].
 fn coordinated() -> Vec<Row> {
     use Kind::{Topic, TransactionalId};
     use Operation::Describe;
@@ -137,10 +136,10 @@ fn coordinators() -> FindCoordinatorRequest {
     }
 }
 
-/// Has the cluster coordinate [`COORDINATED`]. To ask for a coordinator is what creates the topic.
+/// Waits until [`COORDINATED`] has a coordinator. FindCoordinator creates the state topic.
 fn coordinate(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
-    until(&format!("somebody coordinates {COORDINATED}"), COORDINATED_MAX, || {
+    until(&format!("{COORDINATED} has a coordinator"), COORDINATED_MAX, || {
         admin.request(&coordinators(), FindCoordinatorRequest::KEY.latest_stable_version())?;
         let code = admin.request(&producer(), INIT_VERSION)?.error_code;
         Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))

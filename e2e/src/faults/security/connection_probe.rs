@@ -1,4 +1,4 @@
-//! Clients that connect, ask once and go, all the time: whoever is refused is noticed.
+//! Continuously opens short-lived connections to detect rejections.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,16 +14,16 @@ use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
 
 use super::{MECHANISM, User};
 
-/// Between two connections: they must not be what the brokers work for.
+/// Pause between connections, so that the probe does not dominate broker load.
 const PAUSE: Duration = Duration::from_millis(20);
 const ANSWER_MAX: Duration = Duration::from_secs(30);
 
-/// How a client connects to a cluster with TLS and passwords.
+/// Dialers for a cluster with TLS and SASL.
 pub(super) struct Access {
     connector: Arc<TlsConnector>,
-    /// With a password.
+    /// Authenticates with a password.
     pub to_brokers: Arc<dyn Dialer>,
-    /// With its certificate.
+    /// Authenticates with a client certificate.
     to_controllers: Arc<dyn Dialer>,
 }
 
@@ -51,10 +51,11 @@ impl Access {
     }
 }
 
-/// Does some work while one connection after the other is made to every listener. How many.
+/// Runs `work` while repeatedly connecting to every listener. Returns the connection count.
 ///
 /// # Errors
-/// When the work fails, or one connection.
+///
+/// Fails if `work` or any connection fails.
 pub(super) fn while_connecting(
     nodes: &[Node],
     access: &Access,

@@ -1,4 +1,4 @@
-//! Tokens that a broker is sent: those of OAUTHBEARER, and delegation tokens.
+//! Canary OAUTHBEARER and delegation tokens.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,19 +18,19 @@ use bytes::Bytes;
 
 use super::{PROTOCOL, refusal};
 
-/// What the HMACs of delegation tokens are made with.
+/// The HMAC key for delegation tokens.
 pub(super) const KEY: &str = "canary-tokens-4fb3";
-/// With which a node would ask an OAuth server for its own token.
+/// The node's OAuth client secret.
 pub(super) const CLIENT_SECRET: &str = "canary-client-b27d";
-/// Lets the broker choose a time.
+/// Selects the broker's default period.
 const DEFAULT: i64 = -1;
 
 /// Tokens of OAUTHBEARER.
 pub(super) struct Tokens {
-    /// The file with the keys of the issuer whom the broker trusts.
+    /// The trusted issuer's key file.
     keys: PathBuf,
     valid: String,
-    /// Of another issuer: it may be valid elsewhere.
+    /// A token from another issuer, which may be valid elsewhere.
     foreign: String,
 }
 
@@ -42,7 +42,7 @@ impl Tokens {
         Ok(Self { keys, valid: issuer.token("bob")?, foreign: other.token("bob")? })
     }
 
-    /// What the broker needs besides the lines of [`Secured`].
+    /// Broker properties needed in addition to those of [`Secured`].
     pub(super) fn lines(&self) -> Vec<String> {
         let mechanisms = "PLAIN,SCRAM-SHA-512,OAUTHBEARER";
         let mut lines = vec![
@@ -54,12 +54,12 @@ impl Tokens {
         lines
     }
 
-    /// Logs in with each, and has a delegation token made and renewed. Returns the errors of the
-    /// refused logins, and the HMAC.
+    /// Authenticates with each token, then creates and renews a delegation token. Returns the
+    /// authentication errors and the HMAC.
     pub(super) fn show(&self, secured: &Secured, address: &str) -> Result<(String, Bytes)> {
         let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
         Connection::open_by(address, &by(&self.valid))?.brokers()?;
-        let mut heard = refusal(address, &by(&self.foreign))?;
+        let mut errors = refusal(address, &by(&self.foreign))?;
         let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
         let request = CreateDelegationTokenRequest {
             owner_principal_type: None,
@@ -77,11 +77,11 @@ impl Tokens {
         // Delegation tokens are for SCRAM: with PLAIN, the HMAC itself is sent.
         let password = STANDARD.encode(&hmac);
         let mistake = secured.access(PROTOCOL, Mechanism::Plain, &made.token_id, &password);
-        heard += &refusal(address, &mistake)?;
-        Ok((heard, hmac))
+        errors += &refusal(address, &mistake)?;
+        Ok((errors, hmac))
     }
 
-    /// The parts of the tokens, and the HMAC as clients and as programs write it.
+    /// Returns the token segments and the HMAC in its Base64 and `Debug` forms.
     pub(super) fn secrets(&self, hmac: &Bytes) -> Vec<String> {
         let parts = [&self.valid, &self.foreign].into_iter().flat_map(|token| token.split('.'));
         let mut secrets: Vec<String> = parts.map(str::to_owned).collect();

@@ -1,5 +1,4 @@
-//! Certificates as if they had been made earlier: they get other dates, and are signed again. All
-//! else in them stays.
+//! Backdates certificates by changing only their validity period and re-signing them.
 
 use std::time::Duration;
 
@@ -12,22 +11,21 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
-/// How many characters a line of PEM has.
+/// PEM line length.
 const LINE: usize = 64;
-/// The tag and the length of a certificate. None is so short that it has a shorter length.
+/// Size of a certificate's DER tag and length. Certificates are too long for a shorter encoding.
 const HEADER: usize = 4;
-/// ECDSA with SHA-256, in DER. The last one in a certificate is between what is signed and the
-/// signature.
+/// ECDSA with SHA-256 in DER. The last occurrence separates the signed data from the signature.
 const ALGORITHM: [u8; 12] =
     [0x30, 0x0a, 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02];
-/// What is before the first date, in DER, if the years of both have two digits.
+/// The DER prefix of a validity period whose dates both have two-digit years.
 const DATES: [u8; 4] = [0x30, 0x1e, 0x17, 0x0d];
-/// From the first date to the second one.
+/// Offset from the first date to the second.
 const NEXT: usize = 15;
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The same PEM text with certificates that are older by this many `days`. `keys` has the private
-/// key of the issuer of each, in the same order.
+/// Backdates the certificates in a PEM text by `days`. `keys` holds the issuers' private keys in
+/// the same order.
 pub(super) fn older(text: &str, keys: &str, days: u32) -> Result<String> {
     let mut certificates = text.split(BEGIN);
     let mut aged = certificates.next().unwrap_or_default().to_owned();
@@ -36,12 +34,12 @@ pub(super) fn older(text: &str, keys: &str, days: u32) -> Result<String> {
         let certificate = format!("{BEGIN}{certificate}");
         let certificate = CertificateDer::from_pem_slice(certificate.as_bytes())?;
         let key = KeyPair::try_from(&keys.next().context("a certificate without a key")??)?;
-        aged += &pem(&made_earlier(&certificate, &key, days)?);
+        aged += &pem(&backdate(&certificate, &key, days)?);
     }
     Ok(aged)
 }
 
-fn made_earlier(certificate: &[u8], key: &KeyPair, days: u32) -> Result<Vec<u8>> {
+fn backdate(certificate: &[u8], key: &KeyPair, days: u32) -> Result<Vec<u8>> {
     let body = certificate.get(HEADER..).context("an empty certificate")?;
     let find = |part: &[u8]| body.windows(part.len()).rposition(|found| found == part);
     let end = find(&ALGORITHM).context("a certificate with another signature than ECDSA")?;
@@ -54,7 +52,7 @@ fn made_earlier(certificate: &[u8], key: &KeyPair, days: u32) -> Result<Vec<u8>>
     }
     let signature = key.sign(&content)?;
     content.extend(ALGORITHM);
-    // A string of bits, of which none is unused.
+    // A BIT STRING with no unused bits.
     content.extend([0x03, u8::try_from(signature.len() + 1)?, 0]);
     content.extend(signature);
     let [high, low] = u16::try_from(content.len())?.to_be_bytes();
@@ -63,7 +61,7 @@ fn made_earlier(certificate: &[u8], key: &KeyPair, days: u32) -> Result<Vec<u8>>
     Ok(aged)
 }
 
-/// The day that is so many `days` before another one, both as YYMMDD.
+/// Subtracts `days` from a YYMMDD date.
 fn earlier(date: &[u8], days: u32) -> Result<String> {
     let date: i32 = std::str::from_utf8(date)?.parse()?;
     let (month, day) = (u8::try_from(date / 100 % 100)?, u8::try_from(date % 100)?);
@@ -91,9 +89,9 @@ mod tests {
     use barnabas_testkit::pki::{Authority, Subject};
 
     #[test]
-    fn an_older_certificate_ends_earlier_and_is_signed() {
+    fn backdated_certificate_verifies_and_expires_earlier() {
         let folder = tempfile::tempdir().unwrap();
-        let authority = Authority::create(folder.path()).unwrap();
+        let ca = Authority::create(folder.path()).unwrap();
         let subject = Subject {
             file: "app",
             common_name: "app",
@@ -101,10 +99,10 @@ mod tests {
             names: &[],
             addresses: &[],
         };
-        authority.issue_for(DAY * 10, &subject).unwrap();
+        ca.issue_for(DAY * 10, &subject).unwrap();
         let text = |file: &str| fs::read_to_string(folder.path().join(file)).unwrap();
         let mut roots = RootCertStore::empty();
-        roots.add(authority.certificate()).unwrap();
+        roots.add(ca.certificate()).unwrap();
         let provider = Arc::new(aws_lc_rs::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
         let verifier = verifier.build().unwrap();

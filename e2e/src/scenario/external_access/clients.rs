@@ -16,7 +16,7 @@ use crate::scenario::user::User;
 const IMAGE: &str = "localhost/barnabas:1";
 /// The KafkaUser of `manifests/client.yaml`.
 const SAMPLE: &str = "orders-app";
-/// The command line as this user, up to the addresses of brokers.
+/// CLI command prefix, to be followed by the bootstrap servers.
 const BARNABAS: &str = "barnabas --properties /user --bootstrap";
 
 /// A client with the Secret of a KafkaUser.
@@ -72,14 +72,14 @@ impl Client for Outside<'_> {
 pub(super) struct Pod<'a>(&'a Stage<'a>);
 
 impl<'a> Pod<'a> {
-    /// Loads an image with the command line and a shell, in the place of the one with Kafka's
-    /// tools, which is on the internet.
+    /// Loads an image with the CLI and a shell in place of the Kafka tools image, which needs
+    /// internet access.
     pub(super) fn load_image(stage: &Stage<'_>) -> Result<()> {
         let mut image = Image::of_binary(IMAGE, &artifacts::command_line()?, "bin/barnabas");
         for path in ["bin/sh", "bin/sleep"] {
             image.entries.push(Entry { path: path.to_owned(), from: "/bin/busybox".into() });
         }
-        // The pod starts there.
+        // The pod's working directory.
         image.folders.push("opt/kafka/bin".to_owned());
         let folder = tempfile::tempdir()?;
         let archive = folder.path().join("image.tar");
@@ -116,7 +116,7 @@ impl Client for Pod<'_> {
     }
 }
 
-/// What the DNS of a platform leads to the router.
+/// The host names that DNS would resolve to the router.
 fn names() -> [String; 3] {
     BROKERS.map(|id| format!("broker-{id}.kafka.example.com"))
 }

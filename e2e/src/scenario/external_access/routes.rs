@@ -1,4 +1,4 @@
-//! The routers that a platform may have. They pass connections on as the operator's objects say.
+//! Stand-ins for a Gateway and an Ingress controller, configured from the operator's objects.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use super::{BROKERS, CLUSTER};
 use crate::scenario::context::Stage;
 use crate::scenario::sni_router::Router;
 
-/// How long the router before may take to give up its port.
+/// Timeout for the previous router to release its port.
 const FREE_MAX: Duration = Duration::from_secs(5);
 
-/// A Gateway, which goes by TLSRoutes.
+/// Starts a router from the TLSRoutes.
 pub(super) fn gateway(stage: &Stage<'_>) -> Result<Router> {
     start(stage, "tlsroute", of_tls_route)
 }
@@ -23,13 +23,13 @@ pub(super) fn ingress_controller(stage: &Stage<'_>) -> Result<Router> {
     start(stage, "ingress", of_ingress)
 }
 
-/// The name that clients ask for, the Service behind it, and its port.
+/// Returns a TLSRoute's host name, backend Service and port.
 fn of_tls_route(spec: &Value) -> [&Value; 3] {
     let backend = &spec["rules"][0]["backendRefs"][0];
     [&spec["hostnames"][0], &backend["name"], &backend["port"]]
 }
 
-/// The same of an Ingress.
+/// Returns an Ingress's host name, backend Service and port.
 fn of_ingress(spec: &Value) -> [&Value; 3] {
     let rule = &spec["rules"][0];
     let service = &rule["http"]["paths"][0]["backend"]["service"];
@@ -42,8 +42,8 @@ fn start(stage: &Stage<'_>, kind: &str, parts: fn(&Value) -> [&Value; 3]) -> Res
         let object = format!("{kind}/{CLUSTER}-{id}-world");
         let route = stage.get(&object)?;
         let [name, service, port] = parts(&route["spec"]);
-        let name = name.as_str().context(format!("{object} has no name of a host"))?;
-        let service = service.as_str().context(format!("{object} leads nowhere"))?;
+        let name = name.as_str().context(format!("{object} has no host name"))?;
+        let service = service.as_str().context(format!("{object} has no backend"))?;
         let service = stage.get(&format!("service/{service}"))?;
         let address = service["spec"]["clusterIP"].as_str().context("no address")?;
         routes.insert(name.to_owned(), format!("{address}:{port}"));

@@ -1,27 +1,26 @@
-//! What raises each alert of the chart in a live cluster.
+//! Maps each alert of the chart to the fault that triggers it.
 
-use self::Cause::{Alone, Broker, Certificate, Consumer, Operator, Producer, Quorum};
+use self::Cause::{Broker, Certificate, Consumer, Operator, Producer, Quorum, Standalone};
 
-/// What raises an alert.
+/// A fault that triggers alerts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// A broker that does not answer, with partitions that cannot do without it, and a resource
-    /// that asks for what there is not.
+    /// An unresponsive broker that partitions depend on, and an unsatisfiable resource.
     Broker,
-    /// A producer that waits for this broker in vain. Its alerts look back for ten minutes, and so
+    /// A producer blocked by the unresponsive broker. These alerts have a 10-minute window and
     /// outlast the fault.
     Producer,
     /// A quorum that has lost its majority.
     Quorum,
     /// A member of a group that commits nothing.
     Consumer,
-    /// A certificate that somebody else made, ten days before its end.
+    /// A user-provided certificate that expires in ten days.
     Certificate,
-    /// An operator that lacks a right, or is not there. Others need it here:
-    /// `chart-lifecycle` has it for itself.
+    /// An operator that is down or lacks a permission. Tested in `chart-lifecycle`, because other
+    /// scenarios share the operator here.
     Operator,
     /// Faults of brokers without Kubernetes, in the stage `alerts`.
-    Alone,
+    Standalone,
 }
 
 /// The alerts in the order of their file.
@@ -29,21 +28,21 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaOfflinePartitions", Broker),
     ("KafkaUnderMinIsr", Broker),
     ("KafkaUnderReplicated", Broker),
-    ("KafkaUncleanElection", Alone),
-    ("KafkaLogDirOffline", Alone),
-    ("KafkaDiskFull", Alone),
-    ("KafkaDiskFillsUp", Alone),
+    ("KafkaUncleanElection", Standalone),
+    ("KafkaLogDirOffline", Standalone),
+    ("KafkaDiskFull", Standalone),
+    ("KafkaDiskFillsUp", Standalone),
     ("KafkaNoActiveController", Quorum),
     ("KafkaNodeDown", Broker),
-    ("KafkaNodeRestarts", Alone),
-    ("KafkaMetadataBehind", Alone),
+    ("KafkaNodeRestarts", Standalone),
+    ("KafkaMetadataBehind", Standalone),
     ("KafkaProduceErrors", Producer),
     ("KafkaProduceSlow", Producer),
-    ("KafkaHandlersBusy", Alone),
-    ("KafkaConsumerLagGrows", Alone),
+    ("KafkaHandlersBusy", Standalone),
+    ("KafkaConsumerLagGrows", Standalone),
     ("KafkaConsumerStuck", Consumer),
-    ("KafkaTransactionsTimeOut", Alone),
-    ("KafkaClientsThrottled", Alone),
+    ("KafkaTransactionsTimeOut", Standalone),
+    ("KafkaClientsThrottled", Standalone),
     ("KafkaResourceStalled", Broker),
     ("KafkaResourceNotReady", Broker),
     ("KafkaCertificateExpires", Certificate),
@@ -68,6 +67,10 @@ mod tests {
         let rules = std::fs::read_to_string(file).unwrap();
         let alerts = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: "));
         let rows: Vec<&str> = ALERTS.iter().map(|(alert, _)| *alert).collect();
-        assert_eq!(rows, alerts.collect::<Vec<_>>(), "left are the rows, right is the file");
+        assert_eq!(
+            rows,
+            alerts.collect::<Vec<_>>(),
+            "ALERTS (left) differs from alerts.yaml (right)"
+        );
     }
 }

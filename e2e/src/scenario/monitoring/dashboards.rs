@@ -1,4 +1,4 @@
-//! Dashboards that others have made for Apache Kafka, such as Strimzi's, have data here, too.
+//! Checks that third-party dashboards for Apache Kafka, such as Strimzi's, have data.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,20 +11,20 @@ use serde_json::Value;
 use super::{CLUSTER, SHOWN_MAX, queries};
 use crate::scenario::context::Stage;
 
-/// Names their folder.
-const FOLDER: &str = "BARNABAS_DASHBOARDS";
+/// Environment variable with the dashboards directory.
+const DIR_VARIABLE: &str = "BARNABAS_DASHBOARDS";
 /// Parts of queries that may find nothing, and why.
 const EXCEPTIONS: [(&str, &str); 3] = [
     ("jvm_", "there is no JVM"),
-    ("container_", "the kubelet has it, which is not scraped here"),
-    ("kubelet_", "the kubelet has it, which is not scraped here"),
+    ("container_", "the kubelet is not scraped"),
+    ("kubelet_", "the kubelet is not scraped"),
 ];
 
-/// Asks for everything that the dashboards of a folder show, if one is named.
-pub(super) fn folder_has_data(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
-    let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) else { return Ok(()) };
+/// Runs all queries of the dashboards in [`DIR_VARIABLE`], if it is set.
+pub(super) fn check_external(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+    let Some(folder) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
     let files = dashboards(&folder)?;
-    ensure!(!files.is_empty(), "{} has no dashboards: correct {FOLDER}", folder.display());
+    ensure!(!files.is_empty(), "{} has no dashboards: correct {DIR_VARIABLE}", folder.display());
     for file in files {
         let text = fs::read_to_string(&file).context(file.display())?;
         let dashboard: Value = serde_json::from_str(&text).context(file.display())?;
@@ -36,15 +36,15 @@ pub(super) fn folder_has_data(stage: &Stage<'_>, prometheus: &Prometheus) -> Res
         // Rates need two scrapes.
         let what = format!("{} has its data", file.display());
         stage.kubernetes.until(&what, SHOWN_MAX, || {
-            left.retain(|query| !prometheus.ask(query).is_ok_and(|answer| !answer.is_empty()));
+            left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
             ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
             Ok(true)
         })?;
-        let answered = count - excepted.len();
-        stage.say(&format!("{}: {answered} of {count} queries return data", file.display()));
+        let with_data = count - excepted.len();
+        stage.say(&format!("{}: {with_data} of {count} queries return data", file.display()));
         for query in excepted {
             let reason = exception(&query).unwrap_or_default();
-            stage.say(&format!("not asked, {reason}: {}", query.trim()));
+            stage.say(&format!("skipped, {reason}: {}", query.trim()));
         }
     }
     Ok(())
@@ -55,7 +55,7 @@ fn exception(query: &str) -> Option<&'static str> {
     EXCEPTIONS.iter().find(|(part, _)| query.contains(part)).map(|(_, reason)| *reason)
 }
 
-/// The files of a folder that may be dashboards.
+/// Lists the JSON files of a directory.
 fn dashboards(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).context(folder.display())? {

@@ -22,14 +22,14 @@ use crate::scenario::context::{READY_MAX, Stage, topic_of};
 
 /// The topic that takes records only while all brokers are in sync.
 const STRICT: &str = "strict";
-/// What the certificate of a listener has left.
-const LEFT: Duration = Duration::from_secs(10 * 86_400);
+/// Remaining validity of the listener certificate.
+const VALIDITY: Duration = Duration::from_secs(10 * 86_400);
 
-/// Creates the certificate of a listener, which somebody should have replaced. It is there before
-/// the cluster is: no watch would notify the operator of another one.
-pub(super) fn bring_an_old_certificate(stage: &Stage<'_>) -> Result<()> {
+/// Creates a nearly expired listener certificate. It must exist before the cluster, because the
+/// operator does not watch the Secret.
+pub(super) fn create_expiring_certificate(stage: &Stage<'_>) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    certificate::bring(stage, CLUSTER, &Authority::create(folder.path())?, LEFT)
+    certificate::bring(stage, CLUSTER, &Authority::create(folder.path())?, VALIDITY)
 }
 
 /// Produces once to each broker: Prometheus sees no rate where a series begins with the fault.
@@ -42,13 +42,13 @@ pub(super) fn prepare(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Has a consumer hang, stops a broker, and then the active controller. A stopped process keeps its
-/// connections, and answers nobody.
+/// Stalls a consumer, then sends SIGSTOP to a broker and to the active controller. A stopped
+/// process keeps its connections open but does not respond.
 pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
     let all = [Cause::Broker, Cause::Producer, Cause::Quorum, Cause::Consumer];
     none_is_raised(stage, prometheus, &all)?;
     all_are_raised(stage, prometheus, &[Cause::Certificate], || Ok(()))?;
-    let_a_consumer_hang(stage, prometheus)?;
+    stall_consumer(stage, prometheus)?;
     stage.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
     stage.kubernetes.wait(&stage.namespace, "kafkatopic/impossible", "Stalled", READY_MAX)?;
 
@@ -58,11 +58,14 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
     let strict = strict.context("one broker leads everything")?;
     let mut leader = connect(brokers, strict.leader)?;
     let broker = Stopped::new(stage, &brokers.of(only)?)?;
-    // The first record waits until the broker is out of sync, the second is refused at once.
+    // The first record waits until the broker leaves the ISR; the second is rejected immediately.
     for which in ["first", "second"] {
         let request = produce_request(STRICT, strict.index, record());
         let answer = leader.request(&request, PRODUCE_VERSION)?;
-        ensure!(acknowledged(&answer).is_err(), "{STRICT} takes a {which} record without a broker");
+        ensure!(
+            acknowledged(&answer).is_err(),
+            "{STRICT} accepted a {which} record with a broker down"
+        );
     }
     all_are_raised(stage, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
     let controller = Stopped::new(stage, &brokers.of(leader.quorum()?.leader)?)?;
@@ -73,7 +76,7 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
 }
 
 /// Keeps a consumer in its group that reads and commits nothing.
-fn let_a_consumer_hang(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+fn stall_consumer(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER).list()?;
     let open = |broker: &Broker| Member::open(&format!("{}:9092", broker.address));
     let mut consumers: Vec<Member> = brokers.iter().map(open).collect::<Result<_>>()?;
@@ -82,15 +85,14 @@ fn let_a_consumer_hang(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()>
         group_members::assign(slice::from_mut(consumer))
     };
     all_are_raised(stage, prometheus, &[Cause::Consumer], || {
-        // To join again does what heartbeats do. Only the coordinator of the group allows it.
+        // Rejoining replaces heartbeats, and succeeds only at the group's coordinator.
         let joined = consumers.iter_mut().filter_map(|consumer| join(consumer).ok()).count();
-        ensure!(joined == 1, "{joined} brokers take a consumer");
+        ensure!(joined == 1, "{joined} brokers accepted the consumer");
         Ok(())
     })
 }
 
-/// Waits until Prometheus has raised all alerts of these causes, and does something before each
-/// look.
+/// Waits until all alerts for `causes` fire, calling `meanwhile` before each poll.
 fn all_are_raised(
     stage: &Stage<'_>,
     prometheus: &Prometheus,
@@ -115,7 +117,7 @@ fn none_is_raised(stage: &Stage<'_>, prometheus: &Prometheus, causes: &[Cause]) 
         ensure!(raised.is_empty(), "{raised}");
         Ok(true)
     };
-    stage.kubernetes.until("no alert is raised while all is well", SHOWN_MAX, none).map(|_| ())
+    stage.kubernetes.until("no alert fires on a healthy cluster", SHOWN_MAX, none).map(|_| ())
 }
 
 fn connect(brokers: Brokers<'_>, id: i32) -> Result<Connection> {

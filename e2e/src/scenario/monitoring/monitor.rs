@@ -1,5 +1,4 @@
-//! The chart's PodMonitor for clusters, turned into the configuration that the Prometheus Operator
-//! makes of it.
+//! Converts the chart's PodMonitor to a scrape config, as the Prometheus Operator does.
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::prometheus::Target;
@@ -7,8 +6,8 @@ use serde_json::{Map, Value, json};
 
 use crate::scenario::context::Stage;
 
-/// How labels begin that hold what Kubernetes says of a pod. Prometheus drops them in the end.
-const FOUND: &str = "__meta_kubernetes";
+/// Prefix of Kubernetes discovery labels, which Prometheus drops after relabeling.
+const META_PREFIX: &str = "__meta_kubernetes";
 
 /// The pods of this scenario that a monitor selects.
 pub(super) fn targets(stage: &Stage<'_>, monitor: &Value) -> Result<Vec<Target>> {
@@ -20,7 +19,7 @@ pub(super) fn targets(stage: &Stage<'_>, monitor: &Value) -> Result<Vec<Target>>
     let target = |pod: &Value| -> Result<Target> {
         Ok(Target {
             address: address(pod, &monitor["spec"]["podMetricsEndpoints"][0]["port"])?,
-            labels: found(pod),
+            labels: discovery_labels(pod),
             relabelings: relabelings.clone(),
             namespace: stage.namespace.clone(),
         })
@@ -28,7 +27,7 @@ pub(super) fn targets(stage: &Stage<'_>, monitor: &Value) -> Result<Vec<Target>>
     list(&listed["items"]).map(target).collect()
 }
 
-/// Where a pod has the port of this name.
+/// Returns the address of a pod's named port.
 fn address(pod: &Value, name: &Value) -> Result<String> {
     let containers = list(&pod["spec"]["containers"]);
     let mut ports = containers.flat_map(|container| list(&container["ports"]));
@@ -37,8 +36,8 @@ fn address(pod: &Value, name: &Value) -> Result<String> {
     Ok(format!("{host}:{}", port["containerPort"]))
 }
 
-/// What Prometheus finds out about a pod, as far as monitors use it.
-fn found(pod: &Value) -> Map<String, Value> {
+/// Returns the discovery labels that monitors use.
+fn discovery_labels(pod: &Value) -> Map<String, Value> {
     let metadata = &pod["metadata"];
     let labels = metadata["labels"].as_object().into_iter().flatten();
     let labels = labels.map(|(name, value)| (format!("pod_label_{}", sanitized(name)), value));
@@ -50,10 +49,10 @@ fn found(pod: &Value) -> Map<String, Value> {
     ];
     let others = others.map(|(name, value)| (name.to_owned(), value));
     let all = labels.chain(others);
-    all.map(|(name, value)| (format!("{FOUND}_{name}"), value.clone())).collect()
+    all.map(|(name, value)| (format!("{META_PREFIX}_{name}"), value.clone())).collect()
 }
 
-/// What each monitor gets, and then its own.
+/// Returns the default relabelings, then the monitor's own.
 fn relabelings(spec: &Value) -> Vec<Value> {
     let mut all = vec![
         copy("namespace", "namespace"),
@@ -67,10 +66,10 @@ fn relabelings(spec: &Value) -> Vec<Value> {
 }
 
 fn copy(from: &str, to: &str) -> Value {
-    json!({"source_labels": [format!("{FOUND}_{from}")], "target_label": to})
+    json!({"source_labels": [format!("{META_PREFIX}_{from}")], "target_label": to})
 }
 
-/// `targetLabel` of a monitor is `target_label` of Prometheus.
+/// Converts keys such as `targetLabel` to Prometheus's `target_label`.
 fn in_prometheus(relabeling: &Value) -> Value {
     let members = relabeling.as_object().into_iter().flatten();
     let members = members.map(|(name, value)| (in_snake_case(name), value.clone()));
@@ -88,7 +87,7 @@ fn in_snake_case(name: &str) -> String {
     text
 }
 
-/// A label of Kubernetes as one of Prometheus.
+/// Converts a Kubernetes label name to a Prometheus one.
 fn sanitized(label: &str) -> String {
     label.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_")
 }
@@ -102,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_labels_of_a_monitor_are_those_of_prometheus() {
+    fn converts_monitor_relabelings() {
         let own = json!({"sourceLabels": ["a"], "targetLabel": "b", "replacement": "$1-c"});
         let all = relabelings(&json!({
             "podTargetLabels": ["kafka.example/cluster"],

@@ -1,4 +1,4 @@
-//! What dashboards and rules ask Prometheus for.
+//! Extracts PromQL queries from dashboards and rules.
 
 use serde_json::Value;
 
@@ -51,7 +51,7 @@ pub(super) fn expressions(document: &Value, found: &mut Vec<String>) {
     }
 }
 
-/// What Grafana asks Prometheus for to fill a variable.
+/// Returns the query that populates a Grafana variable.
 fn of_variable(text: &str) -> Option<&str> {
     let inside = text.trim().strip_suffix(')')?;
     if let Some(query) = inside.strip_prefix("query_result(") {
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn variables_are_asked_for_as_panels_are() {
+    fn extracts_panel_and_variable_queries() {
         let dashboard = json!({
             "panels": [{"targets": [{"expr": "sum(a)"}]}],
             "templating": {"list": [
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_get_values_and_regular_expressions_keep_their_end() {
+    fn substitutes_variables_and_keeps_regex_anchors() {
         let query =
             r#"rate(a{namespace="$x_namespace",pod=~"$y_cluster_name-$n",b=~"${b}$"}[$__range])"#;
         let expected = r#"rate(a{namespace="ns",pod=~"events-.+",b=~".+$"}[1m])"#;

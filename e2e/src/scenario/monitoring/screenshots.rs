@@ -1,4 +1,4 @@
-//! Pictures of the chart's dashboards, for people who want to see them without Grafana.
+//! Renders screenshots of the chart's dashboards without Grafana.
 
 mod render;
 
@@ -13,19 +13,19 @@ use super::{CLUSTER, queries};
 use crate::dev_page;
 use crate::scenario::context::Stage;
 
-/// Names the folder that gets them.
-const FOLDER: &str = "BARNABAS_PICTURES";
-/// Pixels of a picture.
+/// Environment variable with the output directory.
+const DIR_VARIABLE: &str = "BARNABAS_PICTURES";
+/// Screenshot width in pixels.
 const WIDTH: u64 = 1400;
 
-/// Draws what the dashboards have shown since Prometheus began, if a folder is named: an HTML file
-/// for each, and a picture of it if there is a browser.
+/// If [`DIR_VARIABLE`] is set, renders each dashboard over Prometheus's lifetime as HTML, and as
+/// PNG if a browser is available.
 pub(super) fn draw(stage: &Stage<'_>, prometheus: &Prometheus, all: &[Value]) -> Result<()> {
-    let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) else { return Ok(()) };
+    let Some(folder) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
     fs::create_dir_all(&folder).context(folder.display())?;
-    // A URL needs all of the path.
+    // File URLs need an absolute path.
     let folder = folder.canonicalize().context(folder.display())?;
-    let of_browser = tempfile::tempdir()?;
+    let profile = tempfile::tempdir()?;
     let period = prometheus.life();
     for dashboard in all {
         let name = dashboard["uid"].as_str().context("a dashboard has no uid")?;
@@ -37,7 +37,7 @@ pub(super) fn draw(stage: &Stage<'_>, prometheus: &Prometheus, all: &[Value]) ->
             let window = [WIDTH, render::height(dashboard)];
             let picture = file.with_extension("png");
             let url = format!("file://{}", file.display());
-            dev_page::take_picture(browser, of_browser.path(), window, &url, &picture)?;
+            dev_page::take_screenshot(browser, profile.path(), window, &url, &picture)?;
             stage.say(&format!("drawn: {}", picture.display()));
         }
     }
@@ -55,7 +55,7 @@ fn panels(
     for panel in render::list(&dashboard["panels"]) {
         let mut shown = Vec::new();
         for target in render::list(&panel["targets"]) {
-            let query = target["expr"].as_str().context("a panel asks for nothing")?;
+            let query = target["expr"].as_str().context("a panel has no query")?;
             let query = queries::fill(query, &stage.namespace, CLUSTER);
             let legend = target["legendFormat"].as_str().unwrap_or_default();
             let found = prometheus.look_back(&query, period)?;

@@ -1,5 +1,5 @@
-//! Strimzi's dashboards for brokers, the quorum and groups find their metrics here, with the labels
-//! that their queries name.
+//! Checks that the metrics and labels used by Strimzi's broker, KRaft and exporter dashboards
+//! exist.
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
@@ -9,17 +9,17 @@ use self::Needs::{Labels, LeftOut};
 use super::{CLUSTER, SHOWN_MAX};
 use crate::scenario::context::Stage;
 
-/// What the queries about a metric need.
+/// The expectation for a metric.
 #[derive(Clone, Copy, Debug)]
 enum Needs {
     /// A series with these labels, and with those that the chart's monitor adds for Strimzi.
     Labels(&'static [&'static str]),
-    /// Nothing: it has no series here, for this reason.
+    /// No series, for this reason.
     LeftOut(&'static str),
 }
 
 const NO_JVM: &str = "there is no JVM";
-const NO_KUBELET: &str = "the kubelet has it, which is not scraped here";
+const NO_KUBELET: &str = "the kubelet is not scraped";
 const OTHER_CONTAINER: &str = "queries choose the container `kafka`, and here it is `broker`";
 
 /// All metrics in the queries of `strimzi-kafka`, `strimzi-kraft` and `strimzi-kafka-exporter`:
@@ -80,15 +80,15 @@ const METRICS: &[(&str, Needs)] = &[
     ("process_open_fds", Labels(&[])),
 ];
 
-/// Waits until each metric has what its queries need.
+/// Waits until each metric has the expected series.
 pub(super) fn dashboards_have_series(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
     let all = METRICS.iter().map(|(metric, needs)| selector(metric, *needs, &stage.namespace));
     // Without `on`, series with equal labels would count as one, whatever their names are.
     let all = all.collect::<Vec<_>>().join(" or on (__name__) ");
     let query = format!("count by (__name__) ({all})");
     stage.kubernetes.until("Strimzi's dashboards have their series", SHOWN_MAX, || {
-        let answer = prometheus.ask(&query)?;
-        let found: Vec<&str> = answer.lines().filter_map(|line| line.split(' ').next()).collect();
+        let result = prometheus.ask(&query)?;
+        let found: Vec<&str> = result.lines().filter_map(|line| line.split(' ').next()).collect();
         let wrong = differences(&found, &stage.namespace);
         ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
         Ok(true)
@@ -98,7 +98,7 @@ pub(super) fn dashboards_have_series(stage: &Stage<'_>, prometheus: &Prometheus)
     Ok(())
 }
 
-/// Where the metrics that Prometheus has found are not those of the table.
+/// Returns the differences between `found` and [`METRICS`].
 fn differences(found: &[&str], namespace: &str) -> Vec<String> {
     let difference = |(metric, needs): &(&str, Needs)| match (needs, found.contains(metric)) {
         (Labels(_), false) => Some(format!("nothing for {}", selector(metric, *needs, namespace))),
@@ -108,7 +108,7 @@ fn differences(found: &[&str], namespace: &str) -> Vec<String> {
     METRICS.iter().filter_map(difference).collect()
 }
 
-/// The series that the queries about a metric can use, or all if there should be none.
+/// Returns a selector with the required labels, or the bare name if no series is expected.
 fn selector(metric: &str, needs: Needs, namespace: &str) -> String {
     let Labels(own) = needs else { return metric.to_owned() };
     let mut labels = vec![

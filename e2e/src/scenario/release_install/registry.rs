@@ -1,5 +1,4 @@
-//! A registry as people publish releases in: everybody can read it, and whoever writes to it has to
-//! log in.
+//! An OCI registry with anonymous reads and authenticated writes.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,30 +11,27 @@ use barnabas_testkit::process::Running;
 use barnabas_testkit::test_cluster::{Bed, packages};
 use barnabas_testkit::{cache, ports, process};
 
-/// Debian's package, and the program in it.
+/// Name of both the Debian package and its binary.
 const PACKAGE: &str = "docker-registry";
 const START_MAX: Duration = Duration::from_secs(60);
 const USER: &str = "publisher";
 const PASSWORD: &str = "allmine";
-/// The password with bcrypt: the registry takes no other hash.
+/// The bcrypt hash of [`PASSWORD`], the only kind that the registry supports.
 const HASH: &str = "$2a$10$XajjQvNhvvRt5GSeFk1xFeyqRrsxkhBkUiQeg0dt.wU1qD4aFDcga";
 
-/// Two servers that share a folder, since one of them alone asks all for a password or nobody. They
-/// end with their owner.
+/// Two servers that share storage, because one server authenticates either all requests or none.
+/// Stopped on drop.
 pub(super) struct Registry {
-    /// Host and port for those who write.
+    /// Address for authenticated pushes.
     pub writers: String,
-    /// The same for all others.
+    /// Address for anonymous pulls.
     pub readers: String,
     _servers: [Running; 2],
 }
 
 impl Registry {
-    /// Starts it on the loopback of a bed: from there, containerd pulls without TLS. `folder` is
-    /// where it stores all that it has.
-    ///
-    /// # Errors
-    /// When it cannot be fetched, or does not start.
+    /// Starts the registry on the test cluster's loopback, where containerd pulls without TLS. Data
+    /// is stored in `dir`.
     pub(super) fn start(bed: &Bed, folder: &Path) -> Result<Self> {
         let users = folder.join("users");
         fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
@@ -46,7 +42,7 @@ impl Registry {
         Ok(Self { writers, readers, _servers: servers })
     }
 
-    /// The options by which `skopeo login` and `helm registry login` ask nothing.
+    /// Options for a non-interactive `skopeo login` or `helm registry login`.
     pub(super) fn account() -> String {
         format!("--username {USER} --password {PASSWORD}")
     }
@@ -71,14 +67,14 @@ http: {{addr: '{address}'}}
     server.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
     let server = Running(server.spawn().context(PACKAGE)?);
     until("the registry listens", START_MAX, || {
-        let said = fs::read_to_string(&log)?;
-        Ok((!said.contains("listening on")).then_some(said))
+        let logged = fs::read_to_string(&log)?;
+        Ok((!logged.contains("listening on")).then_some(logged))
     })?;
     Ok(server)
 }
 
-/// Where the program is: on the path, or unpacked in the cache. The package is not installed, for
-/// it would start a registry of its own.
+/// Finds the binary on `PATH` or unpacks it into the cache. Installing the package would start a
+/// registry service.
 fn find() -> Result<PathBuf> {
     if process::exists(PACKAGE) {
         return Ok(PACKAGE.into());

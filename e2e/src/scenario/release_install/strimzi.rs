@@ -1,4 +1,4 @@
-//! A cluster of Strimzi becomes one of ours, as the manual says, and its user keeps the password.
+//! Imports a Strimzi cluster as documented and checks that its user keeps the password.
 
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 use crate::docs::{Desk, Page, Reader};
 use crate::scenario::context::READY_MAX;
 
-/// Files with the definitions of Strimzi's kinds, and with its resources.
+/// File with Strimzi's CRDs. [`LISTED`] has its resources.
 const DEFINED: &str = "definitions.json";
 const LISTED: &str = "strimzi.json";
-/// The others are not defined here, and neither is the older API version.
+/// Strimzi's other kinds and its older API version are not installed.
 const KINDS: [&str; 4] = ["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"];
 const PASSWORD: &str = "as-in-the-old-cluster";
-/// What a user of Strimzi has before the move.
+/// Creates the Strimzi user's existing Secret.
 const SECRET: &str = "kubectl create secret generic app -n kafka --from-literal=password=";
 const READY: &str = "kubectl wait kafkacluster/shop kafkatopic/orders kafkauser/app -n events \
      --for=condition=Ready --timeout=3m";
@@ -27,7 +27,7 @@ pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
     desk.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
     desk.run(&format!("kubectl create -f {DEFINED}"))?;
     let written = write_resources(desk, examples, &mut page);
-    // Two of the kinds have the names of ours, and other scenarios use this Kubernetes, too.
+    // Two kinds have the same names as ours, and other scenarios share this cluster.
     let deleted = desk.run(&format!("kubectl delete -f {DEFINED}"));
     written.and(deleted)?;
     page.run(desk, "get secret app")?;
@@ -41,10 +41,10 @@ pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
     Ok(())
 }
 
-/// Imports the namespace of Strimzi. The same comes of a file with its resources.
+/// Imports the Strimzi namespace and checks that importing from a file gives the same result.
 fn write_resources(desk: &Desk, examples: &mut Page, page: &mut Page) -> Result<()> {
     desk.write(LISTED, &listed().to_string())?;
-    until("the API server takes resources of Strimzi", READY_MAX, || {
+    until("the API server accepts Strimzi resources", READY_MAX, || {
         desk.run(&format!("kubectl apply -n kafka -f {LISTED}")).map(|_| None)
     })?;
     examples.run(desk, "import-strimzi")?;
@@ -56,7 +56,7 @@ fn write_resources(desk: &Desk, examples: &mut Page, page: &mut Page) -> Result<
     Ok(())
 }
 
-/// It takes any fields: no operator of Strimzi runs here.
+/// Builds a schemaless CRD, which suffices without a Strimzi operator.
 fn definition(kind: &str) -> Value {
     let plural = format!("{}s", kind.to_lowercase());
     let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});

@@ -1,7 +1,7 @@
-//! How long the API server alone takes for the writes that new users cannot do without. No operator
-//! is faster, and on a small machine they take most of the time.
+//! Measures the API server's time for the writes that every new user requires. This is a lower
+//! bound for any operator, and dominates on a small machine.
 //!
-//! The writes go to a copy of the definition of KafkaUsers that no operator watches.
+//! The writes use a copy of the KafkaUser CRD that no operator watches.
 
 use std::fs;
 use std::future::ready;
@@ -19,39 +19,38 @@ use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::{HANGS, MANY, WRITES, name_of, spec_of};
+use super::{HANG_TIMEOUT, MANY, WRITES, name_of, spec_of};
 use crate::scenario::context::{READY_MAX, Stage};
 
-/// The group of the copy.
+/// API group of the copied CRD.
 const GROUP: &str = "bare.barnabas.dev";
-/// The name of its definition.
+/// Name of the copied CRD.
 const DEFINITION: &str = "kafkausers.bare.barnabas.dev";
-/// The label of its Secrets.
+/// Label of the baseline's Secrets.
 const LABEL: &str = "bare.barnabas.dev/user";
-/// The API server itself takes this finalizer away when it deletes in the background, as it does
-/// with a namespace. Any other one would cost one more write for each resource, or block both.
+/// The API server removes this finalizer itself on background deletion, as used for namespaces. Any
+/// other finalizer would cost an extra write per resource or block deletion.
 const FINALIZER: &str = "foregroundDeletion";
-/// Seconds that many users may take on any machine.
+/// Goal in seconds for creating [`MANY`] users.
 const GOAL: f64 = 15.0;
-/// How many times as long as the API server alone they may take on a slow one.
-const TIMES: f64 = 2.0;
+/// Goal on slow machines, as a multiple of the baseline.
+const BASELINE_FACTOR: f64 = 2.0;
 
-/// The seconds that many users may take until all are Ready, and what to say of that goal. `alone`
-/// is what the API server alone takes, if that was measured.
+/// Returns the goal in seconds and a note that explains it. `alone` is the baseline, if measured.
 pub(super) fn goal(alone: Option<f64>) -> (f64, &'static str) {
-    match alone.map(|seconds| (TIMES * seconds).round()) {
+    match alone.map(|seconds| (BASELINE_FACTOR * seconds).round()) {
         Some(seconds) if seconds > GOAL => (seconds, ", twice what the API server alone takes"),
         _ => (GOAL, ""),
     }
 }
 
-/// Measures the seconds for as many resources as there are users at once, and removes them.
+/// Returns the seconds needed to write [`MANY`] resources, then removes them.
 pub(super) fn measure(stage: &Stage<'_>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let bare = runtime.block_on(Bare::new(stage))?;
-    let written = define(stage).and_then(|()| runtime.block_on(bare.write_all()));
-    // After a failure, too: the definition is there for all namespaces.
-    let emptied = runtime.block_on(bare.remove_all());
+    let baseline = runtime.block_on(Baseline::new(stage))?;
+    let written = define(stage).and_then(|()| runtime.block_on(baseline.write_all()));
+    // Clean up even after a failure, because the CRD is cluster-scoped.
+    let emptied = runtime.block_on(baseline.remove_all());
     let delete = ["delete", "crd", DEFINITION, "--ignore-not-found", "--timeout=120s"];
     let removed = stage.kubectl(&delete);
     let seconds = written?;
@@ -61,8 +60,8 @@ pub(super) fn measure(stage: &Stage<'_>) -> Result<f64> {
     Ok(seconds)
 }
 
-/// Defines the copy and waits until it is served. The first request takes longer than others: the
-/// API server compiles the rules of the definition.
+/// Installs the CRD and waits until it is served. The first request is slow, because the API server
+/// compiles the validation rules.
 fn define(stage: &Stage<'_>) -> Result<()> {
     let manifest = fs::read_to_string(repository().join("manifests/crds/kafkausers.yaml"))?;
     stage.apply(&manifest.replace("kafka.barnabas.dev", GROUP))?;
@@ -72,13 +71,13 @@ fn define(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Resources of the copy, and their Secrets.
-struct Bare {
+struct Baseline {
     kind: ApiResource,
     users: Api<DynamicObject>,
     secrets: Api<Secret>,
 }
 
-impl Bare {
+impl Baseline {
     async fn new(stage: &Stage<'_>) -> Result<Self> {
         let client = stage.kubernetes.client().await?;
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, "v1alpha1", "KafkaUser"));
@@ -86,18 +85,18 @@ impl Bare {
         Ok(Self { kind, users, secrets: Api::namespaced(client, &stage.namespace) })
     }
 
-    /// Returns the seconds that it takes.
+    /// Returns the elapsed seconds.
     async fn write_all(&self) -> Result<f64> {
         let begun = Instant::now();
         let written = futures::stream::iter(0..MANY)
             .map(|number| self.write(number))
             .buffer_unordered(WRITES)
             .try_for_each(|()| ready(Ok(())));
-        timeout(HANGS, written).await.context("the writes without an operator")??;
+        timeout(HANG_TIMEOUT, written).await.context("the writes without an operator")??;
         Ok(begun.elapsed().as_secs_f64())
     }
 
-    /// Creates a resource as a person does, and writes what the operator does for it.
+    /// Creates a resource and replays the operator's writes for it.
     async fn write(&self, number: u32) -> Result<()> {
         let name = name_of(number);
         let user = DynamicObject::new(&name, &self.kind).data(json!({"spec": spec_of(&name)}));
@@ -133,8 +132,7 @@ impl Bare {
         }
     }
 
-    /// The Secrets go first: otherwise the garbage collector deletes them one by one, while users
-    /// are measured.
+    /// Deletes Secrets first, or the garbage collector would do so during the measurement.
     async fn remove_all(&self) -> Result<()> {
         let (background, ours) = (DeleteParams::background(), ListParams::default().labels(LABEL));
         let secrets = self.secrets.delete_collection(&background, &ours).await;
@@ -145,7 +143,7 @@ impl Bare {
     }
 }
 
-/// What the operator says of a user that is Ready.
+/// The status of a Ready user.
 fn status(name: &str) -> Value {
     json!({
         "observedGeneration": 1,

@@ -1,4 +1,4 @@
-//! 0097 refuses the certificate of the broker, or not, and shows its own from every kind of file.
+//! Setup for test 0097, which covers broker certificate verification and all client key formats.
 
 use std::fs;
 use std::path::Path;
@@ -11,14 +11,14 @@ use barnabas_testkit::test_cluster::packages;
 
 use super::runner::Test;
 
-/// Of the PKCS#12 store.
+/// Password of the PKCS#12 store.
 const PASSWORD: &str = "a-password";
-/// Certificates of an authority that nobody knows: some clients of the test have them.
+/// Client certificates of the test that an unknown CA issued.
 const UNTRUSTED: [&str; 2] = ["client2.certificate.pem", "client2.certificate.intermediate.pem"];
 
-/// Settings of the broker. The listener of [`Way::Tls`] asks for certificates: a client whose
-/// authority is unknown there sends none. That of [`Way::Mtls`] lets nobody in without one, and
-/// trusts those that the test has, too: each of its clients has to show what it read.
+/// Broker properties. The [`Way::Tls`] listener requests a certificate, and clients with an unknown
+/// CA send none. The [`Way::Mtls`] listener requires one and also trusts [`UNTRUSTED`], so every
+/// client must present the certificate it loaded.
 pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2]> {
     let mut trusted = fs::read_to_string(security.authorities())?;
     for name in UNTRUSTED {
@@ -33,18 +33,18 @@ pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2
     ])
 }
 
-/// The test, whose clients find a listener with this `ssl.client.auth` at the address.
+/// Builds the test for a listener with `ssl.client.auth` set to `auth`.
 pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
     let file = |name: &str| security.folder().join(name).display().to_string();
-    let own = |ending: &str| file(&format!("{}.{ending}", Way::Mtls.name()));
+    let own = |extension: &str| file(&format!("{}.{extension}", Way::Mtls.name()));
     Test {
         name: format!("0097-{auth}"),
         number: "0097".to_owned(),
-        // The last of two lines counts.
+        // Later properties override earlier ones.
         settings: security.settings(Way::Mtls, "")
             + &format!("ssl.key.password={PASSWORD}\nbootstrap.servers={bootstrap}\n"),
         environment: vec![
-            // Nobody is refused for want of trust, whatever the listener wants.
+            // Neither listener rejects a client as untrusted.
             ("SSL_client_auth", "requested".to_owned()),
             ("SSL_password", PASSWORD.to_owned()),
             ("SSL_all_cas_pem", security.authorities()),
@@ -57,7 +57,7 @@ pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
     }
 }
 
-/// Writes those of its files that are in other formats than PEM.
+/// Converts the PEM files to DER and PKCS#12.
 pub(super) fn convert(folder: &Path) -> Result<()> {
     packages::ensure(&[("openssl", "openssl")])?;
     let user = Way::Mtls.name();
@@ -65,7 +65,8 @@ pub(super) fn convert(folder: &Path) -> Result<()> {
         let (from, to) = (format!("{name}.crt"), format!("{name}.der"));
         openssl(folder, &["x509", "-in", &from, "-outform", "DER", "-out", &to])?;
     }
-    let [key, certificate, store] = ["key", "crt", "p12"].map(|ending| format!("{user}.{ending}"));
+    let [key, certificate, store] =
+        ["key", "crt", "p12"].map(|extension| format!("{user}.{extension}"));
     let password = format!("pass:{PASSWORD}");
     let own = ["pkcs12", "-export", "-inkey", &key, "-in", &certificate, "-certfile", "ca.crt"];
     openssl(folder, &[&own[..], &["-passout", &password, "-out", &store]].concat())

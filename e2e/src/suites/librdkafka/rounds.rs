@@ -1,4 +1,4 @@
-//! The brokers that the tests need: most want one without security, some another.
+//! Groups the tests by the broker setup they need. Most need one plaintext broker.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -26,34 +26,34 @@ const LONG: [&str; 19] = [
     "0113", "0170", "0172", "0184", "0174", "0171", "0178", "0177", "0173", "0176", "0077", "0033",
     "0185", "0180", "0179", "0089", "0181", "0091", "0094",
 ];
-/// Tests that need more than one broker, a distant one, or clients with security.
+/// Tests that need several brokers, network latency or authentication.
 const DEMANDING: [&str; 6] = ["0081", "0097", "0103", "0115", "0135", "0142"];
-/// Tests whose consumers use a group, as its members or for offsets alone. They run with both group
-/// protocols, as 0045 does in [`far_away`].
+/// Tests that use group membership or offsets. They run with both group protocols, as 0045 does in
+/// [`with_latency`].
 const GROUPS: [&str; 46] = [
     "0014", "0015", "0018", "0020", "0022", "0026", "0029", "0030", "0033", "0040", "0042", "0049",
     "0050", "0051", "0052", "0056", "0060", "0061", "0064", "0067", "0069", "0073", "0076", "0077",
     "0082", "0083", "0084", "0089", "0090", "0091", "0093", "0094", "0099", "0102", "0109", "0112",
     "0113", "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
 ];
-/// The ways with a name and a password, one for each mechanism of SASL that the tests can use.
+/// The password-based SASL mechanisms.
 const PASSWORDS: [Way; 3] = [Way::Plain, Way::ScramSha256, Way::ScramSha512];
 /// Simulated network latency. Over loopback a broker can respond before the client starts to wait,
 /// and librdkafka then reports a rejected certificate as a broken connection.
 const LATENCY: Duration = Duration::from_millis(5);
-/// How long an authentication is good for, ms.
+/// SASL session lifetime in ms.
 const SESSION_MAX: &str = "4000";
 
-/// One broker for the tests that want no more. Everybody may do what no ACL is about.
+/// Single-broker properties. Resources without ACLs are open to all users.
 const PROPERTIES: &[&str] = &[
     "num.partitions=4",
-    // Some tests want two consumers that start together in the first generation.
+    // Some tests expect two consumers that start together to join the first generation.
     "group.initial.rebalance.delay.ms=1000",
     "group.min.session.timeout.ms=1000",
     "transaction.state.log.replication.factor=1",
     "transaction.state.log.min.isr=1",
     "share.coordinator.state.topic.min.isr=1",
-    // Some tests wait until the locks of records end.
+    // Some tests wait for record locks to expire.
     "group.share.min.record.lock.duration.ms=1000",
     "allow.everyone.if.no.acl.found=true",
 ];
@@ -61,7 +61,7 @@ const PROPERTIES: &[&str] = &[
 /// Runs the tests with these numbers. The rounds share no broker, so they run concurrently.
 pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Result<()> {
     let mut cases = cases(numbers);
-    cases.retain(|case| runner.wants(&case.test("")));
+    cases.retain(|case| runner.is_selected(&case.test("")));
     let workers = WORKERS.min(cases.len());
     let queue = &Mutex::new(VecDeque::from(cases));
     thread::scope(|scope| {
@@ -78,7 +78,7 @@ pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Res
         rounds.push(scope.spawn(move || replicated(runner, binary)));
         rounds.push(scope.spawn(move || {
             without_auto_create(runner, binary)?;
-            far_away(runner, binary)?;
+            with_latency(runner, binary)?;
             with_certificates(runner, binary)
         }));
         rounds.into_iter().try_for_each(|round| {
@@ -143,8 +143,8 @@ fn plaintext(
 fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test) -> Result<()> {
     let folder = tempfile::tempdir_in(runner.folder)?;
     let security = Security::create(&folder.path().join("security"))?;
-    let test = variant(login("0081", way, &security));
-    if !runner.wants(&test) {
+    let test = variant(sasl_test("0081", way, &security));
+    if !runner.is_selected(&test) {
         return Ok(());
     }
     let mut broker = one_broker(runner, binary, &security)?;
@@ -160,7 +160,7 @@ fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
         certificates::test(&security, "requested", &requested.address()),
         certificates::test(&security, "required", &required.address()),
     ];
-    if !tests.iter().any(|test| runner.wants(test)) {
+    if !tests.iter().any(|test| runner.is_selected(test)) {
         return Ok(());
     }
     certificates::convert(security.folder())?;
@@ -169,19 +169,19 @@ fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     broker.terminate()
 }
 
-/// Tests that fail if an answer comes within a millisecond or two.
+/// Runs the tests that fail if a response arrives within a millisecond or two.
 ///
-/// 0045 subscribes, unsubscribes and subscribes again without a pause. If librdkafka has to give up
-/// partitions (KIP-848) before it has unsubscribed, it leaves its group and never joins again.
+/// 0045 subscribes, unsubscribes and resubscribes without a pause. If partitions are revoked
+/// (KIP-848) before the unsubscribe, librdkafka leaves its group and never rejoins.
 ///
-/// 0115 sends two records to a topic that it may not write to. The broker must not have refused the
-/// first before the second is sent.
-fn far_away(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+/// 0115 sends two records to an unauthorized topic. The first must not be denied before the second
+/// is sent.
+fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let [port] = ports::free()?;
     let proxy = Proxy::with_delay(port, LATENCY)?;
     let test = |number| Test::plaintext(number, &proxy.address());
     let tests = vec![test("0045").with_consumer_protocol(), test("0115")];
-    if !tests.iter().any(|test| runner.wants(test)) {
+    if !tests.iter().any(|test| runner.is_selected(test)) {
         return Ok(());
     }
     let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
@@ -193,7 +193,7 @@ fn far_away(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     broker.terminate()
 }
 
-/// Tests with parts that make topics themselves, and want to see that they are missing before.
+/// Runs the subtests that expect topics to be missing until they create them.
 fn without_auto_create(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let properties = [("auto.create.topics.enable", "false")];
     three_brokers(
@@ -203,7 +203,7 @@ fn without_auto_create(runner: &Runner<'_>, binary: &Path) -> Result<()> {
         |_| Ok(()),
         |bootstrap| {
             let test = |number| Test::plaintext(number, bootstrap).without_auto_create();
-            // 0045 wants members that give up all partitions, as only classic groups have them.
+            // 0045 expects eager rebalancing, which only classic groups have.
             vec![vec![
                 test("0045"),
                 test("0107"),
@@ -214,8 +214,7 @@ fn without_auto_create(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     )
 }
 
-/// Tests of transactions and of passwords. The brokers speak SASL among themselves, and understand
-/// clients without it.
+/// Runs the transaction and SASL tests. Brokers use SASL internally and also accept plaintext.
 fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let security = Security::create(&runner.folder.join("replicated"))?;
     let plain = security::plain_users();
@@ -238,12 +237,12 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     ];
     three_brokers(runner, binary, &properties, users::add, |bootstrap| {
         let secured = |number, way| {
-            let mut test = login(number, way, &security);
-            // The last of two lines counts.
+            let mut test = sasl_test(number, way, &security);
+            // Later properties override earlier ones.
             test.settings += &format!("bootstrap.servers={bootstrap}\n");
             test
         };
-        // 0135 and 0142 name their groups themselves: two of one at a time would share them.
+        // 0135 and 0142 use fixed group ids, so their variants must not overlap.
         let mut lists =
             PASSWORDS.map(|way| vec![secured("0142", way), secured("0135", way)]).to_vec();
         let transactions = Test::plaintext("0103", bootstrap);
@@ -256,8 +255,7 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     })
 }
 
-/// Runs tests whose topics have three replicas, if any of them is asked for: one list after the
-/// other, once the brokers are prepared.
+/// If any test is selected, starts and prepares three brokers and runs the lists in sequence.
 fn three_brokers(
     runner: &Runner<'_>,
     binary: &Path,
@@ -265,7 +263,7 @@ fn three_brokers(
     prepare: impl FnOnce(&[String]) -> Result<()>,
     tests: impl Fn(&str) -> Vec<Vec<Test>>,
 ) -> Result<()> {
-    if !tests("").iter().flatten().any(|test| runner.wants(test)) {
+    if !tests("").iter().flatten().any(|test| runner.is_selected(test)) {
         return Ok(());
     }
     let system = System::Barnabas(binary.to_owned());
@@ -278,8 +276,8 @@ fn three_brokers(
     Ok(())
 }
 
-/// A test whose clients have a name and a password.
-fn login(number: &str, way: Way, security: &Security) -> Test {
+/// A test whose clients authenticate with a password.
+fn sasl_test(number: &str, way: Way, security: &Security) -> Test {
     Test {
         name: format!("{number}-{}", way.name()),
         number: number.to_owned(),

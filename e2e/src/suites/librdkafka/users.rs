@@ -1,11 +1,12 @@
-//! The users of SCRAM.
+//! SCRAM users.
 
 use barnabas_security::sasl::ScramMechanism::{Sha256, Sha512};
 use barnabas_testkit::clients::security::{self, Way};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 
-/// Makes a user for each mechanism. Asks every broker, for each answers when it knows them itself.
+/// Creates a user per mechanism through every broker, because a broker responds only once it has
+/// applied the change.
 pub(super) fn add(bootstrap: &[String]) -> Result<()> {
     for address in bootstrap {
         let mut connection = Connection::open(address)?;

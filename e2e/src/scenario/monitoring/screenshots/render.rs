@@ -1,4 +1,4 @@
-//! A dashboard as HTML: lines as SVG, all else as text. Names and labels are never markup.
+//! Renders a dashboard as HTML with SVG graphs. Names and labels are escaped.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use serde_json::Value;
 /// Pixels of a row of Grafana's grid, with the gap below it.
 const ROW: u64 = 38;
 /// Pixels for the title, and for the frame of the window, which some browsers count.
-const AROUND: u64 = 180;
+const MARGIN: u64 = 180;
 const STYLE: &str = "
 body { margin: 16px; background: #f4f5f5; color: #24292e; font: 13px sans-serif }
 main { display: grid; grid-template-columns: repeat(24, 1fr); grid-auto-rows: 30px; gap: 8px }
@@ -23,7 +23,7 @@ ul { display: flex; flex-wrap: wrap; gap: 0 12px; margin: 4px 0 0; padding: 0; l
 b { margin-right: 12px; font-size: 26px }
 th, td { padding: 2px 12px 2px 0; text-align: left }
 ";
-/// Each can be read on white.
+/// Colors that are legible on white.
 const COLOURS: [&str; 8] =
     ["#1f77b4", "#d62728", "#2ca02c", "#c76a00", "#9467bd", "#8c564b", "#c2449b", "#118a99"];
 
@@ -37,18 +37,18 @@ pub(super) fn page(dashboard: &Value, panels: &str) -> String {
     )
 }
 
-/// Pixels from the top of a dashboard to its end.
+/// Dashboard height in pixels.
 pub(super) fn height(dashboard: &Value) -> u64 {
     let ends = list(&dashboard["panels"]).map(|panel| side(panel, "y") + side(panel, "h"));
-    ends.max().unwrap_or_default() * ROW + AROUND
+    ends.max().unwrap_or_default() * ROW + MARGIN
 }
 
-/// What is in a list, if it is one.
+/// Iterates over a JSON array. Empty for other values.
 pub(super) fn list(value: &Value) -> impl DoubleEndedIterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-/// A panel at its place, with series and how the legend names them.
+/// Renders a panel at its grid position from pairs of legend format and series.
 pub(super) fn panel(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
     let kind = panel["type"].as_str().unwrap_or_default();
     let content = match kind {
@@ -82,7 +82,7 @@ fn lines(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
         let mut path = String::new();
         let mut before = f64::NEG_INFINITY;
         for (at, value) in series.points() {
-            // Nothing is drawn over a time without values.
+            // Leave a gap where samples are missing.
             let command = if at - before > 1.5 * period.step { 'M' } else { 'L' };
             before = at;
             let x = 100.0 * (at - period.start) / (period.end - period.start);
@@ -101,7 +101,7 @@ fn lines(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
     )
 }
 
-/// A row for each series that is there at the end.
+/// Renders a row for each series that is present at the end of the period.
 fn table(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
     let labels = shown.iter().flat_map(|(_, series)| series.labels.keys().map(String::as_str));
     let labels: BTreeSet<&str> = labels.filter(|label| *label != "__name__").collect();
@@ -134,13 +134,13 @@ fn numbers(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
     html
 }
 
-/// What a series has at the end of a period, unless it has ended before.
+/// Returns the last value, unless the series ended before the period did.
 fn newest(series: &Series, period: Period) -> Option<f64> {
     let (at, value) = series.points().last()?;
     (at > period.end - 1.5 * period.step).then_some(value)
 }
 
-/// The name of a series: `{{pod}}` stands for its label `pod`.
+/// Expands a legend format, in which `{{pod}}` is the label `pod`.
 fn named(legend: &str, labels: &BTreeMap<String, String>) -> String {
     let mut name = String::new();
     let mut rest = legend;
@@ -153,7 +153,7 @@ fn named(legend: &str, labels: &BTreeMap<String, String>) -> String {
     name + rest
 }
 
-/// A value in the unit of its panel, which has Grafana's name for it.
+/// Formats a value in the panel's Grafana unit.
 fn with_unit(value: f64, panel: &Value) -> String {
     let unit = panel["fieldConfig"]["defaults"]["unit"].as_str().unwrap_or_default();
     let (value, unit) = match unit {
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_tables_show_what_is_there_at_the_end() {
+    fn stats_and_tables_show_final_values() {
         let steps = json!([{"color": "red", "value": null}, {"color": "green", "value": 0.2}]);
         let defaults = json!({"unit": "percentunit", "thresholds": {"steps": steps}});
         let free = json!({"fieldConfig": {"defaults": defaults}});
