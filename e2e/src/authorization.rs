@@ -23,7 +23,7 @@ use barnabas_testkit::system::System;
 
 use self::acls::SetResponses;
 use self::case::Row;
-use self::resources::Place;
+use self::resources::ResourceIds;
 use self::server::{Server, Side};
 use self::users::{NOBODY, User, Users};
 
@@ -79,7 +79,7 @@ pub fn run(binary: &Path, print: bool) -> Result<Tally> {
     let open = open.map_err(|_| Failure::new("the thread querying the open nodes panicked"))??;
     let mut tally = Tally::default();
     for (index, row) in rows.iter().enumerate() {
-        let is_of_row = |answer: &&UserResponse| answer.probe.row == index;
+        let is_of_row = |response: &&UserResponse| response.probe.row == index;
         let theirs: Vec<_> = apache.rows.iter().filter(is_of_row).collect();
         let mut wrong: Vec<String> = check_permissions(row, &theirs).into_iter().collect();
         let pairs = theirs.into_iter().zip(ours.rows.iter().filter(is_of_row));
@@ -98,12 +98,12 @@ pub fn run(binary: &Path, print: bool) -> Result<Tally> {
 
 /// Sends all requests to Apache Kafka, then to Barnabas.
 fn query_closed(apache: Server, system: &System, rows: &[Row]) -> Result<Both<Responses>> {
-    let answers =
+    let responses =
         progress::step("querying Apache Kafka", || query_all(&System::Apache, &apache, rows))?;
     drop(apache);
     let ours =
         progress::step("querying Barnabas", || query_all(system, &start(system, rows)?, rows))?;
-    Ok(Both { apache: answers, ours })
+    Ok(Both { apache: responses, ours })
 }
 
 /// Tests the ACL sets on nodes configured with [`OPEN`].
@@ -125,47 +125,48 @@ fn start(system: &System, rows: &[Row]) -> Result<Server> {
 
 fn query_all(system: &System, server: &Server, rows: &[Row]) -> Result<Responses> {
     let users = Users::of(rows);
-    let place = users::fill(server, &users).context(system.name())?;
-    let mut answers = Vec::new();
+    let ids = users::fill(server, &users).context(system.name())?;
+    let mut responses = Vec::new();
     for (index, row) in rows.iter().enumerate() {
         row.prepare(server).context(system.name())?;
         for side in row.sides() {
             for user in User::ALL {
                 let probe = Probe { row: index, side: *side, user };
                 let user = users.name(row, user);
-                let summary = query(server, &place, row, *side, user.as_deref());
+                let summary = query(server, &ids, row, *side, user.as_deref());
                 let summary = summary.unwrap_or_else(|error| format!("{NOT_SENT}: {error}"));
-                answers.push(UserResponse { probe, summary });
+                responses.push(UserResponse { probe, summary });
             }
         }
     }
-    if answers.iter().any(|answer| answer.summary.starts_with(NOT_SENT)) {
+    if responses.iter().any(|response| response.summary.starts_with(NOT_SENT)) {
         println!("{}:\n{}", system.name(), server.log());
     }
     let acls = acls::query(server).context(system.name())?;
-    Ok(Responses { rows: answers, acls })
+    Ok(Responses { rows: responses, acls })
 }
 
 fn query(
     server: &Server,
-    place: &Place,
+    ids: &ResourceIds,
     row: &Row,
     side: Side,
     user: Option<&str>,
 ) -> Result<String> {
-    row.query(&mut server.connect(side, user)?, place)
+    row.query(&mut server.connect(side, user)?, ids)
 }
 
 /// Prints and returns an error if the row's permissions do not affect the response.
-fn check_permissions(row: &Row, answers: &[&UserResponse]) -> Option<String> {
-    let responses_to = |user| answers.iter().filter(move |answer| answer.probe.user == user);
-    let is_idle = !row.rights.is_empty()
-        && responses_to(User::Right)
-            .zip(responses_to(User::Nobody))
+fn check_permissions(row: &Row, responses: &[&UserResponse]) -> Option<String> {
+    let responses_to = |user| responses.iter().filter(move |response| response.probe.user == user);
+    let is_idle = !row.permissions.is_empty()
+        && responses_to(User::Authorized)
+            .zip(responses_to(User::NoAcls))
             .all(|(one, other)| one.summary == other.summary);
     is_idle.then(|| {
-        let Row { api, version, what, rights, .. } = row;
-        let wrong = format!("{api} {version} {what}: {rights:?} have no effect on Apache Kafka");
+        let Row { api, version, what, permissions, .. } = row;
+        let wrong =
+            format!("{api} {version} {what}: {permissions:?} have no effect on Apache Kafka");
         println!("{wrong}");
         wrong
     })
@@ -179,14 +180,14 @@ fn compare(row: &Row, theirs: &UserResponse, ours: &UserResponse, print: bool) -
     }
     let expected = known_differences::expected(row.api, side, user, &theirs.summary);
     let is_equal = expected == ours.summary && !expected.starts_with(NOT_SENT);
-    let mut answers = format!("{}\n  Apache Kafka  {}", name(row, theirs.probe), theirs.summary);
+    let mut responses = format!("{}\n  Apache Kafka  {}", name(row, theirs.probe), theirs.summary);
     if !is_equal {
-        answers += &format!("\n  Barnabas      {}", ours.summary);
+        responses += &format!("\n  Barnabas      {}", ours.summary);
     }
     if print || !is_equal {
-        println!("{answers}");
+        println!("{responses}");
     }
-    (!is_equal).then_some(answers)
+    (!is_equal).then_some(responses)
 }
 
 fn name(row: &Row, probe: Probe) -> String {

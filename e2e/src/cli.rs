@@ -31,7 +31,7 @@ const PROPERTIES: &[(&str, &str)] = &[
     ("authorizer.class.name", AUTHORIZER),
     ("super.users", "User:ANONYMOUS"),
 ];
-type Check = fn(&Person<'_>) -> Result<()>;
+type Check = fn(&Cli<'_>) -> Result<()>;
 
 const CHECKS: &[(&str, Check)] = &[
     ("version", version),
@@ -62,7 +62,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("--properties, in other encodings", input::properties),
 ];
 /// Timeout for a change to become visible, generous for busy machines.
-const SHOWN_MAX: Duration = Duration::from_secs(60);
+const VISIBLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of attempts to start within the limit.
 const STARTS_MAX: usize = 500;
 /// Number of runs of `true` that establish the machine's baseline.
@@ -71,7 +71,7 @@ const BASELINE_STARTS: usize = 40;
 const BASELINE_FACTOR: u32 = 20;
 
 /// Runs the CLI against one cluster.
-struct Person<'a> {
+struct Cli<'a> {
     program: &'a Path,
     bootstrap: String,
 }
@@ -88,9 +88,9 @@ pub fn run(program: &Path, broker: &Path) -> Tally {
         let start = || Cluster::start(&Plan::three(&system).with(PROPERTIES));
         let started = tally.check(&format!("start of {}", system.name()), start);
         let Some(cluster) = started else { continue };
-        let person = Person { program, bootstrap: cluster.bootstrap().join(",") };
+        let cli = Cli { program, bootstrap: cluster.bootstrap().join(",") };
         for (name, check) in CHECKS {
-            tally.check(&format!("{name} against {}", system.name()), || check(&person));
+            tally.check(&format!("{name} against {}", system.name()), || check(&cli));
         }
     }
     tally
@@ -117,9 +117,9 @@ pub fn start_within(limit: Duration, program: &Path) -> Result<Duration> {
 fn shortest_start(program: &Path, times: usize, enough: Duration) -> Result<Duration> {
     let mut shortest = Duration::MAX;
     for _ in 0..times {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         process::output(Command::new(program).arg("--version"))?;
-        shortest = shortest.min(begun.elapsed());
+        shortest = shortest.min(started_at.elapsed());
         if shortest <= enough {
             break;
         }
@@ -127,23 +127,23 @@ fn shortest_start(program: &Path, times: usize, enough: Duration) -> Result<Dura
     Ok(shortest)
 }
 
-impl Person<'_> {
+impl Cli<'_> {
     fn command(&self, line: &str) -> Command {
         let mut command = Command::new(self.program);
         command.args(["--bootstrap", &self.bootstrap]).args(line.split(' '));
         command
     }
 
-    fn types(&self, line: &str) -> Result<String> {
+    fn run(&self, line: &str) -> Result<String> {
         process::output(&mut self.command(line))
     }
 
-    fn pipes(&self, line: &str, input: &str) -> Result<String> {
+    fn run_with_input(&self, line: &str, input: &str) -> Result<String> {
         process::output_with_input(&mut self.command(line), input.as_bytes())
     }
 
     fn json(&self, line: &str) -> Result<Value> {
-        let text = self.types(&format!("{line} --output json"))?;
+        let text = self.run(&format!("{line} --output json"))?;
         serde_json::from_str(&text).context(line)
     }
 
@@ -160,11 +160,11 @@ fn names(table: &Value) -> Vec<&str> {
 }
 
 /// Uses a closed port to check that no broker is contacted.
-fn version(person: &Person<'_>) -> Result<()> {
+fn version(cli: &Cli<'_>) -> Result<()> {
     let [port] = ports::free()?;
-    let alone = Person { program: person.program, bootstrap: format!("127.0.0.1:{port}") };
-    let text = alone.types("version")?;
-    let option = alone.types("--version")?;
+    let alone = Cli { program: cli.program, bootstrap: format!("127.0.0.1:{port}") };
+    let text = alone.run("version")?;
+    let option = alone.run("--version")?;
     ensure!(text == option, "{text:?} is not what --version prints: {option:?}");
     let found = alone.json("version")?;
     let version = found[0]["version"].as_str().unwrap_or_default();
@@ -172,41 +172,40 @@ fn version(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-fn topics(person: &Person<'_>) -> Result<()> {
+fn topics(cli: &Cli<'_>) -> Result<()> {
     let create = "topic create orders --partitions 3 --replicas 3 --set retention.ms=3600000";
-    person.types(&format!("{create} --dry-run"))?;
-    ensure!(names(&person.json("topic list")?).is_empty(), "a dry run created a topic");
-    person.types(create)?;
-    ensure!(names(&person.json("topic list")?) == ["orders"], "the topic is not listed");
-    person
-        .types("topic alter orders --partitions 4 --unset retention.ms --set segment.ms=60000")?;
-    until("the change is visible", SHOWN_MAX, || {
-        let found = person.json("topic describe orders")?;
+    cli.run(&format!("{create} --dry-run"))?;
+    ensure!(names(&cli.json("topic list")?).is_empty(), "a dry run created a topic");
+    cli.run(create)?;
+    ensure!(names(&cli.json("topic list")?) == ["orders"], "the topic is not listed");
+    cli.run("topic alter orders --partitions 4 --unset retention.ms --set segment.ms=60000")?;
+    until("the change is visible", VISIBLE_TIMEOUT, || {
+        let found = cli.json("topic describe orders")?;
         let partitions = found["partitions"].as_array().map(Vec::len);
         let config = json!([{"topic": "orders", "config": "segment.ms", "value": "60000"}]);
-        let is_there = partitions == Some(4) && found["configs"] == config;
-        Ok((!is_there).then(|| found.to_string()))
+        let is_present = partitions == Some(4) && found["configs"] == config;
+        Ok((!is_present).then(|| found.to_string()))
     })?;
-    ensure!(person.exit_code("topic create orders")? == Some(1), "a topic was created twice");
-    ensure!(person.exit_code("topic describe missing")? == Some(3), "a missing topic was found");
+    ensure!(cli.exit_code("topic create orders")? == Some(1), "a topic was created twice");
+    ensure!(cli.exit_code("topic describe missing")? == Some(3), "a missing topic was found");
     ensure!(
-        person.exit_code("topic create a --partitions many")? == Some(2),
+        cli.exit_code("topic create a --partitions many")? == Some(2),
         "a non-numeric count was accepted"
     );
-    person.types("status --wait 60")?;
-    person.types("topic create other")?;
-    person.types("topic delete other")?;
-    until("the topic is gone", SHOWN_MAX, || {
-        let left = person.json("topic list")?;
+    cli.run("status --wait 60")?;
+    cli.run("topic create other")?;
+    cli.run("topic delete other")?;
+    until("the topic is gone", VISIBLE_TIMEOUT, || {
+        let left = cli.json("topic list")?;
         Ok((names(&left) != ["orders"]).then(|| left.to_string()))
     })?;
     Ok(())
 }
 
 /// Checks that `status` reports disk usage and voters.
-fn status(person: &Person<'_>) -> Result<()> {
-    until("the status is complete", SHOWN_MAX, || {
-        let found = person.json("status")?;
+fn status(cli: &Cli<'_>) -> Result<()> {
+    until("the status is complete", VISIBLE_TIMEOUT, || {
+        let found = cli.json("status")?;
         let all = |table: &str| found[table].as_array().cloned().unwrap_or_default();
         let (brokers, voters) = (all("brokers"), all("quorum"));
         let leaders = voters.iter().filter(|voter| voter["role"] == "leader").count();
@@ -219,147 +218,144 @@ fn status(person: &Person<'_>) -> Result<()> {
     Ok(())
 }
 
-fn records(person: &Person<'_>) -> Result<()> {
-    person.types("topic create records --partitions 2")?;
-    person.pipes("produce records -K : -H source=test -z zstd", "a:one\nb:two\na:three\n")?;
-    person.pipes("produce records --json", "{\"key\": \"c\", \"value\": {\"x\": 4}}\n")?;
+fn records(cli: &Cli<'_>) -> Result<()> {
+    cli.run("topic create records --partitions 2")?;
+    cli.run_with_input("produce records -K : -H source=test -z zstd", "a:one\nb:two\na:three\n")?;
+    cli.run_with_input("produce records --json", "{\"key\": \"c\", \"value\": {\"x\": 4}}\n")?;
     let mut found: Vec<String> =
-        person.types("consume records -e -f %k=%s%h\\n")?.lines().map(str::to_owned).collect();
+        cli.run("consume records -e -f %k=%s%h\\n")?.lines().map(str::to_owned).collect();
     found.sort();
     let expected = ["a=onesource=test", "a=threesource=test", "b=twosource=test", "c={\"x\":4}"];
     ensure!(found == expected, "read {found:?}");
-    let found = person.types("consume records -e --grep three --output json")?;
+    let found = cli.run("consume records -e --grep three --output json")?;
     let record: Value = serde_json::from_str(&found).context("one record")?;
     ensure!(record["key"] == "a" && record["headers"][0]["name"] == "source", "read {record}");
-    let last = person.types("consume records -e -o -1 --max 1")?;
+    let last = cli.run("consume records -e -o -1 --max 1")?;
     ensure!(last.lines().count() == 1, "read {last:?}");
-    ensure!(
-        person.types("consume records -e -o @-1h")?.lines().count() == 4,
-        "@-1h missed records"
-    );
-    person.types("topic trim records --to end --dry-run")?;
+    ensure!(cli.run("consume records -e -o @-1h")?.lines().count() == 4, "@-1h missed records");
+    cli.run("topic trim records --to end --dry-run")?;
     for beyond in ["5", "@2999-01-01"] {
-        let code = person.exit_code(&format!("topic trim records --to {beyond}"))?;
+        let code = cli.exit_code(&format!("topic trim records --to {beyond}"))?;
         ensure!(code == Some(1), "trimming to {beyond} exited with {code:?}");
     }
-    let one = person.json("topic trim records --partition 0 --to start")?;
+    let one = cli.json("topic trim records --partition 0 --to start")?;
     ensure!(one.as_array().map(Vec::len) == Some(1), "trimmed {one}");
-    ensure!(person.types("consume records -e")?.lines().count() == 4, "records were deleted");
-    person.types("topic trim records --to end")?;
-    ensure!(person.types("consume records -e")?.is_empty(), "deleted records are still there");
+    ensure!(cli.run("consume records -e")?.lines().count() == 4, "records were deleted");
+    cli.run("topic trim records --to end")?;
+    ensure!(cli.run("consume records -e")?.is_empty(), "deleted records are still there");
     Ok(())
 }
 
-fn groups(person: &Person<'_>) -> Result<()> {
-    person.types("topic create read --partitions 1")?;
-    let begun = Instant::now();
-    person.pipes("produce read", "a\nb\nc\n")?;
-    person.types("group reset readers --topic read --to 1")?;
-    ensure!(names(&person.json("group list")?).contains(&"readers"), "the group is not listed");
-    let moved = person.json("group reset readers --to end --dry-run")?;
+fn groups(cli: &Cli<'_>) -> Result<()> {
+    cli.run("topic create read --partitions 1")?;
+    let started_at = Instant::now();
+    cli.run_with_input("produce read", "a\nb\nc\n")?;
+    cli.run("group reset readers --topic read --to 1")?;
+    ensure!(names(&cli.json("group list")?).contains(&"readers"), "the group is not listed");
+    let moved = cli.json("group reset readers --to end --dry-run")?;
     let expected = json!([{"topic": "read", "partition": 0, "before": 1, "after": 3}]);
     ensure!(moved == expected, "would move {moved}");
-    let found = person.json("group describe readers")?;
+    let found = cli.json("group describe readers")?;
     ensure!(found["groups"][0]["lag"] == 2, "the lag is not 2: {found}");
-    ages(person, begun)?;
-    let first = person.json("top groups --seconds 1 --max 1")?;
+    ages(cli, started_at)?;
+    let first = cli.json("top groups --seconds 1 --max 1")?;
     let expected = json!([{"name": "readers", "state": "Empty", "lag": 2, "perSecond": 0}]);
     ensure!(first == expected, "unexpected top group: {first}");
-    let found = person.json("status --wait 60")?;
+    let found = cli.json("status --wait 60")?;
     let expected = json!({"group": "readers", "state": "Empty", "lag": 2});
     ensure!(found["groups"][0] == expected, "unexpected top group in status: {found}");
-    until("the topic size is reported", SHOWN_MAX, || {
-        let topics = person.json("top topics --seconds 1")?;
+    until("the topic size is reported", VISIBLE_TIMEOUT, || {
+        let topics = cli.json("top topics --seconds 1")?;
         let found = topics.as_array().into_iter().flatten().find(|topic| topic["name"] == "read");
         let is_known = found
             .is_some_and(|topic| topic["bytes"].as_i64() > Some(0) && topic["bytesPerSecond"] == 0);
         Ok((!is_known).then(|| topics.to_string()))
     })?;
-    person.types("topic trim read --to 2")?;
-    ages(person, begun)?;
-    person.types("group reset readers --to end")?;
-    let found = person.json("group describe readers")?;
+    cli.run("topic trim read --to 2")?;
+    ages(cli, started_at)?;
+    cli.run("group reset readers --to end")?;
+    let found = cli.json("group describe readers")?;
     ensure!(found["groups"][0]["lagSeconds"] == 0, "expected lagSeconds 0: {found}");
-    let code = person.exit_code("topic delete read __consumer_offsets")?;
+    let code = cli.exit_code("topic delete read __consumer_offsets")?;
     ensure!(code == Some(2), "deleting __consumer_offsets exited with {code:?}");
-    person.types("topic delete read __consumer_offsets --internal --dry-run")?;
-    person.types("group delete readers")?;
-    ensure!(person.exit_code("group describe readers")? == Some(3), "the group is still there");
+    cli.run("topic delete read __consumer_offsets --internal --dry-run")?;
+    cli.run("group delete readers")?;
+    ensure!(cli.exit_code("group describe readers")? == Some(3), "the group is still there");
     Ok(())
 }
 
 /// Checks that the time lag grows but never exceeds the topic's age, even if the first unread
 /// records were deleted.
-fn ages(person: &Person<'_>, begun: Instant) -> Result<()> {
-    until("the records are 2 s old", SHOWN_MAX, || {
-        let found = person.json("group describe readers")?;
+fn ages(cli: &Cli<'_>, started_at: Instant) -> Result<()> {
+    until("the records are 2 s old", VISIBLE_TIMEOUT, || {
+        let found = cli.json("group describe readers")?;
         let age = found["groups"][0]["lagSeconds"].as_u64();
-        let is_old = age.is_some_and(|age| (2..=begun.elapsed().as_secs()).contains(&age));
+        let is_old = age.is_some_and(|age| (2..=started_at.elapsed().as_secs()).contains(&age));
         let is_same = found["offsets"][0]["lagSeconds"].as_u64() == age;
         Ok((!is_old || !is_same).then(|| found.to_string()))
     })?;
     Ok(())
 }
 
-fn configs(person: &Person<'_>) -> Result<()> {
-    person.types("config alter broker default --set log.retention.ms=7200000")?;
-    until("the config is applied", SHOWN_MAX, || {
-        let found = person.json("config describe broker default")?;
+fn configs(cli: &Cli<'_>) -> Result<()> {
+    cli.run("config alter broker default --set log.retention.ms=7200000")?;
+    until("the config is applied", VISIBLE_TIMEOUT, || {
+        let found = cli.json("config describe broker default")?;
         let has_it = found.as_array().is_some_and(|all| {
             all.iter().any(|it| it["name"] == "log.retention.ms" && it["value"] == "7200000")
         });
         Ok((!has_it).then(|| found.to_string()))
     })?;
     let wrong = "config alter broker default --set log.retention.ms=long --dry-run";
-    ensure!(person.exit_code(wrong)? == Some(1), "a retention of `long` was accepted");
+    ensure!(cli.exit_code(wrong)? == Some(1), "a retention of `long` was accepted");
     Ok(())
 }
 
-fn acls(person: &Person<'_>) -> Result<()> {
+fn acls(cli: &Cli<'_>) -> Result<()> {
     let rule = "alice --on topic:orders-* --operation read,write";
-    person.types(&format!("acl create {rule}"))?;
-    until("the ACLs exist", SHOWN_MAX, || {
-        let found = person.json("acl list alice --on topic:orders-eu")?;
+    cli.run(&format!("acl create {rule}"))?;
+    until("the ACLs exist", VISIBLE_TIMEOUT, || {
+        let found = cli.json("acl list alice --on topic:orders-eu")?;
         let resources = found.as_array().into_iter().flatten();
         let count = resources.filter(|it| it["resource"] == "topic:orders-*").count();
         Ok((count != 2).then(|| found.to_string()))
     })?;
-    person.types(&format!("acl delete {rule}"))?;
-    until("the ACLs are deleted", SHOWN_MAX, || {
-        let found = person.json("acl list alice")?;
+    cli.run(&format!("acl delete {rule}"))?;
+    until("the ACLs are deleted", VISIBLE_TIMEOUT, || {
+        let found = cli.json("acl list alice")?;
         Ok((found != json!([])).then(|| found.to_string()))
     })?;
     Ok(())
 }
 
-fn users(person: &Person<'_>) -> Result<()> {
-    let settings = person.types("user create bob --mechanism scram-sha-256")?;
+fn users(cli: &Cli<'_>) -> Result<()> {
+    let settings = cli.run("user create bob --mechanism scram-sha-256")?;
     ensure!(settings.contains("sasl.mechanism=SCRAM-SHA-256"), "printed {settings:?}");
-    let brokers = format!("bootstrap.servers={}\n", person.bootstrap);
+    let brokers = format!("bootstrap.servers={}\n", cli.bootstrap);
     ensure!(settings.contains(&brokers), "printed {settings:?}");
-    until("the user exists", SHOWN_MAX, || {
-        let found = person.json("user list")?;
+    until("the user exists", VISIBLE_TIMEOUT, || {
+        let found = cli.json("user list")?;
         let expected = json!([{"name": "bob", "mechanisms": ["SCRAM-SHA-256"]}]);
         Ok((found != expected).then(|| found.to_string()))
     })?;
-    person.types("user password bob --mechanism scram-sha-512")?;
-    until("the old password is gone", SHOWN_MAX, || {
-        let found = person.json("user list")?;
+    cli.run("user password bob --mechanism scram-sha-512")?;
+    until("the old password is gone", VISIBLE_TIMEOUT, || {
+        let found = cli.json("user list")?;
         let expected = json!([{"name": "bob", "mechanisms": ["SCRAM-SHA-512"]}]);
         Ok((found != expected).then(|| found.to_string()))
     })?;
-    person.types("user delete bob")?;
-    until("the user is gone", SHOWN_MAX, || {
-        let found = person.json("user list")?;
+    cli.run("user delete bob")?;
+    until("the user is gone", VISIBLE_TIMEOUT, || {
+        let found = cli.json("user list")?;
         Ok((found != json!([])).then(|| found.to_string()))
     })?;
     Ok(())
 }
 
 /// Checks that each benchmark reports its record count and deletes its temporary topics.
-fn bench(person: &Person<'_>) -> Result<()> {
-    let run = |line: &str| person.json(&format!("bench {line}")).map(|mut all| all[0].take());
-    person.types("topic create measured --partitions 3")?;
+fn bench(cli: &Cli<'_>) -> Result<()> {
+    let run = |line: &str| cli.json(&format!("bench {line}")).map(|mut all| all[0].take());
+    cli.run("topic create measured --partitions 3")?;
     let found = run("produce measured --records 2000 --size 100")?;
     ensure!(found["records"] == 2000 && found["p50Ms"].is_number(), "produce: {found}");
     let found = run("consume measured")?;
@@ -368,36 +364,36 @@ fn bench(person: &Person<'_>) -> Result<()> {
     ensure!(found["records"] == 300 && found["maxMs"].is_number(), "e2e: {found}");
     let found = run("consume --records 500")?;
     ensure!(found["records"] == 500, "consume without a topic: {found}");
-    ensure!(person.exit_code("bench produce missing")? == Some(3), "a missing topic was found");
-    until("the benchmark topics are deleted", SHOWN_MAX, || {
-        let topics = person.json("topic list")?.to_string();
+    ensure!(cli.exit_code("bench produce missing")? == Some(3), "a missing topic was found");
+    until("the benchmark topics are deleted", VISIBLE_TIMEOUT, || {
+        let topics = cli.json("topic list")?.to_string();
         Ok(topics.contains("barnabas-bench").then_some(topics))
     })?;
     Ok(())
 }
 
 /// Checks that forwarded ports reach every partition leader and the coordinator.
-fn forward(person: &Person<'_>) -> Result<()> {
+fn forward(cli: &Cli<'_>) -> Result<()> {
     let [port] = ports::free()?;
-    let mut command = person.command(&format!("forward --port {port}"));
+    let mut command = cli.command(&format!("forward --port {port}"));
     let _forward = Running(command.stdout(Stdio::null()).spawn().context("forward")?);
-    until("the port is open", SHOWN_MAX, || {
+    until("the port is open", VISIBLE_TIMEOUT, || {
         Ok(TcpStream::connect(("127.0.0.1", port)).err().map(|error| error.to_string()))
     })?;
-    let client = Person { program: person.program, bootstrap: format!("127.0.0.1:{port}") };
-    client.types("topic create forwarded --partitions 6")?;
+    let client = Cli { program: cli.program, bootstrap: format!("127.0.0.1:{port}") };
+    client.run("topic create forwarded --partitions 6")?;
     let lines = "a:1\nb:2\nc:3\nd:4\ne:5\nf:6\ng:7\n";
-    client.pipes("produce forwarded -K :", lines)?;
-    let read = client.types("consume forwarded -e")?;
+    client.run_with_input("produce forwarded -K :", lines)?;
+    let read = client.run("consume forwarded -e")?;
     ensure!(read.lines().count() == 7, "read {read:?}");
-    client.types("group reset forwarded --topic forwarded --to start")?;
+    client.run("group reset forwarded --topic forwarded --to start")?;
     Ok(())
 }
 
 /// These commands require Kubernetes. The `cli-restart-drain` scenario covers them.
-fn for_kubernetes(person: &Person<'_>) -> Result<()> {
+fn for_kubernetes(cli: &Cli<'_>) -> Result<()> {
     for line in ["why", "why topic", "restart 1", "restart", "drain 1", "uncordon 1"] {
-        ensure!(person.exit_code(line)? == Some(2), "`{line}` must require Kubernetes");
+        ensure!(cli.exit_code(line)? == Some(2), "`{line}` must require Kubernetes");
     }
     Ok(())
 }

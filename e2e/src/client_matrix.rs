@@ -80,29 +80,29 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
     let mut known = names().chain(with_own_broker.iter().copied());
     let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
     ensure!(known.any(is_chosen), "no client matches");
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let matrix = Matrix {
         sources: barnabas_testkit::repository().join("e2e/clients"),
         target,
         secured: match target {
-            Target::Binary(binary) => Some(Secured::start(binary, &folder.path().join("secured"))?),
+            Target::Binary(binary) => Some(Secured::start(binary, &dir.path().join("secured"))?),
             Target::Bootstrap(_) => None,
         },
     };
     let mut tally = Tally::default();
     if let Some(secured) = &matrix.secured {
-        let folder = folder.path().join("administrator");
-        tally.check(SECURITY, || secured.administer(&matrix.sources, &folder));
+        let dir = dir.path().join("administrator");
+        tally.check(SECURITY, || secured.administer(&matrix.sources, &dir));
     }
     if let Target::Binary(binary) = target
         && is_chosen(metrics::NAME)
     {
-        let folder = folder.path().join("metrics");
-        tally.check(metrics::NAME, || metrics::run(&matrix.sources, binary, &folder));
+        let dir = dir.path().join("metrics");
+        tally.check(metrics::NAME, || metrics::run(&matrix.sources, binary, &dir));
     }
     for client in CLIENTS.iter().filter(|client| is_chosen(client.name)) {
-        let folder = folder.path().join(client.name);
-        tally.check(client.name, || matrix.run_client(client, &folder));
+        let dir = dir.path().join(client.name);
+        tally.check(client.name, || matrix.run_client(client, &dir));
     }
     if let Some(secured) = matrix.secured {
         tally.check("no secrets in the log", || secured.end());
@@ -118,12 +118,12 @@ struct Matrix<'a> {
 
 impl Matrix<'_> {
     /// Runs a client against its own broker, for isolation. Only the secured broker is shared.
-    fn run_client(&self, client: &Client, folder: &Path) -> Result<()> {
+    fn run_client(&self, client: &Client, dir: &Path) -> Result<()> {
         let mut command = (client.prepare)(&self.sources).context("preparing")?;
         let mut broker = None;
         match self.target {
             Target::Binary(binary) => {
-                let started = Broker::start(binary, folder, QUICK)?;
+                let started = Broker::start(binary, dir, QUICK)?;
                 command.arg(started.bootstrap());
                 broker = Some(started);
             }
@@ -138,7 +138,7 @@ impl Matrix<'_> {
                 command.arg(secured.security.impostor_file()?);
             }
         }
-        let printed = run_with_timeout(&mut command, folder)?;
+        let printed = run_with_timeout(&mut command, dir)?;
         if let Some(mut broker) = broker {
             broker.terminate()?;
         }
@@ -154,20 +154,20 @@ struct Secured {
 }
 
 impl Secured {
-    fn start(binary: &Path, folder: &Path) -> Result<Self> {
-        let security = Security::create(&folder.join("clients"))?;
+    fn start(binary: &Path, dir: &Path) -> Result<Self> {
+        let security = Security::create(&dir.join("clients"))?;
         let mut properties = security.properties();
         properties.push("group.initial.rebalance.delay.ms=0".to_owned());
         let properties: Vec<&str> = properties.iter().map(String::as_str).collect();
-        let broker = Broker::start_on(security.plaintext, binary, folder, &properties)?;
+        let broker = Broker::start_on(security.plaintext, binary, dir, &properties)?;
         Ok(Self { security, broker })
     }
 
     /// Creates the clients' users and tests Apache Kafka's tools.
-    fn administer(&self, sources: &Path, folder: &Path) -> Result<()> {
+    fn administer(&self, sources: &Path, dir: &Path) -> Result<()> {
         let mut command = clients::java_security(sources).context("preparing")?;
         command.arg(self.security.admin_file()?).args(self.security.files(&Way::ALL)?);
-        show_last_line(&run_with_timeout(&mut command, folder)?);
+        show_last_line(&run_with_timeout(&mut command, dir)?);
         Ok(())
     }
 
@@ -185,9 +185,9 @@ fn show_last_line(printed: &str) {
 }
 
 /// Runs a command with a timeout and returns its output.
-fn run_with_timeout(command: &mut Command, folder: &Path) -> Result<String> {
-    std::fs::create_dir_all(folder)?;
-    let output = folder.join("client.log");
+fn run_with_timeout(command: &mut Command, dir: &Path) -> Result<String> {
+    std::fs::create_dir_all(dir)?;
+    let output = dir.join("client.log");
     let file = std::fs::File::create(&output)?;
     let mut child = command
         .stdin(Stdio::null())

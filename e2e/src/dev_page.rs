@@ -39,12 +39,12 @@ pub fn run(broker: &Path) -> Result<()> {
         "nothing was checked: there is no Chromium on the path, install the package chromium",
     )?;
     packages::ensure(&[("kcat", "kcat")])?;
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let [port, page] = ports::free()?;
-    let log = File::create(folder.path().join("broker.log"))?;
+    let log = File::create(dir.path().join("broker.log"))?;
     let mut dev = Command::new(broker);
     dev.args(["dev", "--port", &port.to_string(), "--page-port", &page.to_string(), "--dir"])
-        .arg(folder.path().join("data"))
+        .arg(dir.path().join("data"))
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log);
@@ -58,12 +58,12 @@ pub fn run(broker: &Path) -> Result<()> {
     process::output_with_input(&mut kcat, MARKUP.as_bytes())?;
     Connection::open(&bootstrap)?.commit(MARKUP, TOPIC, 0, 0)?;
     let url = format!("http://127.0.0.1:{page}/");
-    let shown = browse(browser, folder.path(), WINDOW, "--dump-dom", &url)?;
+    let shown = browse(browser, dir.path(), WINDOW, "--dump-dom", &url)?;
     let is_text = shown.matches("&lt;img src=x").count() == PLACES && !shown.contains("<img");
     ensure!(is_text && shown.contains("<title>Barnabas</title>"), "unexpected DOM:\n{shown}");
     println!("ok    markup in records and group names is escaped in {browser}");
     let picture = artifacts::target().join("page.png");
-    take_screenshot(browser, folder.path(), WINDOW, &url, &picture)?;
+    take_screenshot(browser, dir.path(), WINDOW, &url, &picture)?;
     println!("      screenshot: {}", picture.display());
     Ok(())
 }
@@ -88,13 +88,13 @@ pub(crate) fn browser() -> Option<&'static str> {
 /// Saves a PNG screenshot of `url`. The browser profile is kept in `dir`.
 pub(crate) fn take_screenshot(
     browser: &str,
-    folder: &Path,
+    dir: &Path,
     window: [u64; 2],
     url: &str,
     picture: &Path,
 ) -> Result<()> {
     let action = format!("--screenshot={}", picture.display());
-    browse(browser, folder, window, &action, url)?;
+    browse(browser, dir, window, &action, url)?;
     ensure!(picture.exists(), "{browser} wrote no screenshot");
     Ok(())
 }
@@ -102,7 +102,7 @@ pub(crate) fn take_screenshot(
 /// Loads a page, lets its scripts run, performs `action` and returns the browser's output.
 fn browse(
     browser: &str,
-    folder: &Path,
+    dir: &Path,
     [width, height]: [u64; 2],
     action: &str,
     url: &str,
@@ -111,7 +111,7 @@ fn browse(
     // Chromium's sandbox does not support root, and the tests run as root.
     command
         .args([BROWSER_MAX, browser, "--headless", "--no-sandbox", "--disable-gpu"])
-        .arg(format!("--user-data-dir={}", folder.join("browser").display()))
+        .arg(format!("--user-data-dir={}", dir.join("browser").display()))
         .arg(format!("--window-size={width},{height}"))
         .args(["--virtual-time-budget=5000", action, url]);
     process::output(&mut command)

@@ -4,7 +4,7 @@
 mod shell;
 mod table;
 
-pub use shell::{Desk, Going};
+pub use shell::{BackgroundJob, Shell};
 pub use table::{Fate, Reader, Row, pages, rows};
 
 use std::collections::VecDeque;
@@ -70,9 +70,9 @@ impl Page {
     /// # Errors
     ///
     /// Fails if the block does not contain `part` or a command fails.
-    pub fn run(&mut self, desk: &Desk, part: &str) -> Result<String> {
+    pub fn run(&mut self, shell: &Shell, part: &str) -> Result<String> {
         let block = self.take(part)?;
-        desk.run(&block.text).context(format!("{}:{}", self.name, block.line))
+        shell.run(&block.text).context(format!("{}:{}", self.name, block.line))
     }
 
     /// Starts the next block in the background.
@@ -80,9 +80,9 @@ impl Page {
     /// # Errors
     ///
     /// Fails if the block does not contain `part`.
-    pub fn start(&mut self, desk: &Desk, part: &str) -> Result<Going> {
+    pub fn start(&mut self, shell: &Shell, part: &str) -> Result<BackgroundJob> {
         let block = self.take(part)?;
-        desk.start(&block.text).context(format!("{}:{}", self.name, block.line))
+        shell.start(&block.text).context(format!("{}:{}", self.name, block.line))
     }
 
     /// Returns the next block, so that the caller can add commands to it.
@@ -165,39 +165,39 @@ mod tests {
 
     #[test]
     fn runs_all_assigned_blocks() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), vec![("HOST", "here".to_owned())]);
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), vec![("HOST", "here".to_owned())]);
         let mut page = Page::read("page.md", PAGE, &ROWS, Reader::Commands)?;
         assert_eq!(page.configuration("a=")?, "a=b\n");
         assert_eq!(page.configuration("c:")?, "c: d\n");
         assert!(page.configuration("pwd").is_err());
         let forgotten = page.end().unwrap_err().to_string();
         assert!(forgotten.contains("page.md:8"), "{forgotten}");
-        assert_eq!(page.run(&desk, "echo")?, "here\n");
+        assert_eq!(page.run(&shell, "echo")?, "here\n");
         page.end()
     }
 
     #[test]
     fn detects_blocks_missing_from_the_table() {
-        let refusal = |rows: &[Row]| fates("page.md", PAGE, rows).err().map(|it| it.to_string());
-        assert_eq!(refusal(&ROWS), None);
-        let fewer = refusal(&ROWS[..2]).unwrap();
+        let rejection = |rows: &[Row]| fates("page.md", PAGE, rows).err().map(|it| it.to_string());
+        assert_eq!(rejection(&ROWS), None);
+        let fewer = rejection(&ROWS[..2]).unwrap();
         assert!(fewer.contains("page.md:18"), "{fewer}");
         let [first, second, third] = ROWS;
-        let other = refusal(&[first, third, second]).unwrap();
+        let other = rejection(&[first, third, second]).unwrap();
         assert!(other.contains("page.md:15"), "{other}");
-        let more = refusal(&[first, second, third, third]).unwrap();
+        let more = rejection(&[first, second, third, third]).unwrap();
         assert!(more.contains("`pwd`"), "{more}");
     }
 
     #[test]
     fn does_not_run_unexpected_blocks() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), Vec::new());
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), Vec::new());
         let rows = [("touch", Fate::Typed(Reader::Commands))];
         let mut page = Page::read("page.md", "```sh\ntouch file\n```\n", &rows, Reader::Commands)?;
-        assert!(page.run(&desk, "echo").is_err());
-        assert!(!folder.path().join("file").exists());
+        assert!(page.run(&shell, "echo").is_err());
+        assert!(!dir.path().join("file").exists());
         Ok(())
     }
 }

@@ -22,7 +22,7 @@ use serde::Serialize;
 const TOPIC: &str = "load";
 const PARTITIONS: i32 = 6;
 /// Timeout for the cluster to recover fully from a fault.
-const WHOLE_MAX: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for sends to resume after a fault.
 const RESUMED_MAX: Duration = Duration::from_secs(45);
 /// Factor by which a goal may be missed, to allow for slower machines.
@@ -114,7 +114,7 @@ pub fn kill_leaders_untimed(setting: Setting<'_>) -> Result<()> {
 
 fn run_fault(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     println!("  {} …", fault.name);
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let (mut figures, mut failure) = (Vec::new(), None);
     tally.check(fault.name, || {
         let outcome = (fault.run)(setting).and_then(|measured| {
@@ -124,7 +124,7 @@ fn run_fault(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
         failure = outcome.as_ref().err().map(ToString::to_string);
         outcome
     });
-    let seconds = begun.elapsed().as_secs_f64();
+    let seconds = started_at.elapsed().as_secs_f64();
     Report { fault: fault.name, system: setting.system.name(), seconds, figures, failure }
 }
 

@@ -21,7 +21,7 @@ use barnabas_testkit::system::System;
 use crate::faults::Setting;
 
 /// Timeout for every wait. Allows for 6 s sessions, 10 s transactions and JVM startup.
-const PATIENCE: Duration = Duration::from_secs(240);
+const TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Broker configs that quickly abort timed-out transactions and expire killed Kafka Streams
 /// members, and give stateful tasks a standby.

@@ -27,9 +27,9 @@ impl Waits {
         for _ in 0..times {
             for (at, waits) in waits.iter_mut().enumerate() {
                 thread::sleep(pause);
-                let begun = Instant::now();
+                let started_at = Instant::now();
                 work(at)?;
-                waits.push(begun.elapsed());
+                waits.push(started_at.elapsed());
             }
         }
         for waits in &mut waits {
@@ -47,7 +47,7 @@ impl Waits {
         all_but(longer, &self.loaded).div_duration_f64(all_but(longer / 4, &self.idle))
     }
 
-    /// Formats median and p99 of both servers with their ratios. [`Self::slowdown`] is lower,
+    /// Formats median and p99 of both servers with their ratios. [`Waits::growth`] is lower,
     /// because it uses a higher baseline percentile.
     pub(crate) fn figures(&self) -> String {
         let figure = |(name, part): (&str, usize)| {

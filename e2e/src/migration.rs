@@ -28,9 +28,9 @@ const LINES_SHOWN: usize = 20;
 ///
 /// Fails if data is lost or changed, or a broker does not start.
 pub fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let ours = System::Barnabas(binary.to_owned());
-    let server = Server::format(folder.path())?;
+    let server = Server::format(dir.path())?;
 
     let mut kafka = server.start(&System::Apache)?;
     progress::step("Apache Kafka: topics, transactions, offsets", || client(&server, &["fill"]))?;
@@ -60,10 +60,10 @@ pub fn run(binary: &Path) -> Result<()> {
 
 /// Stops the node with two open transactions, and returns what clients saw before they began.
 fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let seen = dump(server)?;
     // One transaction must expire on the next node. Stopping this node is faster than a dump.
-    let timeout = (begun.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
+    let timeout = (started_at.elapsed() * 2 + Duration::from_secs(10)).min(TIMEOUT_MAX);
     client(server, &["open", &timeout.as_millis().to_string()])?;
     node.terminate()?;
     Ok(seen)
@@ -105,7 +105,7 @@ fn dump(server: &Server) -> Result<String> {
 fn client(server: &Server, arguments: &[&str]) -> Result<String> {
     let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Takeover")?;
     java.arg(arguments[0]).arg(server.bootstrap()).args(&arguments[1..]);
-    run_with_timeout(&mut java, &server.folder().join("client")).map_err(|error| {
+    run_with_timeout(&mut java, &server.dir().join("client")).map_err(|error| {
         Failure::new(format!("Takeover.java {}: {error}{}", arguments.join(" "), server.tail()))
     })
 }

@@ -20,7 +20,7 @@ const IDLE: Duration = Duration::from_secs(10);
 /// Time for background work to finish after the last request.
 const SETTLED: Duration = Duration::from_secs(3);
 /// Timeout for partitions to get a leader after a start.
-const LED_MAX: Duration = Duration::from_secs(300);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Test parameters.
 #[derive(Clone, Debug)]
@@ -59,14 +59,14 @@ impl Options {
 /// Fails if a record is lost, a partition is unusable or the broker logs too many warnings.
 pub fn run(options: &Options) -> Result<()> {
     ensure!(options.count > 0, "there is nothing to measure without partitions");
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let limit = format!("ulimit -n {}", options.files);
-    let binary = broker::after_line(&limit, &options.broker, folder.path())?;
+    let binary = broker::after_line(&limit, &options.broker, dir.path())?;
     let topics = Topics { count: options.count, rounds: 0 };
     if options.is_replicated {
         replicated::run(options, binary, topics)
     } else {
-        single_broker::run(options, &binary, folder.path(), topics)
+        single_broker::run(options, &binary, dir.path(), topics)
     }
 }
 
@@ -93,10 +93,10 @@ impl Topics {
         time: Duration,
         mut create_topic: impl FnMut(&str, i32) -> Result<()>,
     ) -> Result<()> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut made = 0;
         for (topic, size) in self.all() {
-            if made > 0 && begun.elapsed() > time {
+            if made > 0 && started_at.elapsed() > time {
                 println!("  {made} partitions, as many as could be created in {time:?}");
                 break;
             }
@@ -119,7 +119,7 @@ struct Meter {
 
 impl Meter {
     /// Prints a step's duration and the CPU time used by the `running` processes.
-    fn step(&mut self, what: &str, begun: Instant, running: &[u32]) -> Result<()> {
+    fn step(&mut self, what: &str, started_at: Instant, running: &[u32]) -> Result<()> {
         let mut used = 0.0;
         for pid in running {
             let cpu = usage::cpu_seconds(*pid)?;
@@ -127,7 +127,7 @@ impl Meter {
             let files = fs::read_dir(format!("/proc/{pid}/fd")).context("the broker is gone")?;
             self.files = self.files.max(files.count());
         }
-        let seconds = begun.elapsed().as_secs_f64();
+        let seconds = started_at.elapsed().as_secs_f64();
         println!("  {what:<46}{seconds:>10.1} s, CPU {used:.1} s");
         Ok(())
     }

@@ -63,8 +63,8 @@ pub fn run(binary: &Path) -> Result<Tally> {
 }
 
 fn attack(binary: &Path, tally: &mut Tally) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let mut broker = Broker::start(binary, folder.path(), &[])?;
+    let dir = tempfile::tempdir()?;
+    let mut broker = Broker::start(binary, dir.path(), &[])?;
     let pid = broker.pid().context("the broker has exited")?;
     let probe = ProbeClient::start(broker.address());
     let before = usage::resident_mib(pid)?;

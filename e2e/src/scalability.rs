@@ -53,10 +53,10 @@ pub fn run_beside_others(binary: &Path) -> Result<()> {
 fn grow_all(binary: &Path, is_shared: bool) -> Result<()> {
     let connected =
         |count: usize| if is_shared { count.min(SHARED_CONNECTIONS_MAX) } else { count };
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     // All members are to be in the first generation.
     let properties = ["group.initial.rebalance.delay.ms=3000"];
-    let broker = Broker::start(binary, folder.path(), &properties)?;
+    let broker = Broker::start(binary, dir.path(), &properties)?;
     let mut connection = Connection::open(&broker.bootstrap())?;
     connection.create_topic(TOPIC, 1, &[])?;
     connection.commit("first", TOPIC, 0, 0)?;
@@ -86,9 +86,9 @@ fn grow_all(binary: &Path, is_shared: bool) -> Result<()> {
         members.push(member);
         Ok(())
     })?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     group_members::assign(&mut members)?;
-    println!("  until all have their assignment: {:.2} s", begun.elapsed().as_secs_f64());
+    println!("  until all have their assignment: {:.2} s", started_at.elapsed().as_secs_f64());
     grow(&broker, "topics with a partition", TOPICS, |index| {
         connection.create_topic(&format!("plain-{index}"), 1, &[])
     })?;
@@ -110,10 +110,10 @@ fn grow(
     let pid = broker.pid().context("the broker is not running")?;
     let before = usage::resident_mib(pid)?;
     let mut half = |range: std::ops::Range<usize>| {
-        let (begun, used) = (Instant::now(), usage::cpu_seconds(pid)?);
+        let (started_at, used) = (Instant::now(), usage::cpu_seconds(pid)?);
         range.into_iter().try_for_each(&mut create).context(what)?;
         let used = usage::cpu_seconds(pid)? - used;
-        Ok::<_, barnabas_testkit::error::Failure>((begun.elapsed().as_secs_f64(), used))
+        Ok::<_, barnabas_testkit::error::Failure>((started_at.elapsed().as_secs_f64(), used))
     };
     let ((first, first_cpu), (second, second_cpu)) = (half(0..count / 2)?, half(count / 2..count)?);
     std::thread::sleep(SETTLED);

@@ -36,10 +36,10 @@ pub struct SuiteReport {
 ///
 /// Fails if the suite cannot be built or a test fails.
 pub fn run(suite: Suite, binary: &Path, only: &[String]) -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let report = match suite {
-        Suite::Librdkafka => librdkafka::run(binary, folder.path(), only)?,
-        Suite::Rdkafka => rdkafka::run(binary, folder.path(), only)?,
+        Suite::Librdkafka => librdkafka::run(binary, dir.path(), only)?,
+        Suite::Rdkafka => rdkafka::run(binary, dir.path(), only)?,
     };
     for failure in &report.failed {
         println!("FAIL  {failure}");

@@ -31,8 +31,8 @@ const LIMITED_MAX: Duration = Duration::from_secs(30);
 
 /// Does not wait for the alerts to resolve, because their windows are too long.
 pub(super) fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let broker = Broker::start(binary, folder.path(), PROPERTIES)?;
+    let dir = tempfile::tempdir()?;
+    let broker = Broker::start(binary, dir.path(), PROPERTIES)?;
     let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
     let prometheus = Prometheus::of_alerts(&[target])?;
     let mut client = Connection::open(&broker.bootstrap())?;

@@ -30,15 +30,15 @@ const MOSTLY_FREE: &str =
 /// busy machine.
 const STARTUP_CPU_FACTOR: f64 = 10.0;
 /// How long a broker may take to notice a change.
-const NOTICED_MAX: Duration = Duration::from_secs(30);
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let volume = Volume::mount(folder.path().join("volume"))?;
+    let dir = tempfile::tempdir()?;
+    let volume = Volume::mount(dir.path().join("volume"))?;
     let logs = volume.0.join("logs");
     // The first directory holds the metadata log.
-    let dirs = format!("log.dirs={},{}", folder.path().join("data").display(), logs.display());
-    let mut broker = Broker::start(binary, folder.path(), &[&dirs])?;
+    let dirs = format!("log.dirs={},{}", dir.path().join("data").display(), logs.display());
+    let mut broker = Broker::start(binary, dir.path(), &[&dirs])?;
     let target = Target::node(broker.http().to_string(), [NAMESPACE, "alone", "alone-0"]);
     let kubelet = Kubelet::start(&volume.0)?;
     let prometheus = Prometheus::of_alerts(&[target, kubelet.target()])?;
@@ -79,13 +79,13 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 /// Waits until some partitions reject records for lack of space, or until none do.
 fn rejects_records(client: &mut Connection, is_expected: bool) -> Result<()> {
     let what = if is_expected { "some partitions are full" } else { "no partition is full" };
-    until(what, NOTICED_MAX, || {
+    until(what, DETECTION_TIMEOUT, || {
         let mut full = Vec::new();
         for partition in 0..PARTITIONS {
             let record = kafka::batch(kafka::now_ms(), [b"record".as_slice()]);
             let request = produce_request(TOPIC, partition, record);
-            let answer = client.request(&request, PRODUCE_VERSION)?;
-            if acknowledged(&answer) == Err(ErrorCode::KAFKA_STORAGE_ERROR) {
+            let response = client.request(&request, PRODUCE_VERSION)?;
+            if acknowledged(&response) == Err(ErrorCode::KAFKA_STORAGE_ERROR) {
                 full.push(partition);
             }
         }

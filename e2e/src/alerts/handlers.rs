@@ -25,20 +25,20 @@ const BROKER: i8 = 4;
 /// The speed of the machine does not matter: a request costs the broker many times what it costs
 /// the client, and a thread that waits for a processor is not idle.
 pub(super) fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let program = broker::after_line(ONE_THREAD, binary, folder.path())?;
-    let broker = Broker::start(&program, folder.path(), &[])?;
+    let dir = tempfile::tempdir()?;
+    let program = broker::after_line(ONE_THREAD, binary, dir.path())?;
+    let broker = Broker::start(&program, dir.path(), &[])?;
     let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
     let prometheus = Prometheus::of_alerts(&[target])?;
     prometheus.until_shown(&format!("{IDLE} > 0.5"))?;
 
     let (address, expensive_request) = (broker.bootstrap(), expensive_request()?);
-    let is_over = AtomicBool::new(false);
+    let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
-        let client = || flood(&address, &expensive_request, &is_over);
+        let client = || flood(&address, &expensive_request, &is_done);
         let clients: Vec<_> = (0..CLIENTS).map(|_| scope.spawn(client)).collect();
         let raised = prometheus.until_raised(ALERT);
-        is_over.store(true, Ordering::Relaxed);
+        is_done.store(true, Ordering::Relaxed);
         for client in clients {
             client.join().map_err(|_| Failure::new("a client panicked"))??;
         }
@@ -63,10 +63,10 @@ fn expensive_request() -> Result<Bytes> {
 }
 
 /// Sends the request on all connections concurrently, in a loop.
-fn flood(address: &str, expensive_request: &[u8], is_over: &AtomicBool) -> Result<()> {
+fn flood(address: &str, expensive_request: &[u8], is_done: &AtomicBool) -> Result<()> {
     let connections = (0..CONNECTIONS).map(|_| Connection::open(address));
     let mut connections = connections.collect::<Result<Vec<_>>>()?;
-    while !is_over.load(Ordering::Relaxed) {
+    while !is_done.load(Ordering::Relaxed) {
         for connection in &mut connections {
             connection.send(expensive_request)?;
         }

@@ -19,9 +19,9 @@ const TIMES: [(&str, &str); 2] = [(") > 600\n", ") > 10\n"), (")[15m:1m]", ")[15
 
 /// Mostly waits for the broker's next lag computation.
 pub(super) fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let broker = Broker::start(binary, folder.path(), &["offsets.topic.num.partitions=1"])?;
-    let rules = folder.path().join("alerts.yaml");
+    let dir = tempfile::tempdir()?;
+    let broker = Broker::start(binary, dir.path(), &["offsets.topic.num.partitions=1"])?;
+    let rules = dir.path().join("alerts.yaml");
     fs::write(&rules, in_seconds()?).context(rules.display())?;
     let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
     let prometheus = Prometheus::of_rules(&[target], &rules)?;

@@ -18,7 +18,7 @@ const QUOTAS: usize = 1_500;
 
 /// The first broker is the only controller. It advertises only the address of the [`Proxy`].
 pub(super) fn run(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let [one, other, controller, entrance] = ports::free()?;
     let proxy = Proxy::listen(entrance, controller)?;
     let voters = format!("controller.quorum.voters=1@127.0.0.1:{entrance}");
@@ -27,10 +27,10 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let listeners = format!("listeners={}", at(controller));
     let advertised = format!("advertised.listeners={}", at(entrance));
     let properties = [voters.as_str(), &listeners, &advertised];
-    let first = Broker::start_on(one, binary, &folder.path().join("first"), &properties)?;
+    let first = Broker::start_on(one, binary, &dir.path().join("first"), &properties)?;
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{other}");
     let properties = ["node.id=2", "process.roles=broker", &voters, &listeners];
-    let second = Broker::start_on(other, binary, &folder.path().join("second"), &properties)?;
+    let second = Broker::start_on(other, binary, &dir.path().join("second"), &properties)?;
     let target =
         |broker: &Broker, pod| Target::node(broker.http().to_string(), ["here", "apart", pod]);
     let prometheus =

@@ -7,7 +7,7 @@ use barnabas_wire::Uuid;
 use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::permission::{Kind, Operation};
+use super::permission::{Operation, ResourceType};
 use super::response::summary;
 use super::server::{ADMIN, Server, Side};
 use super::transactional;
@@ -30,7 +30,7 @@ pub(super) struct SetResponses {
 /// An ACL about the topic of its set, or about its transactional id.
 #[derive(Clone, Copy)]
 struct Acl {
-    permission: Permission,
+    permission: PermissionType,
     operation: Operation,
     resource: Resource,
     is_for_all: bool,
@@ -39,7 +39,7 @@ struct Acl {
 
 /// `AclPermissionType`.
 #[derive(Clone, Copy)]
-enum Permission {
+enum PermissionType {
     Deny = 2,
     Allow = 3,
 }
@@ -60,7 +60,7 @@ enum Resource {
 }
 
 /// An ACL for the user of the set.
-const fn acl(permission: Permission, operation: Operation, resource: Resource) -> Acl {
+const fn acl(permission: PermissionType, operation: Operation, resource: Resource) -> Acl {
     Acl { permission, operation, resource, is_for_all: false, host: "*" }
 }
 
@@ -84,7 +84,11 @@ impl Acl {
             LongerPrefix => (topic(set) + "-more", PREFIXED),
             Everything => ("*".to_owned(), LITERAL),
         };
-        let kind = if matches!(self.resource, Id) { Kind::TransactionalId } else { Kind::Topic };
+        let kind = if matches!(self.resource, Id) {
+            ResourceType::TransactionalId
+        } else {
+            ResourceType::Topic
+        };
         let user = if self.is_for_all { "*".to_owned() } else { user(set) };
         AclCreation {
             resource_type: kind as i8,
@@ -99,7 +103,7 @@ impl Acl {
 }
 
 use Operation::{All, Describe, Read, Write};
-use Permission::{Allow, Deny};
+use PermissionType::{Allow, Deny};
 use Resource::{Everything, Id, LongerPrefix, Prefix, Topic};
 
 /// Sets of ACLs. Each has a topic, a transactional id and a user of its own.
@@ -153,7 +157,7 @@ pub(super) fn query(server: &Server) -> Result<Vec<SetResponses>> {
         .iter()
         .enumerate()
         .partition(|(_, (_, acls))| acls.iter().any(|acl| matches!(acl.resource, Everything)));
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for sets in [first, last] {
         let mut creations = Vec::new();
         for (set, (_, acls)) in &sets {
@@ -161,10 +165,10 @@ pub(super) fn query(server: &Server) -> Result<Vec<SetResponses>> {
         }
         add_acls(server, creations)?;
         for (set, (name, _)) in sets {
-            answers.push(SetResponses { set: name, summary: query_set(server, set)? });
+            responses.push(SetResponses { set: name, summary: query_set(server, set)? });
         }
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn query_set(server: &Server, set: usize) -> Result<String> {
@@ -216,11 +220,11 @@ pub(super) fn compare(
     for (theirs, ours) in theirs.iter().zip(ours) {
         let (set, is_equal) = (theirs.set, theirs == ours);
         let (theirs, ours) = (&theirs.summary, &ours.summary);
-        let answers = format!("{what} ({set})\n  Apache Kafka  {theirs}\n  Barnabas      {ours}");
+        let responses = format!("{what} ({set})\n  Apache Kafka  {theirs}\n  Barnabas      {ours}");
         if print || !is_equal {
-            println!("{answers}");
+            println!("{responses}");
         }
-        tally.add(if is_equal { Tally::ONE } else { Tally::failure(&answers) });
+        tally.add(if is_equal { Tally::ONE } else { Tally::failure(&responses) });
     }
     tally
 }

@@ -6,12 +6,12 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_wire::{ApiKey, Listeners, Request};
 
-use super::permission::Right;
-use super::resources::Place;
+use super::permission::Permission;
+use super::resources::ResourceIds;
 use super::response::summary;
 use super::server::{Server, Side};
 
-type Query = Box<dyn Fn(&mut Connection, &Place, i16) -> Result<String>>;
+type Query = Box<dyn Fn(&mut Connection, &ResourceIds, i16) -> Result<String>>;
 type Prepare = fn(&Server) -> Result<()>;
 
 /// One request.
@@ -19,7 +19,7 @@ pub(super) struct Row {
     pub api: ApiKey,
     pub version: i16,
     /// Permissions sufficient to change the response. Empty if the request requires none.
-    pub rights: &'static [Right],
+    pub permissions: &'static [Permission],
     /// Label that distinguishes rows of the same API.
     pub what: &'static str,
     prepare: Option<Prepare>,
@@ -27,18 +27,21 @@ pub(super) struct Row {
 }
 
 /// A request in the newest version of its API.
-pub(super) fn row<R>(rights: &'static [Right], request: impl Fn(&Place) -> R + 'static) -> Row
+pub(super) fn row<R>(
+    permissions: &'static [Permission],
+    request: impl Fn(&ResourceIds) -> R + 'static,
+) -> Row
 where
     R: Request,
     R::Response: Debug,
 {
-    let query = move |connection: &mut Connection, place: &Place, version| {
-        let frame = kafka::frame(&request(place), version)?;
-        let answer = connection.send(&frame).and_then(|()| connection.receive::<R>(version));
-        Ok(answer.map_or_else(|_| "no response".to_owned(), |response| summary(&response)))
+    let query = move |connection: &mut Connection, ids: &ResourceIds, version| {
+        let frame = kafka::frame(&request(ids), version)?;
+        let result = connection.send(&frame).and_then(|()| connection.receive::<R>(version));
+        Ok(result.map_or_else(|_| "no response".to_owned(), |response| summary(&response)))
     };
     let version = R::KEY.latest_stable_version();
-    Row { api: R::KEY, version, rights, what: "", prepare: None, query: Box::new(query) }
+    Row { api: R::KEY, version, permissions, what: "", prepare: None, query: Box::new(query) }
 }
 
 impl Row {
@@ -72,7 +75,7 @@ impl Row {
     }
 
     /// Sends the request and returns the authorization-related parts of the response.
-    pub(super) fn query(&self, connection: &mut Connection, place: &Place) -> Result<String> {
-        (self.query)(connection, place, self.version)
+    pub(super) fn query(&self, connection: &mut Connection, ids: &ResourceIds) -> Result<String> {
+        (self.query)(connection, ids, self.version)
     }
 }

@@ -61,7 +61,7 @@ const DIFFERENCES: &[Difference] = &[
     Difference {
         api: ApiKey::ListTransactions,
         side: Side::Broker,
-        user: Some(User::Wrong),
+        user: Some(User::OtherAcls),
         theirs: "error_code=NONE",
         ours: "error_code=NONE {transactional_id=\"orders\"}",
     },

@@ -22,7 +22,7 @@ pub(super) enum Operation {
 
 /// Kafka's `ResourceType`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
+pub(super) enum ResourceType {
     Topic = 2,
     Group = 3,
     Cluster = 4,
@@ -31,16 +31,16 @@ pub(super) enum Kind {
     User = 7,
 }
 
-use Kind::{Cluster, DelegationToken, Group, Topic, TransactionalId, User};
 use Operation::{
     Alter, AlterConfigs, ClusterAction, Create, CreateTokens, Delete, Describe, DescribeConfigs,
     DescribeTokens, IdempotentWrite, Read, Write,
 };
+use ResourceType::{Cluster, DelegationToken, Group, Topic, TransactionalId, User};
 
 /// An operation on all resources of a type.
-pub(super) type Right = (Operation, Kind);
+pub(super) type Permission = (Operation, ResourceType);
 
-const ALL: &[Right] = &[
+const ALL: &[Permission] = &[
     (Read, Topic),
     (Write, Topic),
     (Create, Topic),
@@ -69,13 +69,13 @@ const ALL: &[Right] = &[
 ];
 
 /// Returns every permission that implies none of `these`.
-pub(super) fn others(these: &[Right]) -> Vec<Right> {
-    let implies_any = |granted: &Right| these.iter().any(|wanted| implies(*granted, *wanted));
+pub(super) fn others(these: &[Permission]) -> Vec<Permission> {
+    let implies_any = |granted: &Permission| these.iter().any(|wanted| implies(*granted, *wanted));
     ALL.iter().filter(|granted| !implies_any(granted)).copied().collect()
 }
 
 /// Whether an ACL for `granted` also allows `wanted` (`StandardAuthorizerData.IMPLIES_DESCRIBE`).
-fn implies(granted: Right, wanted: Right) -> bool {
+fn implies(granted: Permission, wanted: Permission) -> bool {
     let implied = match wanted.0 {
         Describe => [Read, Write, Delete, Alter].contains(&granted.0),
         DescribeConfigs => granted.0 == AlterConfigs,
@@ -85,7 +85,7 @@ fn implies(granted: Right, wanted: Right) -> bool {
 }
 
 /// Builds the ACL that grants a permission to `user`.
-pub(super) fn acl(user: &str, (operation, kind): Right) -> AclCreation {
+pub(super) fn acl(user: &str, (operation, kind): Permission) -> AclCreation {
     const LITERAL: i8 = 3;
     const ALLOW: i8 = 3;
     let name = if kind == Cluster { "kafka-cluster" } else { "*" };

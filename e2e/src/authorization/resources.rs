@@ -16,7 +16,7 @@ pub(super) const DOOMED_GROUP: &str = "doomed-group";
 pub(super) const TOKEN_OWNER: &str = "owner";
 
 /// Identifiers that each cluster generates.
-pub(super) struct Place {
+pub(super) struct ResourceIds {
     /// Id of [`TOPIC`].
     pub topic: Uuid,
     /// Id of the topic that is deleted by id.
@@ -25,7 +25,7 @@ pub(super) struct Place {
     pub token: SecretBytes,
 }
 
-impl Place {
+impl ResourceIds {
     /// Returns the id of [`TOPIC`], or an unknown id for any other name.
     pub(super) fn id(&self, topic: &str) -> Uuid {
         const UNKNOWN: Uuid = Uuid([9; 16]);

@@ -21,8 +21,8 @@ pub(super) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 
 /// Shared by all users.
 const PASSWORD: &str = "a-password";
-const PATIENCE: Duration = Duration::from_secs(120);
-const ANSWER_MAX: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 const HEAP: &str = "-Xmx512m";
 
 /// The listener type.
@@ -37,7 +37,7 @@ pub(super) enum Side {
 /// A running node, killed on drop.
 pub(super) struct Server {
     child: Child,
-    folder: TempDir,
+    dir: TempDir,
     /// SASL and plaintext ports for clients, then for controllers.
     ports: [u16; 4],
 }
@@ -46,21 +46,21 @@ impl Server {
     /// Starts a node with `users` and waits until it accepts connections. `more` holds additional
     /// property lines.
     pub(super) fn start(system: &System, users: &[String], more: &str) -> Result<Self> {
-        let folder = TempDir::with_prefix("barnabas-rights-")?;
+        let dir = TempDir::with_prefix("barnabas-rights-")?;
         let ports = ports::free()?;
-        let mut content = properties(folder.path(), ports, users) + more;
+        let mut content = properties(dir.path(), ports, users) + more;
         if system.is_ours() {
             let [http] = ports::free()?;
             content.push_str(&format!("barnabas.http.listener=127.0.0.1:{http}\n"));
         }
-        let file = folder.path().join("server.properties");
+        let file = dir.path().join("server.properties");
         fs::write(&file, content)?;
         let mut command = command(system, &file)?;
-        let log = File::create(folder.path().join("log"))?;
+        let log = File::create(dir.path().join("log"))?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         let child = command.spawn().context(system.name())?;
-        let mut server = Self { child, folder, ports };
-        let deadline = Instant::now() + PATIENCE;
+        let mut server = Self { child, dir, ports };
+        let deadline = Instant::now() + TIMEOUT;
         while server.ports.iter().any(|port| TcpStream::connect(("127.0.0.1", *port)).is_err()) {
             let ended = server.child.try_wait()?;
             if ended.is_some() || Instant::now() > deadline {
@@ -81,7 +81,7 @@ impl Server {
             (Side::Controller, None) => open_controllers,
         };
         let mut connection = Connection::open(&format!("127.0.0.1:{port}"))?;
-        connection.answer_within(ANSWER_MAX)?;
+        connection.answer_within(RESPONSE_TIMEOUT)?;
         if let Some(user) = user {
             let (mechanism, password) = (Mechanism::Plain, Secret::new(PASSWORD));
             connection.log_in(&Login { mechanism, user: user.to_owned(), password })?;
@@ -91,7 +91,7 @@ impl Server {
 
     /// Returns the tail of the node's log.
     pub(super) fn log(&self) -> String {
-        let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
+        let log = fs::read_to_string(self.dir.path().join("log")).unwrap_or_default();
         let last: Vec<&str> = log.lines().rev().take(15).collect();
         last.into_iter().rev().collect::<Vec<_>>().join("\n")
     }
@@ -105,7 +105,7 @@ impl Drop for Server {
     }
 }
 
-fn properties(folder: &Path, ports: [u16; 4], users: &[String]) -> String {
+fn properties(dir: &Path, ports: [u16; 4], users: &[String]) -> String {
     let [broker, open, controller, open_controller] = ports;
     let known = users.iter().map(|user| format!(" user_{user}=\"{PASSWORD}\"")).collect::<String>();
     let login = format!(
@@ -140,7 +140,7 @@ transaction.state.log.num.partitions=1
 group.initial.rebalance.delay.ms=0
 auto.create.topics.enable=true
 ",
-        folder.join("data").display()
+        dir.join("data").display()
     )
 }
 

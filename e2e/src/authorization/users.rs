@@ -16,8 +16,8 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 use barnabas_wire::{ErrorCode, SecretBytes};
 
 use super::case::Row;
-use super::permission::{Right, acl, others};
-use super::resources::{DOOMED, DOOMED_GROUP, GROUP, Place, TOKEN_OWNER, TOPIC};
+use super::permission::{Permission, acl, others};
+use super::resources::{DOOMED, DOOMED_GROUP, GROUP, ResourceIds, TOKEN_OWNER, TOPIC};
 use super::server::{ADMIN, Server, Side};
 
 /// A user without ACLs.
@@ -37,11 +37,11 @@ pub(super) enum User {
     /// Not authenticated.
     Anonymous,
     /// Has no permissions.
-    Nobody,
+    NoAcls,
     /// Has every permission except the required ones.
-    Wrong,
+    OtherAcls,
     /// Has exactly the required permissions.
-    Right,
+    Authorized,
     /// A super user.
     Admin,
 }
@@ -49,60 +49,67 @@ pub(super) enum User {
 impl User {
     /// All users, unauthorized ones first, so that they see the state before a request succeeds.
     pub(super) const ALL: [Self; 5] =
-        [Self::Anonymous, Self::Nobody, Self::Wrong, Self::Right, Self::Admin];
+        [Self::Anonymous, Self::NoAcls, Self::OtherAcls, Self::Authorized, Self::Admin];
 }
 
 /// The users of all rows. Rows with the same permissions share users.
 pub(super) struct Users {
-    rights: Vec<&'static [Right]>,
+    permissions: Vec<&'static [Permission]>,
 }
 
 impl Users {
     pub(super) fn of(rows: &[Row]) -> Self {
-        let mut rights: Vec<_> = rows.iter().map(|row| row.rights).collect();
-        rights.sort_unstable();
-        rights.dedup();
-        Self { rights }
+        let mut permissions: Vec<_> = rows.iter().map(|row| row.permissions).collect();
+        permissions.sort_unstable();
+        permissions.dedup();
+        Self { permissions }
     }
 
     /// Returns the user name for a row, or `None` for the anonymous user.
     pub(super) fn name(&self, row: &Row, user: User) -> Option<String> {
-        let number = self.rights.iter().position(|rights| *rights == row.rights).unwrap_or(0);
+        let number = self
+            .permissions
+            .iter()
+            .position(|permissions| *permissions == row.permissions)
+            .unwrap_or(0);
         match user {
             User::Anonymous => None,
-            User::Nobody => Some(NOBODY.to_owned()),
-            User::Wrong => Some(wrong(number)),
-            User::Right => Some(right(number)),
+            User::NoAcls => Some(NOBODY.to_owned()),
+            User::OtherAcls => Some(other_acls_user(number)),
+            User::Authorized => Some(authorized_user(number)),
             User::Admin => Some(ADMIN.to_owned()),
         }
     }
 
     /// All user names except the super user.
     pub(super) fn names(&self) -> Vec<String> {
-        let some = (0..self.rights.len()).flat_map(|number| [wrong(number), right(number)]);
+        let some = (0..self.permissions.len())
+            .flat_map(|number| [other_acls_user(number), authorized_user(number)]);
         some.chain([NOBODY.to_owned()]).collect()
     }
 
     fn acls(&self) -> Vec<AclCreation> {
         let mut acls = Vec::new();
-        for (number, rights) in self.rights.iter().enumerate() {
-            acls.extend(rights.iter().map(|one| acl(&right(number), *one)));
-            acls.extend(others(rights).into_iter().map(|one| acl(&wrong(number), one)));
+        for (number, permissions) in self.permissions.iter().enumerate() {
+            acls.extend(permissions.iter().map(|one| acl(&authorized_user(number), *one)));
+            acls.extend(
+                others(permissions).into_iter().map(|one| acl(&other_acls_user(number), one)),
+            );
         }
         acls
     }
 }
 
-fn wrong(number: usize) -> String {
+fn other_acls_user(number: usize) -> String {
     format!("wrong{number}")
 }
 
-fn right(number: usize) -> String {
+fn authorized_user(number: usize) -> String {
     format!("right{number}")
 }
 
 /// Creates the resources that rows refer to, and the users' ACLs.
-pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
+pub(super) fn fill(server: &Server, users: &Users) -> Result<ResourceIds> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     for topic in [TOPIC, DOOMED[0], DOOMED[1]] {
         admin.create_topic(topic, 1, &[])?;
@@ -125,7 +132,7 @@ pub(super) fn fill(server: &Server, users: &Users) -> Result<Place> {
         let topic = described.iter().find(|topic| topic.name.as_deref() == Some(name));
         topic.map(|topic| topic.topic_id).context(format!("{name} is not described"))
     };
-    Ok(Place { topic: id(TOPIC)?, doomed: id(DOOMED[1])?, token })
+    Ok(ResourceIds { topic: id(TOPIC)?, doomed: id(DOOMED[1])?, token })
 }
 
 /// The first request makes Apache Kafka fetch a block of ids from its controller.
@@ -166,8 +173,8 @@ pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<(
     let [broker, _] = &mut sides;
     let count = count_acls(broker)? + creations.len();
     let response = broker.request(&CreateAclsRequest { creations }, NEWEST_ACLS)?;
-    let refused = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(refused.is_none(), "failed to create an ACL: {refused:?}");
+    let rejected = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
+    ensure!(rejected.is_none(), "failed to create an ACL: {rejected:?}");
     for side in &mut sides {
         until("all ACLs are applied", SETTLED_MAX, || {
             let known = count_acls(side)?;

@@ -12,18 +12,18 @@ use barnabas_testkit::security_config::{ADMIN, Secured};
 use barnabas_testkit::{ensure, process};
 use tempfile::TempDir;
 
-use super::SHOWN_MAX;
+use super::VISIBLE_TIMEOUT;
 
 const PROTOCOL: &str = "SASL_SSL";
 const PASSWORD: &str = "secret";
 const LOGIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
 pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-logins-")?;
-    let secured = Secured::create(folder.path(), PASSWORD)?.lines(PROTOCOL);
+    let dir = TempDir::with_prefix("barnabas-logins-")?;
+    let secured = Secured::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
     let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
-    let broker = Broker::start(broker, folder.path(), &secured)?;
-    let (file, jaas) = (folder.path().join("client.properties"), folder.path().join("jaas.conf"));
+    let broker = Broker::start(broker, dir.path(), &secured)?;
+    let (file, jaas) = (dir.path().join("client.properties"), dir.path().join("jaas.conf"));
     let login =
         |password: &str| format!("{LOGIN_MODULE} username=\"{ADMIN}\" password=\"{password}\";");
     fs::write(&jaas, format!("KafkaClient {{\n  {}\n}};\n", login(PASSWORD)))?;
@@ -37,7 +37,7 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
         "bootstrap.servers={}\nsecurity.protocol={PROTOCOL}\nsasl.mechanism=PLAIN\n",
         broker.bootstrap()
     );
-    let ca = folder.path().join("ca.crt");
+    let ca = dir.path().join("ca.crt");
     let admin = format!("{without_ca}ssl.truststore.location={}\n", ca.display());
     let wrong_password = format!("{admin}sasl.jaas.config={}\n", login("wrong"));
     let cases = [(without_ca, "ssl.truststore.location"), (wrong_password, "sasl.jaas.config")];
@@ -49,7 +49,7 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
         ensure!(error.contains(config) && !error.contains("security.protocol"), "{error}");
     }
     let app = run(&admin, "user create app")?;
-    until("the new user connects", SHOWN_MAX, || {
+    until("the new user connects", VISIBLE_TIMEOUT, || {
         Ok(run(&app, "topic list").err().map(|error| error.to_string()))
     })?;
     Ok(())

@@ -36,22 +36,22 @@ const LISTS: &str = "
 /// Checks that each client lists topics over TLS with a password.
 pub(super) fn clients_accept(program: &Path, broker: &Path) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
-    let folder = TempDir::with_prefix("barnabas-settings-")?;
-    let secured = Secured::create(folder.path(), PASSWORD)?.lines(PROTOCOL);
+    let dir = TempDir::with_prefix("barnabas-settings-")?;
+    let secured = Secured::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
     let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
-    let broker = Broker::start(broker, folder.path(), &secured)?;
+    let broker = Broker::start(broker, dir.path(), &secured)?;
     let bootstrap = broker.bootstrap();
-    let admin = folder.path().join("admin.properties");
-    fs::write(&admin, admin_properties(folder.path(), &bootstrap)?)?;
+    let admin = dir.path().join("admin.properties");
+    fs::write(&admin, admin_properties(dir.path(), &bootstrap)?)?;
     let run = |line: &str| {
         let mut command = Command::new(program);
         process::output(command.arg("--properties").arg(&admin).args(line.split(' ')))
     };
     run(&format!("topic create {TOPIC}"))?;
     let lists = |client: &str, command: &mut Command| -> Result<()> {
-        fs::write(folder.path().join(FILE), run(&format!("user config --for {client}"))?)?;
+        fs::write(dir.path().join(FILE), run(&format!("user config --for {client}"))?)?;
         // The librdkafka settings refer to another file in this directory.
-        let found = process::output(command.current_dir(folder.path())).context(client)?;
+        let found = process::output(command.current_dir(dir.path())).context(client)?;
         ensure!(found.contains(TOPIC), "{client}: unexpected output {found:?}");
         Ok(())
     };
@@ -64,8 +64,8 @@ pub(super) fn clients_accept(program: &Path, broker: &Path) -> Result<()> {
 }
 
 /// Returns the admin's client properties.
-fn admin_properties(folder: &Path, bootstrap: &str) -> Result<String> {
-    let ca_pem = fs::read_to_string(folder.join("ca.crt")).context("ca.crt")?;
+fn admin_properties(dir: &Path, bootstrap: &str) -> Result<String> {
+    let ca_pem = fs::read_to_string(dir.join("ca.crt")).context("ca.crt")?;
     let ca_pem = ca_pem.trim().replace('\n', "\\n");
     Ok(format!(
         "bootstrap.servers={bootstrap}\n\

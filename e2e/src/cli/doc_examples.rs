@@ -13,8 +13,8 @@ use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{ensure, ports};
 use tempfile::TempDir;
 
-use super::{Person, SHOWN_MAX};
-use crate::docs::{Desk, Page, Reader};
+use super::{Cli, VISIBLE_TIMEOUT};
+use crate::docs::{Page, Reader, Shell};
 use crate::quickstart::{Budget, format_with_budget};
 
 /// A stub for `cargo` that compiles nothing: `run` executes `$0` with the arguments after `--`, and
@@ -46,76 +46,76 @@ pub(super) fn begin(program: &Path, broker: &Path) -> Result<()> {
 
 /// Returns the times from broker start until it is ready and until its page shows a record.
 fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
     let [port, page_port] = ports::free()?;
     let ports = format!("-- dev --port {port} --page-port {page_port}");
-    let desk = Desk::new(folder.path(), vec![("-- dev", ports)]);
+    let shell = Shell::new(dir.path(), vec![("-- dev", ports)]);
     let mut cargo = Command::new("sh");
-    desk.install("cargo", cargo.args(["-c", CARGO]).arg(std::path::absolute(broker)?))?;
+    shell.install("cargo", cargo.args(["-c", CARGO]).arg(std::path::absolute(broker)?))?;
     let mut barnabas = Command::new(std::path::absolute(program)?);
-    desk.install("barnabas", barnabas.args(["--bootstrap", &format!("127.0.0.1:{port}")]))?;
+    shell.install("barnabas", barnabas.args(["--bootstrap", &format!("127.0.0.1:{port}")]))?;
     let mut page = Page::open("README.md", Reader::Commands)?;
-    let begun = Instant::now();
-    let dev = page.start(&desk, "-p barnabas-broker -- dev")?;
+    let started_at = Instant::now();
+    let dev = page.start(&shell, "-p barnabas-broker -- dev")?;
     dev.listens(port)?;
     dev.listens(page_port)?;
-    let ready = begun.elapsed();
-    let greetings = page.run(&desk, "barnabas produce greetings")?;
+    let ready = started_at.elapsed();
+    let greetings = page.run(&shell, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
-    until("the page has the record", SHOWN_MAX, || {
+    until("the page has the record", VISIBLE_TIMEOUT, || {
         let mut stream = TcpStream::connect(("127.0.0.1", page_port))?;
-        stream.set_read_timeout(Some(SHOWN_MAX))?;
+        stream.set_read_timeout(Some(VISIBLE_TIMEOUT))?;
         stream.write_all(RECORDS)?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok((!answer.contains("hello")).then_some(answer))
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok((!response.contains("hello")).then_some(response))
     })?;
-    let shown = begun.elapsed();
+    let shown = started_at.elapsed();
     // Only this broker has no access control.
-    let person = Person { program, bootstrap: format!("127.0.0.1:{port}") };
-    let code = person.exit_code("acl create a --on topic:greetings --operation read --dry-run")?;
+    let cli = Cli { program, bootstrap: format!("127.0.0.1:{port}") };
+    let code = cli.exit_code("acl create a --on topic:greetings --operation read --dry-run")?;
     ensure!(code == Some(1), "the dry run of an unsupported ACL exited with {code:?}");
     page.end()?;
     Ok([ready, shown])
 }
 
 /// Runs the examples of `docs/cli.md`.
-pub(super) fn examples(person: &Person<'_>) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
-    let desk = Desk::new(folder.path(), Vec::new());
-    let mut program = Command::new(std::path::absolute(person.program)?);
-    desk.install("barnabas", program.args(["--bootstrap", &person.bootstrap]))?;
+pub(super) fn examples(cli: &Cli<'_>) -> Result<()> {
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
+    let shell = Shell::new(dir.path(), Vec::new());
+    let mut program = Command::new(std::path::absolute(cli.program)?);
+    shell.install("barnabas", program.args(["--bootstrap", &cli.bootstrap]))?;
     let mut page = Page::open("docs/cli.md", Reader::Commands)?;
-    let greetings = page.run(&desk, "barnabas produce greetings")?;
+    let greetings = page.run(&shell, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
     // Prerequisites of the next examples. `topics` has created the topic.
-    person.pipes("produce orders", "a refund\nan order\n")?;
-    person.types("group reset billing --topic orders --to start")?;
-    let found = page.run(&desk, "--grep refund")?;
+    cli.run_with_input("produce orders", "a refund\nan order\n")?;
+    cli.run("group reset billing --topic orders --to start")?;
+    let found = page.run(&shell, "--grep refund")?;
     ensure!(found.contains("a refund") && !found.contains("an order"), "read {found:?}");
-    forwards(person, &mut page)?;
-    let measured = page.run(&desk, "barnabas bench")?;
+    forwards(cli, &mut page)?;
+    let measured = page.run(&shell, "barnabas bench")?;
     ensure!(measured.contains("PER-SECOND"), "measured {measured:?}");
     page.end()
 }
 
 /// Points the documented profile at this cluster and substitutes a free port.
-fn forwards(person: &Person<'_>, page: &mut Page) -> Result<()> {
+fn forwards(cli: &Cli<'_>, page: &mut Page) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
-    let configs = folder.path().join("configs");
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
+    let configs = dir.path().join("configs");
     let profiles = configs.join("barnabas");
     fs::create_dir_all(&profiles).context(profiles.display())?;
-    let profile = format!("bootstrap.servers={}\n", person.bootstrap);
+    let profile = format!("bootstrap.servers={}\n", cli.bootstrap);
     fs::write(profiles.join("production.properties"), profile).context("the profile")?;
     let [port] = ports::free()?;
-    let desk = Desk::new(folder.path(), vec![("9092", port.to_string())]);
+    let shell = Shell::new(dir.path(), vec![("9092", port.to_string())]);
     let mut program = Command::new("env");
     program.arg(format!("XDG_CONFIG_HOME={}", configs.display()));
-    desk.install("barnabas", program.arg(std::path::absolute(person.program)?))?;
-    let forward = page.start(&desk, "--profile production forward")?;
+    shell.install("barnabas", program.arg(std::path::absolute(cli.program)?))?;
+    let forward = page.start(&shell, "--profile production forward")?;
     forward.listens(port)?;
-    let listed = page.run(&desk, "kcat -b")?;
+    let listed = page.run(&shell, "kcat -b")?;
     ensure!(listed.contains("\"greetings\""), "kcat lists {listed:?}");
     Ok(())
 }

@@ -5,7 +5,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use serde_json::json;
 
-use super::{Person, SHOWN_MAX, names};
+use super::{Cli, VISIBLE_TIMEOUT, names};
 
 /// Setup commands.
 const REAL: [&str; 4] = [
@@ -28,34 +28,34 @@ const DRY: [&str; 9] = [
 ];
 
 /// Checks that each dry run succeeds and changes nothing.
-pub(super) fn change_nothing(person: &Person<'_>) -> Result<()> {
+pub(super) fn change_nothing(cli: &Cli<'_>) -> Result<()> {
     for line in REAL {
-        person.types(line)?;
+        cli.run(line)?;
     }
-    let printed = person.pipes("produce rehearsed --dry-run", "never sent\n")?;
+    let printed = cli.run_with_input("produce rehearsed --dry-run", "never sent\n")?;
     ensure!(printed.contains("would be sent"), "a dry run printed {printed:?}");
     for line in DRY {
         // The broker may not have the resource's metadata yet.
-        until(line, SHOWN_MAX, || person.types(&format!("{line} --dry-run")).map(|_| None))?;
+        until(line, VISIBLE_TIMEOUT, || cli.run(&format!("{line} --dry-run")).map(|_| None))?;
     }
     // A broker that has this topic has all changes that were made before.
-    person.types("topic create after-the-rehearsal")?;
-    until("nothing has changed", SHOWN_MAX, || compare_with_before(person).map(|()| None))
+    cli.run("topic create after-the-rehearsal")?;
+    until("nothing has changed", VISIBLE_TIMEOUT, || compare_with_before(cli).map(|()| None))
         .map(|_| ())
 }
 
-fn compare_with_before(person: &Person<'_>) -> Result<()> {
-    let topic = person.json("topic describe rehearsed")?;
+fn compare_with_before(cli: &Cli<'_>) -> Result<()> {
+    let topic = cli.json("topic describe rehearsed")?;
     let configs = json!([{"topic": "rehearsed", "config": "retention.ms", "value": "3600000"}]);
     let partitions = topic["partitions"].as_array().map(Vec::len);
     ensure!(partitions == Some(1) && topic["configs"] == configs, "the topic is {topic}");
-    let read = person.types("consume rehearsed --exit")?;
+    let read = cli.run("consume rehearsed --exit")?;
     ensure!(read.is_empty(), "the topic has {read:?}");
-    let groups = person.json("group list")?;
+    let groups = cli.json("group list")?;
     ensure!(names(&groups).contains(&"rehearsers"), "the groups are {groups}");
-    let rules = person.json("acl list carol")?;
+    let rules = cli.json("acl list carol")?;
     ensure!(rules.as_array().map(Vec::len) == Some(1), "the ACLs are {rules}");
-    let users = person.json("user list")?;
+    let users = cli.json("user list")?;
     let carol = json!({"name": "carol", "mechanisms": ["SCRAM-SHA-256"]});
     let has_carol = users.as_array().is_some_and(|all| all.contains(&carol));
     ensure!(has_carol && !names(&users).contains(&"dave"), "the users are {users}");

@@ -12,35 +12,35 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{Person, SHOWN_MAX};
+use super::{Cli, VISIBLE_TIMEOUT};
 
 /// Checks that YAML output parses to the same value as JSON output.
-pub(super) fn yaml(person: &Person<'_>) -> Result<()> {
-    person.types("topic create yaml --partitions 2 --set retention.ms=3600000")?;
+pub(super) fn yaml(cli: &Cli<'_>) -> Result<()> {
+    cli.run("topic create yaml --partitions 2 --set retention.ms=3600000")?;
     for line in ["topic describe yaml", "config describe topic yaml --all"] {
-        let text = person.types(&format!("{line} --output yaml"))?;
+        let text = cli.run(&format!("{line} --output yaml"))?;
         let found: Value = serde_yaml::from_str(&text).context(line)?;
-        let expected = person.json(line)?;
+        let expected = cli.json(line)?;
         ensure!(found == expected, "{line}: {found} is not {expected}");
     }
-    person.pipes("produce yaml -p 0", "no\n1e3\n- a: b #c\n\u{1b}[2J\u{feff}\"\\é\n\n")?;
-    let text = person.types("consume yaml -e --output yaml")?;
+    cli.run_with_input("produce yaml -p 0", "no\n1e3\n- a: b #c\n\u{1b}[2J\u{feff}\"\\é\n\n")?;
+    let text = cli.run("consume yaml -e --output yaml")?;
     let found: Vec<Value> = serde_yaml::from_str(&text).context("records")?;
-    let lines = person.types("consume yaml -e --output json")?;
+    let lines = cli.run("consume yaml -e --output json")?;
     let expected: Vec<Value> = lines
         .lines()
         .map(serde_json::from_str)
         .collect::<std::result::Result<_, _>>()
         .context("lines")?;
     ensure!(found.len() == 5 && found == expected, "{found:?} is not {expected:?}");
-    person.types("topic delete yaml")?;
+    cli.run("topic delete yaml")?;
     Ok(())
 }
 
 /// Checks that printed manifests parse as the CRD types and that nothing is created.
-pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
+pub(super) fn manifests(cli: &Cli<'_>) -> Result<()> {
     let print = |line: &str| {
-        let mut command = Command::new(person.program);
+        let mut command = Command::new(cli.program);
         process::output(command.args(["-c", "events"]).args(line.split(' ')).arg("--yaml"))
     };
     let text = print("topic create Orders_EU --partitions 3 --set retention.ms=3600000")?;
@@ -52,35 +52,35 @@ pub(super) fn manifests(person: &Person<'_>) -> Result<()> {
     let text = print("user create shop")?;
     let user: KafkaUser = serde_yaml::from_str(&text).context(&text)?;
     ensure!(user.user_name() == "shop", "the user is {}", user.user_name());
-    let topics = person.json("topic list")?;
+    let topics = cli.json("topic list")?;
     ensure!(!topics.to_string().contains("Orders_EU"), "a topic was created: {topics}");
     Ok(())
 }
 
 /// Checks that the CLI accepts the Java properties it prints.
-pub(super) fn settings(person: &Person<'_>) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-settings-")?;
-    let file = folder.path().join("client.properties");
-    std::fs::write(&file, person.types("user config")?)?;
-    let mut command = Command::new(person.program);
+pub(super) fn settings(cli: &Cli<'_>) -> Result<()> {
+    let dir = TempDir::with_prefix("barnabas-settings-")?;
+    let file = dir.path().join("client.properties");
+    std::fs::write(&file, cli.run("user config")?)?;
+    let mut command = Command::new(cli.program);
     process::output(command.arg("--properties").arg(&file).args(["topic", "list"]))?;
-    let script = person.types("user config --for kafkajs")?;
-    let first = person.bootstrap.split(',').next().unwrap_or_default();
+    let script = cli.run("user config --for kafkajs")?;
+    let first = cli.bootstrap.split(',').next().unwrap_or_default();
     ensure!(script.contains(&format!("\"{first}\"")), "{first} is not in {script}");
-    ensure!(person.exit_code("user config alice")? == Some(3), "printed another user's password");
+    ensure!(cli.exit_code("user config alice")? == Some(3), "printed another user's password");
     Ok(())
 }
 
 /// Checks shell completion of topics and groups from the cluster given in earlier arguments.
-pub(super) fn names(person: &Person<'_>) -> Result<()> {
-    person.types("topic create completed --partitions 1")?;
-    person.types("group reset completers --topic completed --to start")?;
+pub(super) fn names(cli: &Cli<'_>) -> Result<()> {
+    cli.run("topic create completed --partitions 1")?;
+    cli.run("group reset completers --topic completed --to start")?;
     let lines = [("topic describe compl", "completed"), ("group delete compl", "completers")];
     for (line, name) in lines {
         // Completion returns nothing if the broker takes over a second.
-        until(line, SHOWN_MAX, || {
-            let mut command = Command::new(person.program);
-            command.args(["complete", "--", "--bootstrap", &person.bootstrap]);
+        until(line, VISIBLE_TIMEOUT, || {
+            let mut command = Command::new(cli.program);
+            command.args(["complete", "--", "--bootstrap", &cli.bootstrap]);
             let found = process::output(command.args(line.split(' ')))?;
             Ok((found.trim() != name).then_some(found))
         })?;
@@ -89,8 +89,8 @@ pub(super) fn names(person: &Person<'_>) -> Result<()> {
 }
 
 /// Checks `--watch` on a terminal and in a pipe.
-pub(super) fn watch(person: &Person<'_>) -> Result<()> {
-    let (program, bootstrap) = (person.program.display(), &person.bootstrap);
+pub(super) fn watch(cli: &Cli<'_>) -> Result<()> {
+    let (program, bootstrap) = (cli.program.display(), &cli.bootstrap);
     // Without `exec`, the shell also receives Ctrl-C, and some shells then fail.
     let line = format!("exec '{program}' -b {bootstrap} status --watch");
     let mut terminal = Command::new("script");
@@ -108,7 +108,7 @@ pub(super) fn watch(person: &Person<'_>) -> Result<()> {
     ensure!(rest.contains("\x1b[?1049l"), "the terminal is not restored: {rest:?}");
     ensure!(running.0.wait()?.success(), "nonzero exit status after Ctrl-C");
 
-    let mut command = person.command("status --watch --output json");
+    let mut command = cli.command("status --watch --output json");
     let mut running = Running(command.stdout(Stdio::piped()).spawn().context("status")?);
     let mut pipe = running.0.stdout.take().context("no pipe")?;
     let text = read_twice(&mut pipe, "underReplicated")?;

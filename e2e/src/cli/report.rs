@@ -7,15 +7,15 @@ use barnabas_testkit::{ensure, process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{Person, names};
+use super::{Cli, names};
 
 /// Checks that the bundle contains the Kafka state when there is no Kubernetes.
-pub(super) fn collects_bundle(person: &Person<'_>) -> Result<()> {
-    person.types("topic create reported --partitions 2")?;
-    let folder = TempDir::with_prefix("barnabas-report-")?;
-    let path = folder.path().join("report.tar.gz");
+pub(super) fn collects_bundle(cli: &Cli<'_>) -> Result<()> {
+    cli.run("topic create reported --partitions 2")?;
+    let dir = TempDir::with_prefix("barnabas-report-")?;
+    let path = dir.path().join("report.tar.gz");
     let line = format!("report -o {}", path.display());
-    let list = person.json(&line)?;
+    let list = cli.json(&line)?;
     let files = names(&list);
     for part in ["kafka/brokers.json", "kafka/topics.json", "kafka/groups.json"] {
         ensure!(files.contains(&part), "{part} is not in {list}");
@@ -28,7 +28,7 @@ pub(super) fn collects_bundle(person: &Person<'_>) -> Result<()> {
     let partitions = topics["partitions"].as_array().into_iter().flatten();
     let count = partitions.filter(|partition| partition["topic"] == "reported").count();
     ensure!(count == 2, "the report lists {count} partitions for the topic");
-    ensure!(person.exit_code(&line)? == Some(2), "a report replaced another file");
-    ensure!(person.exit_code("top tenants")? == Some(2), "`top tenants` must require Kubernetes");
+    ensure!(cli.exit_code(&line)? == Some(2), "a report replaced another file");
+    ensure!(cli.exit_code("top tenants")? == Some(2), "`top tenants` must require Kubernetes");
     Ok(())
 }

@@ -11,26 +11,26 @@ use barnabas_wire::api::alter_share_group_offsets::{
 };
 use serde_json::json;
 
-use super::{Person, SHOWN_MAX};
+use super::{Cli, VISIBLE_TIMEOUT};
 
 const GROUP: &str = "sharers";
 const TOPIC: &str = "shared";
 
 /// A group that starts at the second of three records has a lag of two.
-pub(super) fn lags(person: &Person<'_>) -> Result<()> {
-    person.types(&format!("topic create {TOPIC} --partitions 1"))?;
-    person.pipes(&format!("produce {TOPIC}"), "a\nb\nc\n")?;
-    until("the start offset is set", SHOWN_MAX, || {
-        let mut refusals = Vec::new();
-        for address in person.bootstrap.split(',') {
+pub(super) fn lags(cli: &Cli<'_>) -> Result<()> {
+    cli.run(&format!("topic create {TOPIC} --partitions 1"))?;
+    cli.run_with_input(&format!("produce {TOPIC}"), "a\nb\nc\n")?;
+    until("the start offset is set", VISIBLE_TIMEOUT, || {
+        let mut rejections = Vec::new();
+        for address in cli.bootstrap.split(',') {
             match set_start_offset(address)? {
                 ErrorCode::NONE => return Ok(None),
-                refusal => refusals.push(refusal.to_string()),
+                rejection => rejections.push(rejection.to_string()),
             }
         }
-        Ok(Some(refusals.join(", ")))
+        Ok(Some(rejections.join(", ")))
     })?;
-    let found = person.json(&format!("group describe {GROUP}"))?;
+    let found = cli.json(&format!("group describe {GROUP}"))?;
     let age = found["groups"][0]["lagSeconds"].as_u64();
     let expected = json!([{
         "group": GROUP,
@@ -41,15 +41,15 @@ pub(super) fn lags(person: &Person<'_>) -> Result<()> {
         "type": "share",
     }]);
     ensure!(age.is_some() && found["groups"] == expected, "unexpected description: {found}");
-    let all = person.json("top groups --seconds 1")?;
+    let all = cli.json("top groups --seconds 1")?;
     let expected = json!({"name": GROUP, "state": "Empty", "lag": 2, "perSecond": 0});
     ensure!(all.as_array().is_some_and(|all| all.contains(&expected)), "top has {all}");
     let reset = format!("group reset {GROUP} --to end");
-    ensure!(person.exit_code(&reset)? == Some(1), "a share group was reset");
-    person.types(&format!("group delete {GROUP}"))?;
+    ensure!(cli.exit_code(&reset)? == Some(1), "a share group was reset");
+    cli.run(&format!("group delete {GROUP}"))?;
     let describe = format!("group describe {GROUP}");
-    ensure!(person.exit_code(&describe)? == Some(3), "the group is still there");
-    person.types(&format!("topic delete {TOPIC}"))?;
+    ensure!(cli.exit_code(&describe)? == Some(3), "the group is still there");
+    cli.run(&format!("topic delete {TOPIC}"))?;
     Ok(())
 }
 
@@ -61,9 +61,9 @@ fn set_start_offset(address: &str) -> Result<ErrorCode> {
         partitions: vec![partition],
     };
     let request = AlterShareGroupOffsetsRequest { group_id: GROUP.to_owned(), topics: vec![topic] };
-    let answer = Connection::open(address)?.request(&request, 0)?;
-    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+    let response = Connection::open(address)?.request(&request, 0)?;
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let codes = partitions.map(|partition| partition.error_code);
-    let refusal = [answer.error_code].into_iter().chain(codes).find(|code| !code.is_none());
-    Ok(refusal.unwrap_or(ErrorCode::NONE))
+    let rejection = [response.error_code].into_iter().chain(codes).find(|code| !code.is_none());
+    Ok(rejection.unwrap_or(ErrorCode::NONE))
 }

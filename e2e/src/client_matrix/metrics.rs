@@ -17,23 +17,23 @@ use barnabas_testkit::{ensure, fail};
 pub(super) const NAME: &str = "java metrics";
 
 /// Timeout for the first metrics, allowing for JVM startup.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Prefix of the subscribed metric names.
 const METRIC_PREFIX: &str = "org.apache.kafka.producer.";
 /// Client labels that the broker adds.
 const LABELS: [&str; 4] = ["client_software_name", "apache-kafka-java", "client_id", "producer-1"];
 
 /// Starts a broker, a producer and a collector, and waits until the collector receives metrics.
-pub(super) fn run(sources: &Path, binary: &Path, folder: &Path) -> Result<()> {
+pub(super) fn run(sources: &Path, binary: &Path, dir: &Path) -> Result<()> {
     let collector = TcpListener::bind("127.0.0.1:0")?;
     collector.set_nonblocking(true)?;
     let endpoint = format!("barnabas.telemetry.otlp.endpoint=http://{}", collector.local_addr()?);
-    let mut broker = Broker::start(binary, folder, &[endpoint.as_str()])?;
+    let mut broker = Broker::start(binary, dir, &[endpoint.as_str()])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
     for (name, value) in [("interval.ms", "200"), ("metrics", METRIC_PREFIX)] {
         connection.set_client_metrics_config("producers", name, value)?;
     }
-    let log = folder.join("producer.log");
+    let log = dir.join("producer.log");
     let mut producer = start_producer(sources, &broker.bootstrap(), &log)?;
     let metrics = await_metrics(&collector, &mut producer).map_err(|error| {
         let printed = fs::read_to_string(&log).unwrap_or_default();
@@ -58,9 +58,9 @@ fn start_producer(sources: &Path, bootstrap: &str, log: &Path) -> Result<Running
 
 /// Returns the first request that contains the metrics and labels, as lossy UTF-8.
 fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<String> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let mut last = String::new();
-    while begun.elapsed() < PATIENCE {
+    while started_at.elapsed() < TIMEOUT {
         match collector.accept() {
             Ok((stream, _)) => last = take(&stream)?,
             Err(error) if error.kind() == ErrorKind::WouldBlock => {
@@ -74,12 +74,12 @@ fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<Stri
         let ended = producer.0.try_wait()?;
         ensure!(ended.is_none(), "the producer exited: {ended:?}");
     }
-    fail!("no producer metrics after {PATIENCE:?}; last request: {last:?}")
+    fail!("no producer metrics after {TIMEOUT:?}; last request: {last:?}")
 }
 
 /// Reads an OTLP request and responds with 200.
 fn take(mut stream: &TcpStream) -> Result<String> {
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     let mut reader = BufReader::new(stream);
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {

@@ -21,7 +21,7 @@ const BLOCK_MAX: &str = "300";
 /// Grace period after SIGTERM, in seconds.
 const END_MAX: &str = "120";
 /// Timeout for expected output.
-const SHOWN_MAX: Duration = Duration::from_secs(120);
+const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Apache Kafka's tools, and the classes that they run.
 const TOOLS: &[(&str, &str)] = &[
     ("kafka-acls.sh", "org.apache.kafka.tools.AclCommand"),
@@ -37,16 +37,16 @@ const TOOLS: &[(&str, &str)] = &[
 ];
 
 /// A working directory with the executables and files that examples use.
-pub struct Desk {
-    folder: PathBuf,
+pub struct Shell {
+    dir: PathBuf,
     /// Substitutions for placeholders in the page.
     substitutions: Vec<(&'static str, String)>,
 }
 
-impl Desk {
+impl Shell {
     /// Creates a shell in `dir`. The `(from, to)` substitutions are applied in order.
-    pub fn new(folder: &Path, substitutions: Vec<(&'static str, String)>) -> Self {
-        Self { folder: folder.to_owned(), substitutions }
+    pub fn new(dir: &Path, substitutions: Vec<(&'static str, String)>) -> Self {
+        Self { dir: dir.to_owned(), substitutions }
     }
 
     /// Installs a wrapper script under the name that the page uses.
@@ -62,7 +62,7 @@ impl Desk {
             Some(path) if word == name => path.display().to_string(),
             _ => word.to_string_lossy().into_owned(),
         });
-        process::write_starter(&self.folder.join(name), "", words)
+        process::write_starter(&self.dir.join(name), "", words)
     }
 
     /// Installs a symlink, for a directory or a binary that inspects its own name.
@@ -71,7 +71,7 @@ impl Desk {
     ///
     /// Fails if the name exists.
     pub fn link(&self, name: &str, path: &Path) -> Result<()> {
-        symlink(std::path::absolute(path)?, self.folder.join(name)).context(name)
+        symlink(std::path::absolute(path)?, self.dir.join(name)).context(name)
     }
 
     /// Installs kubectl or helm with the test cluster's admin kubeconfig.
@@ -120,7 +120,7 @@ impl Desk {
     ///
     /// Fails if the file cannot be written.
     pub fn write(&self, name: &str, text: &str) -> Result<()> {
-        fs::write(self.folder.join(name), self.substitute(text)).context(name)
+        fs::write(self.dir.join(name), self.substitute(text)).context(name)
     }
 
     /// Runs commands and returns their output.
@@ -137,12 +137,12 @@ impl Desk {
     /// # Errors
     ///
     /// Fails if the shell cannot be spawned.
-    pub fn start(&self, commands: &str) -> Result<Going> {
+    pub fn start(&self, commands: &str) -> Result<BackgroundJob> {
         let output = NamedTempFile::new()?;
         let printed = output.reopen()?;
         let mut shell = self.shell(commands);
         shell.stdin(Stdio::null()).stdout(printed.try_clone()?).stderr(printed);
-        Ok(Going { shell: shell.spawn().context("timeout")?, output })
+        Ok(BackgroundJob { shell: shell.spawn().context("timeout")?, output })
     }
 
     fn shell(&self, commands: &str) -> Command {
@@ -150,8 +150,8 @@ impl Desk {
         let mut shell = Command::new("timeout");
         shell.args(["-k", END_MAX, BLOCK_MAX, "bash", "-euo", "pipefail", "-c"]);
         shell.arg(self.substitute(commands));
-        shell.env("PATH", format!("{}:{others}", self.folder.display()));
-        shell.current_dir(&self.folder);
+        shell.env("PATH", format!("{}:{others}", self.dir.display()));
+        shell.current_dir(&self.dir);
         shell
     }
 
@@ -162,20 +162,20 @@ impl Desk {
 }
 
 /// Background commands, stopped on drop.
-pub struct Going {
+pub struct BackgroundJob {
     /// The `timeout` process, which forwards SIGTERM to its descendants.
     shell: Child,
     output: NamedTempFile,
 }
 
-impl Going {
+impl BackgroundJob {
     /// Waits until the output contains `text`.
     ///
     /// # Errors
     ///
     /// Fails on timeout.
     pub fn prints(&self, text: &str) -> Result<()> {
-        let shown = until(&format!("`{text}` is printed"), SHOWN_MAX, || {
+        let shown = until(&format!("`{text}` is printed"), VISIBLE_TIMEOUT, || {
             let printed = self.printed();
             Ok((!printed.contains(text)).then_some(printed))
         });
@@ -188,9 +188,9 @@ impl Going {
     ///
     /// Fails on timeout.
     pub fn listens(&self, port: u16) -> Result<()> {
-        let open = until(&format!("port {port} is open"), SHOWN_MAX, || {
-            let refused = TcpStream::connect(("127.0.0.1", port)).err();
-            Ok(refused.map(|error| format!("{error}; {}", self.printed())))
+        let open = until(&format!("port {port} is open"), VISIBLE_TIMEOUT, || {
+            let rejected = TcpStream::connect(("127.0.0.1", port)).err();
+            Ok(rejected.map(|error| format!("{error}; {}", self.printed())))
         });
         open.map(|_| ())
     }
@@ -220,7 +220,7 @@ impl Going {
     }
 }
 
-impl Drop for Going {
+impl Drop for BackgroundJob {
     fn drop(&mut self) {
         let _ended = self.stop();
     }
@@ -232,46 +232,46 @@ mod tests {
 
     #[test]
     fn programs_are_found_by_their_names_on_the_page() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), vec![("HOST", "here".to_owned())]);
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), vec![("HOST", "here".to_owned())]);
         let mut program = Command::new("echo");
-        desk.install("greet", program.arg("two  words"))?;
-        assert_eq!(desk.run("greet HOST")?, "two  words here\n");
-        assert!(desk.run("false; greet HOST").is_err());
+        shell.install("greet", program.arg("two  words"))?;
+        assert_eq!(shell.run("greet HOST")?, "two  words here\n");
+        assert!(shell.run("false; greet HOST").is_err());
         Ok(())
     }
 
     #[test]
     fn a_program_can_keep_its_name() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), Vec::new());
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), Vec::new());
         let mut program = Command::new("env");
-        desk.install("cat", program.args(["TEXT=1", "cat"]))?;
-        assert_eq!(desk.run("echo one | cat")?, "one\n");
+        shell.install("cat", program.args(["TEXT=1", "cat"]))?;
+        assert_eq!(shell.run("echo one | cat")?, "one\n");
         Ok(())
     }
 
     #[test]
     fn background_commands_stop_on_drop() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), Vec::new());
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), Vec::new());
         // The shell writes the file itself: `timeout` would end another program, too.
         // It sends SIGTERM twice, and the second one would interrupt a trap on EXIT.
-        let job = desk.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
+        let job = shell.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
         job.prints("begun")?;
-        assert!(!folder.path().join("ended").exists());
+        assert!(!dir.path().join("ended").exists());
         drop(job);
-        assert!(folder.path().join("ended").exists());
+        assert!(dir.path().join("ended").exists());
         Ok(())
     }
 
     #[test]
     fn background_command_must_exit_cleanly() -> Result<()> {
-        let folder = tempfile::tempdir()?;
-        let desk = Desk::new(folder.path(), Vec::new());
+        let dir = tempfile::tempdir()?;
+        let shell = Shell::new(dir.path(), Vec::new());
         for (status, is_clean) in [(0, true), (3, false)] {
             let script = format!("trap \"exit {status}\" TERM; echo begun; sleep 1000 & wait");
-            let job = desk.start(&format!("sh -c '{script}'"))?;
+            let job = shell.start(&format!("sh -c '{script}'"))?;
             job.prints("begun")?;
             assert_eq!(job.end().is_ok(), is_clean);
         }

@@ -6,7 +6,7 @@ use barnabas_testkit::cluster::{Cluster, Controllers, Plan, until};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::load::{Load, Patience};
 
-use super::{Figure, Setting, WHOLE_MAX, load_measurements, under_load};
+use super::{Figure, RECOVERY_TIMEOUT, Setting, load_measurements, under_load};
 
 /// How long the load is watched after a kill.
 const WATCHED: Duration = Duration::from_secs(3);
@@ -20,25 +20,25 @@ pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     })?;
     let created: Vec<Duration> = times.iter().map(|(created, _)| *created).collect();
     let waits: Vec<Duration> = times.iter().map(|(_, wait)| *wait).collect();
-    let mut figures =
+    let mut measurements =
         Figure::spread("kill -9 of the active controller to a new topic", &created, 2.0);
     // A delay shorter than a retry backoff is invisible to clients.
-    figures.extend(Figure::spread("meanwhile the longest wait of a send", &waits, 0.5));
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    measurements.extend(Figure::spread("meanwhile the longest wait of a send", &waits, 0.5));
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duration, Duration)> {
     let active = cluster.quorum()?.leader;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     cluster.node_mut(active)?.kill();
     let name = format!("created-{number}");
-    let created = until("a topic is created", WHOLE_MAX, || {
+    let created = until("a topic is created", RECOVERY_TIMEOUT, || {
         cluster.ask(|connection| connection.create_replicated(&name, 1, 3, &[]))?;
         Ok(None)
     })?;
-    std::thread::sleep(WATCHED.saturating_sub(begun.elapsed()));
-    let wait = load.longest_wait(load.partitions(), begun, begun + WATCHED);
+    std::thread::sleep(WATCHED.saturating_sub(started_at.elapsed()));
+    let wait = load.longest_wait(load.partitions(), started_at, started_at + WATCHED);
     cluster.node_mut(active)?.start()?;
     await_follower(cluster, active)?;
     Ok((created, wait))
@@ -46,7 +46,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duratio
 
 /// Waits until a restarted voter or observer has caught up with the metadata log.
 pub(super) fn await_follower(cluster: &Cluster, node: i32) -> Result<()> {
-    until("the node follows the metadata", WHOLE_MAX, || {
+    until("the node follows the metadata", RECOVERY_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();
         let own = quorum.voters.iter().chain(&quorum.observers).find(|(id, _)| *id == node);

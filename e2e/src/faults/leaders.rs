@@ -7,7 +7,8 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load::{Load, Patience};
 
 use super::{
-    Figure, PARTITIONS, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, load_measurements, under_load,
+    Figure, PARTITIONS, RECOVERY_TIMEOUT, RESUMED_MAX, Setting, TOPIC, load_measurements,
+    under_load,
 };
 
 /// Kills each partition's leader in turn, and measures the time until all partitions it led
@@ -18,9 +19,9 @@ pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
-    let mut figures = spread("kill -9 of a leader to the next acked send", &times, 2.5);
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    let mut measurements = spread("kill -9 of a leader to the next acked send", &times, 2.5);
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 /// The unavailability caused by losing a leader.
@@ -31,24 +32,24 @@ struct Loss {
 
 fn spread(what: &str, losses: &[Loss], goal: f64) -> Vec<Figure> {
     let all: Vec<Duration> = losses.iter().map(|loss| loss.took).collect();
-    let mut figures = Figure::spread(what, &all, goal);
+    let mut measurements = Figure::spread(what, &all, goal);
     for (who, controller) in [("a broker", false), ("the active controller too", true)] {
         let of_them = losses.iter().filter(|loss| loss.was_controller == controller);
         let times: Vec<Duration> = of_them.map(|loss| loss.took).collect();
         if let Some(longest) = times.iter().max() {
             let name = format!("of these {who} ({} times), longest", times.len());
-            figures.push(Figure::seconds(&name, *longest, None));
+            measurements.push(Figure::seconds(&name, *longest, None));
         }
     }
-    figures
+    measurements
 }
 
 fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     cluster.node_mut(leader)?.kill();
-    let took = load.await_resumed(&led, begun, RESUMED_MAX)?;
+    let took = load.await_resumed(&led, started_at, RESUMED_MAX)?;
     cluster.node_mut(leader)?.start()?;
     await_recovery(cluster, load)?;
     Ok(Loss { took, was_controller })
@@ -62,9 +63,9 @@ pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
         (0..stops).map(|number| stop_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let what = "SIGSTOP of a leader to the next acked send (client waits 1 s)";
-    let mut figures = spread(what, &times, 4.0);
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    let mut measurements = spread(what, &times, 4.0);
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
@@ -72,8 +73,8 @@ fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
     let was_controller = cluster.quorum()?.leader == leader;
     cluster.node_mut(leader)?.stop()?;
     // The leader may have acknowledged records up to this point.
-    let begun = Instant::now();
-    let took = load.await_resumed(&led, begun, RESUMED_MAX);
+    let started_at = Instant::now();
+    let took = load.await_resumed(&led, started_at, RESUMED_MAX);
     // The resumed broker must not act as leader: records it acknowledged now would be lost.
     cluster.node_mut(leader)?.resume();
     let took = took?;
@@ -88,21 +89,21 @@ pub(super) fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
         (0..stops).map(|number| stall_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
-    let mut figures = Figure::spread("a stopped follower stalls acks=all", &times, 2.0);
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    let mut measurements = Figure::spread("a stopped follower stalls acks=all", &times, 2.0);
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 fn stall_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Duration> {
     let (broker, led) = leader_of(cluster, number % PARTITIONS)?;
     let followed: Vec<i32> =
         load.partitions().iter().filter(|partition| !led.contains(partition)).copied().collect();
-    let begun = Instant::now();
+    let started_at = Instant::now();
     cluster.node_mut(broker)?.stop()?;
     // In-flight sends may still be acknowledged, but slightly later ones cannot.
     let stopped = Instant::now() + Duration::from_millis(100);
     let resumed = load.await_resumed(&followed, stopped, RESUMED_MAX);
-    let stall = load.longest_wait(&followed, begun, Instant::now());
+    let stall = load.longest_wait(&followed, started_at, Instant::now());
     cluster.node_mut(broker)?.resume();
     resumed?;
     await_recovery(cluster, load)?;
@@ -121,9 +122,9 @@ fn leader_of(cluster: &Cluster, partition: i32) -> Result<(i32, Vec<i32>)> {
 /// all voters follow the quorum leader.
 fn await_recovery(cluster: &Cluster, load: &Load) -> Result<()> {
     let brokers = cluster.brokers().len();
-    cluster.await_brokers(brokers, WHOLE_MAX)?;
-    cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
-    until("every voter follows the log", WHOLE_MAX, || {
+    cluster.await_brokers(brokers, RECOVERY_TIMEOUT)?;
+    cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
+    until("every voter follows the log", RECOVERY_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();
         // The log keeps growing, so tolerate a lag of a few records.

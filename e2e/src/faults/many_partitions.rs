@@ -10,7 +10,7 @@ use super::{Figure, Setting};
 
 const TOPICS: i32 = 10;
 const PARTITIONS_EACH: i32 = 100;
-const WHOLE_MAX: Duration = Duration::from_secs(120);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time for the work after topic creation to finish, except one-time work on idle logs.
 const SETTLED: Duration = Duration::from_secs(5);
 /// Time for the work on idle logs to finish as well.
@@ -27,8 +27,8 @@ const COMPARABLE: f64 = 0.5;
 /// Idle, then a kill -9 of one broker and its restart.
 pub(super) fn run(setting: Setting<'_>) -> Result<Vec<Figure>> {
     let mut cluster = Cluster::start(&Plan::three(setting.system))?;
-    let figures = measure(&mut cluster, setting);
-    figures.map_err(|error| cluster.explain(&error))
+    let measurements = measure(&mut cluster, setting);
+    measurements.map_err(|error| cluster.explain(&error))
 }
 
 fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
@@ -41,9 +41,9 @@ fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
     let full = idle(cluster, setting, "idle CPU with 1,000 partitions", settled)?;
     let growth = full.value / empty.value.max(COMPARABLE);
     let growth = Figure::new("the same, times that of an empty one", growth, "", Some(GROWTH_GOAL));
-    let mut figures = vec![empty, full, growth];
+    let mut measurements = vec![empty, full, growth];
     let resident = cluster.resident_mib()? / 3.0;
-    figures.push(Figure::new("resident memory of a broker", resident, "MiB", None));
+    measurements.push(Figure::new("resident memory of a broker", resident, "MiB", None));
     let rounds = if setting.is_short { 1 } else { 5 };
     let (mut killed, mut ended) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
@@ -52,9 +52,9 @@ fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
         cluster.node_mut(2)?.terminate()?;
         ended.push(caught_up(cluster)?);
     }
-    figures.extend(Figure::spread("start after kill -9 to caught up", &killed, 10.0));
-    figures.extend(Figure::spread("start after SIGTERM to caught up", &ended, 10.0));
-    Ok(figures)
+    measurements.extend(Figure::spread("start after kill -9 to caught up", &killed, 10.0));
+    measurements.extend(Figure::spread("start after SIGTERM to caught up", &ended, 10.0));
+    Ok(measurements)
 }
 
 /// Starts stopped nodes and waits until all brokers report all replicas in sync.
@@ -63,16 +63,16 @@ fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
     cluster.await_partitions(
         &name(TOPICS - 1),
         "a broker leaves the ISR",
-        WHOLE_MAX,
+        RECOVERY_TIMEOUT,
         |partition| partition.in_sync.len() < 3,
     )?;
-    let begun = std::time::Instant::now();
+    let started_at = std::time::Instant::now();
     cluster.start_all()?;
-    cluster.await_brokers(3, WHOLE_MAX)?;
+    cluster.await_brokers(3, RECOVERY_TIMEOUT)?;
     for topic in 0..TOPICS {
-        cluster.await_in_sync(&name(topic), WHOLE_MAX)?;
+        cluster.await_in_sync(&name(topic), RECOVERY_TIMEOUT)?;
     }
-    Ok(begun.elapsed())
+    Ok(started_at.elapsed())
 }
 
 /// Measures the idle cluster's CPU usage in percent of one core.

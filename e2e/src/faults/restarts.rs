@@ -7,7 +7,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::load::{Load, Patience};
 
-use super::{Figure, RESUMED_MAX, Setting, TOPIC, WHOLE_MAX, load_measurements, under_load};
+use super::{Figure, RECOVERY_TIMEOUT, RESUMED_MAX, Setting, TOPIC, load_measurements, under_load};
 
 /// Restarts each broker once the previous one is back in sync. No send of a default client may
 /// fail.
@@ -24,9 +24,9 @@ pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
         Ok(ends)
     })?;
     outcome.must_be_whole()?;
-    let mut figures = Figure::spread("SIGTERM to the end of the process", &ends, 5.0);
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    let mut measurements = Figure::spread("SIGTERM to the end of the process", &ends, 5.0);
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 /// Restarts a broker with SIGTERM and returns its shutdown time.
@@ -36,8 +36,8 @@ pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result
     let still_leads = state.iter().any(|partition| partition.leader == broker);
     ensure!(!still_leads, "broker {broker} stopped without transferring leadership: {state:?}");
     cluster.node_mut(broker)?.start()?;
-    cluster.await_brokers(3, WHOLE_MAX)?;
-    cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
+    cluster.await_brokers(3, RECOVERY_TIMEOUT)?;
+    cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
     load.await_resumed(load.partitions(), Instant::now(), RESUMED_MAX)?;
     Ok(end)
 }
@@ -50,15 +50,15 @@ pub(super) fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
         let mut times = Vec::new();
         for _ in 0..rounds {
             cluster.kill_all();
-            let begun = Instant::now();
+            let started_at = Instant::now();
             cluster.start_all()?;
-            times.push(load.await_resumed(load.partitions(), begun, 2 * RESUMED_MAX)?);
-            cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
+            times.push(load.await_resumed(load.partitions(), started_at, 2 * RESUMED_MAX)?);
+            cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
         }
         Ok(times)
     })?;
-    let mut figures =
+    let mut measurements =
         Figure::spread("start of all after kill -9 of all, to acked sends", &times, 10.0);
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }

@@ -21,7 +21,7 @@ use tempfile::TempDir;
 
 use super::controllers::await_follower;
 use super::restarts::restart;
-use super::{Figure, Setting, WHOLE_MAX, load_measurements, under_load};
+use super::{Figure, RECOVERY_TIMEOUT, Setting, load_measurements, under_load};
 use connection_probe::{Access, while_connecting};
 
 /// Credentials from the documentation.
@@ -61,19 +61,20 @@ const RENEWED: &str = "new certificates or TLS settings are in use";
 pub(super) fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
     ensure!(setting.system.is_ours(), "Apache Kafka listeners do not support two protocols");
     let combined = Plan::three(setting.system);
-    let mut figures = turn_on_in(&combined)?;
+    let mut measurements = turn_on_in(&combined)?;
     if !setting.is_short {
-        figures.extend(turn_on_in(&Plan { controllers: Controllers::Separate(3), ..combined })?);
+        measurements
+            .extend(turn_on_in(&Plan { controllers: Controllers::Separate(3), ..combined })?);
     }
-    Ok(figures)
+    Ok(measurements)
 }
 
 fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
-    let folder = TempDir::with_prefix("barnabas-certificates-")?;
+    let dir = TempDir::with_prefix("barnabas-certificates-")?;
     let (connections, outcome) = under_load(plan, Patience::DEFAULT, |cluster, load| {
         let ca = Authority::new()?;
         let owners = cluster.nodes().iter().map(owner).chain([APP.name.to_owned()]).collect();
-        let certificates = Certificates::create(folder.path().to_owned(), owners, &ca)?;
+        let certificates = Certificates::create(dir.path().to_owned(), owners, &ca)?;
         prepare(cluster, &certificates)?;
         roll(cluster, load, OPEN, SECURE)?;
         roll(cluster, load, SECURE, OPEN)?;
@@ -92,10 +93,10 @@ fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
     })?;
     outcome.must_be_whole()?;
     let connections = f64::from(connections);
-    let mut figures =
+    let mut measurements =
         vec![Figure::new("connections while certificates change", connections, "", None)];
-    figures.extend(load_measurements(&outcome));
-    Ok(figures)
+    measurements.extend(load_measurements(&outcome));
+    Ok(measurements)
 }
 
 /// Creates the users and writes the configs that stay constant across the rolling restarts.
@@ -144,8 +145,8 @@ fn create(connection: &mut Connection, user: &User) -> Result<()> {
     let request =
         AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions: vec![credential] };
     let response = connection.request(&request, 0)?;
-    let refused = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
-    ensure!(refused.is_none(), "failed to create a user: {refused:?}");
+    let rejected = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
+    ensure!(rejected.is_none(), "failed to create a user: {rejected:?}");
     Ok(())
 }
 
@@ -169,7 +170,7 @@ fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocol
             let before = starts(node)?;
             node.terminate()?;
             node.start()?;
-            until("the controller serves", WHOLE_MAX, || {
+            until("the controller serves", RECOVERY_TIMEOUT, || {
                 Ok((starts(node)? == before).then(|| node.tail()))
             })?;
         }
@@ -206,7 +207,7 @@ fn write_and_await_reload(cluster: &Cluster, write: impl FnOnce() -> Result<()>)
         wanted.push(node.count_logged(|line| line.contains(RENEWED))? + listeners + 2);
     }
     write()?;
-    until("all nodes have read new files", WHOLE_MAX, || {
+    until("all nodes have read new files", RECOVERY_TIMEOUT, || {
         for (node, wanted) in cluster.nodes().iter().zip(&wanted) {
             let logged = node.count_logged(|line| line.contains(RENEWED))?;
             if logged < *wanted {

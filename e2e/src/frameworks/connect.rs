@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::Reader;
-use super::{PATIENCE, alone};
+use super::{TIMEOUT, alone};
 use crate::faults::Setting;
 
 const TOPIC: &str = "file";
@@ -34,17 +34,17 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
 }
 
 fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-connect-")?;
-    let (source, sink) = (folder.path().join("source"), folder.path().join("sink"));
+    let dir = TempDir::with_prefix("barnabas-connect-")?;
+    let (source, sink) = (dir.path().join("source"), dir.path().join("sink"));
     let mut file = File::create(&source)?;
     cluster.create(TOPIC, 1, &[])?;
     let [port] = ports::free()?;
-    let settings = folder.path().join("worker.properties");
+    let settings = dir.path().join("worker.properties");
     fs::write(&settings, worker_settings(&cluster.bootstrap().join(","), port))?;
     let class = "org.apache.kafka.connect.cli.ConnectDistributed";
     let settings = settings.display().to_string();
-    let mut worker = Jvm::start(folder.path(), "connect", class, &[&settings])?;
-    let mut reader = Reader::start(cluster, folder.path(), TOPIC)?;
+    let mut worker = Jvm::start(dir.path(), "connect", class, &[&settings])?;
+    let mut reader = Reader::start(cluster, dir.path(), TOPIC)?;
     configure(&mut worker, port, "source", &source_connector(&source))?;
     configure(&mut worker, port, "sink", &sink_connector(&sink))?;
     let mut written = 0;
@@ -131,13 +131,13 @@ fn configure(worker: &mut Jvm, port: u16, name: &str, config: &Value) -> Result<
          Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
         body.len()
     );
-    let created = until(&format!("the connector {name} is created"), PATIENCE, || {
+    let created = until(&format!("the connector {name} is created"), TIMEOUT, || {
         let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         stream.write_all(request.as_bytes())?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok((!answer.starts_with("HTTP/1.1 20")).then_some(answer))
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok((!response.starts_with("HTTP/1.1 20")).then_some(response))
     });
     worker.must_be_alive()?;
     created.map(|_| ())
@@ -145,7 +145,7 @@ fn configure(worker: &mut Jvm, port: u16, name: &str, config: &Value) -> Result<
 
 /// After a kill, the sink rewrites uncommitted lines, possibly after a partial line.
 fn await_sink(worker: &mut Jvm, sink: &Path, count: usize) -> Result<()> {
-    let filled = until(&format!("{count} lines are written"), PATIENCE, || {
+    let filled = until(&format!("{count} lines are written"), TIMEOUT, || {
         let written = fs::read_to_string(sink)?;
         let missing = missing(&written, count);
         Ok((missing > 0).then(|| format!("{missing} are missing")))
@@ -155,13 +155,13 @@ fn await_sink(worker: &mut Jvm, sink: &Path, count: usize) -> Result<()> {
 }
 
 fn missing(written: &str, count: usize) -> usize {
-    let mut is_there = vec![false; count];
+    let mut is_present = vec![false; count];
     for number in written.split(WORD).filter_map(|rest| rest.trim_end().parse::<usize>().ok()) {
-        if let Some(place) = is_there.get_mut(number) {
+        if let Some(place) = is_present.get_mut(number) {
             *place = true;
         }
     }
-    is_there.iter().filter(|is_there| !**is_there).count()
+    is_present.iter().filter(|is_present| !**is_present).count()
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
-use super::{PATIENCE, write};
+use super::{TIMEOUT, write};
 use crate::faults::Setting;
 
 /// The topics of the chain, in order.
@@ -33,15 +33,15 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
 }
 
 fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-copiers-")?;
+    let dir = TempDir::with_prefix("barnabas-copiers-")?;
     for topic in TOPICS {
         cluster.create(topic, PARTITIONS, &[])?;
     }
     let mut copiers = [
-        copier(cluster, folder.path(), TOPICS[0], TOPICS[1])?,
-        copier(cluster, folder.path(), TOPICS[1], TOPICS[2])?,
+        copier(cluster, dir.path(), TOPICS[0], TOPICS[1])?,
+        copier(cluster, dir.path(), TOPICS[1], TOPICS[2])?,
     ];
-    let mut reader = Reader::start(cluster, folder.path(), TOPICS[2])?;
+    let mut reader = Reader::start(cluster, dir.path(), TOPICS[2])?;
     let mut written = 0;
     for broker in cluster.brokers().repeat(rounds) {
         let values: Vec<String> = (written..written + RECORDS).map(|it| it.to_string()).collect();
@@ -54,9 +54,9 @@ fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
         written += RECORDS;
         reader.await_count(written * PARTITIONS as usize, &mut copiers)?;
         cluster.node_mut(broker)?.start()?;
-        cluster.await_brokers(3, PATIENCE)?;
+        cluster.await_brokers(3, TIMEOUT)?;
         for topic in TOPICS {
-            cluster.await_in_sync(topic, PATIENCE)?;
+            cluster.await_in_sync(topic, TIMEOUT)?;
         }
     }
     copiers.iter_mut().for_each(Jvm::kill);
@@ -65,7 +65,7 @@ fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
 
 /// Starts a copier, which exits when it is done or fails. A restart resumes after the last
 /// committed transaction.
-fn copier(cluster: &Cluster, folder: &Path, from: &str, to: &str) -> Result<Jvm> {
+fn copier(cluster: &Cluster, dir: &Path, from: &str, to: &str) -> Result<Jvm> {
     let (bootstrap, name) = (cluster.bootstrap().join(","), format!("copier-of-{from}"));
     let class = "org.apache.kafka.tools.TransactionalMessageCopier";
     let ids = ["--transactional-id", &name, "--consumer-group", &name];
@@ -76,7 +76,7 @@ fn copier(cluster: &Cluster, folder: &Path, from: &str, to: &str) -> Result<Jvm>
     let transactions = ["--transaction-size", "50", "--enable-random-aborts"];
     let broker = ["--broker-list", bootstrap.as_str()];
     let arguments = [&broker[..], &ids, &topics, &group, &transactions].concat();
-    Ok(Jvm::start(folder, &name, class, &arguments)?.repeated())
+    Ok(Jvm::start(dir, &name, class, &arguments)?.repeated())
 }
 
 /// Checks that each partition contains `0..written` in order.

@@ -40,15 +40,15 @@ fn run(setting: Setting<'_>, naming: &str) -> Result<()> {
 }
 
 fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-flink-")?;
+    let dir = TempDir::with_prefix("barnabas-flink-")?;
     for topic in TOPICS {
         cluster.create(topic, 1, &[])?;
     }
     let bootstrap = cluster.bootstrap().join(",");
-    let checkpoints = folder.path().join("checkpoints").display().to_string();
+    let checkpoints = dir.path().join("checkpoints").display().to_string();
     let arguments = [bootstrap.as_str(), &checkpoints, TOPICS[0], TOPICS[1], naming];
-    let mut job = Jvm::start_by(clients::flink, folder.path(), "flink", "Copy", &arguments)?;
-    let mut reader = Reader::start(cluster, folder.path(), TOPICS[1])?;
+    let mut job = Jvm::start_by(clients::flink, dir.path(), "flink", "Copy", &arguments)?;
+    let mut reader = Reader::start(cluster, dir.path(), TOPICS[1])?;
     let mut written = 0;
     for round in 0..=kills {
         written = write_more(cluster, written, PORTION)?;

@@ -9,7 +9,7 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::{clients, fail, process};
 use rustix::process::Signal;
 
-use super::PATIENCE;
+use super::TIMEOUT;
 
 const LOG_LINES_SHOWN: usize = 25;
 /// Minimum interval between automatic restarts.
@@ -33,19 +33,14 @@ pub(super) struct Jvm {
 
 impl Jvm {
     /// Starts a class of Apache Kafka or `e2e/clients/java` and saves its output in `dir`.
-    pub(super) fn start(
-        folder: &Path,
-        name: &str,
-        class: &str,
-        arguments: &[&str],
-    ) -> Result<Self> {
-        Self::start_by(clients::jvm, folder, name, class, arguments)
+    pub(super) fn start(dir: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
+        Self::start_by(clients::jvm, dir, name, class, arguments)
     }
 
     /// Like [`Jvm::start`], with a custom JVM command.
     pub(super) fn start_by(
         java: Java,
-        folder: &Path,
+        dir: &Path,
         name: &str,
         class: &str,
         arguments: &[&str],
@@ -55,8 +50,8 @@ impl Jvm {
             name: name.to_owned(),
             class: class.to_owned(),
             arguments: arguments.iter().map(|&argument| argument.to_owned()).collect(),
-            output: folder.join(format!("{name}.out")),
-            log: folder.join(format!("{name}.log")),
+            output: dir.join(format!("{name}.out")),
+            log: dir.join(format!("{name}.log")),
             process: None,
             is_repeated: false,
             started: Instant::now(),
@@ -108,7 +103,7 @@ impl Jvm {
             process::signal_process(child.id(), Signal::TERM);
         }
         // The JVM reports the signal (128 + 15) even when it shut down cleanly.
-        match self.ended_within(PATIENCE)? {
+        match self.ended_within(TIMEOUT)? {
             Some(0 | 143) => Ok(()),
             status => Err(self.explain(&format!("exited with {status:?} after SIGTERM"))),
         }
@@ -120,7 +115,7 @@ impl Jvm {
     ///
     /// Fails on a nonzero status or a timeout.
     pub(super) fn wait(&mut self) -> Result<()> {
-        match self.ended_within(PATIENCE)? {
+        match self.ended_within(TIMEOUT)? {
             Some(0) => Ok(()),
             status => Err(self.explain(&format!("exited with {status:?}"))),
         }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{END, Reader};
-use super::{PATIENCE, alone, write};
+use super::{TIMEOUT, alone, write};
 use crate::faults::Setting;
 
 const PARTITIONS: i32 = 2;
@@ -45,34 +45,34 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
 }
 
 fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-mirror-")?;
+    let dir = TempDir::with_prefix("barnabas-mirror-")?;
     for flow in flows {
         flow.from.create(flow.topic, PARTITIONS, &[])?;
         fill(flow, 0)?;
         let half = i64::try_from(RECORDS)?;
         flow.from.ask(|connection| connection.commit(GROUP, flow.topic, 0, half))?;
     }
-    let settings = folder.path().join("mirror.properties");
+    let settings = dir.path().join("mirror.properties");
     fs::write(&settings, properties(flows))?;
     let settings = settings.display().to_string();
     let class = "org.apache.kafka.connect.mirror.MirrorMaker";
-    let mut maker = Jvm::start(folder.path(), "mirror-maker", class, &[&settings])?;
+    let mut maker = Jvm::start(dir.path(), "mirror-maker", class, &[&settings])?;
     for flow in flows {
-        follow(flow, &mut maker, folder.path())?;
+        follow(flow, &mut maker, dir.path())?;
     }
     maker.terminate()
 }
 
 /// Writes the second half while it is mirrored, and compares.
-fn follow(flow: Flow<'_>, maker: &mut Jvm, folder: &Path) -> Result<()> {
+fn follow(flow: Flow<'_>, maker: &mut Jvm, dir: &Path) -> Result<()> {
     let name = flow.remote_topic();
-    let created = until(&format!("{name} exists"), PATIENCE, || {
+    let created = until(&format!("{name} exists"), TIMEOUT, || {
         flow.to.topic(&name)?;
         Ok(None)
     });
     maker.must_be_alive()?;
     created?;
-    let reader = Reader::start(flow.to, folder, &name)?;
+    let reader = Reader::start(flow.to, dir, &name)?;
     fill(flow, RECORDS)?;
     for partition in 0..PARTITIONS {
         write(flow.from, flow.topic, partition, &[END.to_owned()])?;
@@ -94,7 +94,7 @@ fn follow(flow: Flow<'_>, maker: &mut Jvm, folder: &Path) -> Result<()> {
 /// Checks that the translated offset lies between the log start and the source offset.
 fn follow_group(flow: Flow<'_>, name: &str) -> Result<i64> {
     let mut offset = -1;
-    until(&format!("the offset of {GROUP} in {name} is synced"), PATIENCE, || {
+    until(&format!("the offset of {GROUP} in {name} is synced"), TIMEOUT, || {
         offset = flow.to.ask(|connection| connection.committed(GROUP, name, 0))?;
         Ok((offset <= 0).then(|| format!("it is {offset}")))
     })?;

@@ -8,7 +8,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::fail;
 
 use super::jvm::Jvm;
-use super::{PATIENCE, write};
+use super::{TIMEOUT, write};
 
 /// The last value of each partition.
 pub(super) const END: &str = "end";
@@ -30,10 +30,10 @@ pub(super) struct Reader {
 
 impl Reader {
     /// Starts reading an existing topic from the beginning.
-    pub(super) fn start(cluster: &Cluster, folder: &Path, topic: &str) -> Result<Self> {
+    pub(super) fn start(cluster: &Cluster, dir: &Path, topic: &str) -> Result<Self> {
         let bootstrap = cluster.bootstrap().join(",");
         let name = format!("reader-of-{topic}");
-        let jvm = Jvm::start(folder, &name, "Committed", &[&bootstrap, topic])?;
+        let jvm = Jvm::start(dir, &name, "Committed", &[&bootstrap, topic])?;
         Ok(Self { jvm, topic: topic.to_owned() })
     }
 
@@ -49,7 +49,7 @@ impl Reader {
     ///
     /// Fails with the log tails if a writer exits or the wait times out.
     pub(super) fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let count = self.count()?;
             if count >= least {
@@ -59,7 +59,7 @@ impl Reader {
             if Instant::now() > deadline {
                 let logs: String = writers.iter().map(|it| format!("\n{}", it.tail())).collect();
                 let topic = &self.topic;
-                fail!("only {count} of {least} records of {topic} after {PATIENCE:?}{logs}");
+                fail!("only {count} of {least} records of {topic} after {TIMEOUT:?}{logs}");
             }
             std::thread::sleep(Duration::from_millis(20));
         }

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
-use super::{PATIENCE, alone, three, write};
+use super::{TIMEOUT, alone, three, write};
 use crate::faults::Setting;
 
 /// The topics of `WordCount.java`.
@@ -70,17 +70,17 @@ fn run(setting: Setting<'_>, protocol: Protocol) -> Result<()> {
 }
 
 fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-streams-")?;
+    let dir = TempDir::with_prefix("barnabas-streams-")?;
     cluster.create(INPUT, PARTITIONS, &[])?;
     cluster.create(OUTPUT, PARTITIONS, &[])?;
     let bootstrap = cluster.bootstrap().join(",");
     let start = |name: &str| {
-        let state = folder.path().join(format!("state-of-{name}")).display().to_string();
+        let state = dir.path().join(format!("state-of-{name}")).display().to_string();
         let arguments = [bootstrap.as_str(), &state, protocol.name()];
-        Jvm::start(folder.path(), name, "WordCount", &arguments)
+        Jvm::start(dir.path(), name, "WordCount", &arguments)
     };
     let mut app = start("word-count")?;
-    let mut reader = Reader::start(cluster, folder.path(), OUTPUT)?;
+    let mut reader = Reader::start(cluster, dir.path(), OUTPUT)?;
     let mut lines = Vec::new();
     for broker in cluster.brokers().into_iter().cycle().take(kills) {
         let before = lines.len() * WORDS;
@@ -94,7 +94,7 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
         }
     }
     let mut apps = [app, start("second-word-count")?];
-    until("the second instance is running", PATIENCE, || {
+    until("the second instance is running", TIMEOUT, || {
         apps.iter_mut().try_for_each(Jvm::must_be_alive)?;
         let states = apps[1].printed()?;
         Ok(if states.contains(RUNNING) { None } else { Some(format!("its states: {states}")) })
@@ -102,10 +102,10 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
     write_more(cluster, &mut lines)?;
     reader.await_count(lines.len() * WORDS, &mut apps)?;
     if matches!(protocol, Protocol::Streams) {
-        let shown = show_group(cluster, folder.path(), &["--describe"])?;
+        let shown = show_group(cluster, dir.path(), &["--describe"])?;
         ensure!(shown.contains(INPUT), "the group reads nothing: {shown}");
         // Each instance holds standby replicas of the other's state.
-        await_shown(cluster, folder.path(), &["--describe", "--members"], STANDBY)?;
+        await_shown(cluster, dir.path(), &["--describe", "--members"], STANDBY)?;
     }
     let [mut app, mut second] = apps;
     app.terminate()?;
@@ -114,7 +114,7 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
     second.terminate()?;
     if matches!(protocol, Protocol::Streams) {
         let arguments = ["--delete", "--delete-all-internal-topics"];
-        await_shown(cluster, folder.path(), &arguments, TOPICS_DELETED)?;
+        await_shown(cluster, dir.path(), &arguments, TOPICS_DELETED)?;
     }
     verify(&lines, &reader.end(cluster)?)
 }
@@ -127,34 +127,34 @@ fn lose_broker(
     reader: &mut Reader,
     words: usize,
 ) -> Result<()> {
-    let begun = (reader.count()? + KILL_AFTER).min(words);
-    reader.await_count(begun, from_mut(app))?;
+    let started_at = (reader.count()? + KILL_AFTER).min(words);
+    reader.await_count(started_at, from_mut(app))?;
     cluster.node_mut(broker)?.kill();
     println!("    broker {broker} killed after {} of {words} words", reader.count()?);
     reader.await_count(words, from_mut(app))?;
     cluster.node_mut(broker)?.start()?;
-    cluster.await_brokers(cluster.brokers().len(), PATIENCE)?;
+    cluster.await_brokers(cluster.brokers().len(), TIMEOUT)?;
     for topic in [INPUT, OUTPUT] {
-        cluster.await_in_sync(topic, PATIENCE)?;
+        cluster.await_in_sync(topic, TIMEOUT)?;
     }
     Ok(())
 }
 
 /// Runs `kafka-streams-groups.sh` until its output contains `text`.
-fn await_shown(cluster: &Cluster, folder: &Path, arguments: &[&str], text: &str) -> Result<()> {
-    until(&format!("the tool prints {text}"), PATIENCE, || {
-        let shown = show_group(cluster, folder, arguments)?;
+fn await_shown(cluster: &Cluster, dir: &Path, arguments: &[&str], text: &str) -> Result<()> {
+    until(&format!("the tool prints {text}"), TIMEOUT, || {
+        let shown = show_group(cluster, dir, arguments)?;
         Ok(if shown.contains(text) { None } else { Some(shown) })
     })
     .map(|_| ())
 }
 
 /// Runs `kafka-streams-groups.sh` and returns its accumulated output.
-fn show_group(cluster: &Cluster, folder: &Path, arguments: &[&str]) -> Result<String> {
+fn show_group(cluster: &Cluster, dir: &Path, arguments: &[&str]) -> Result<String> {
     let bootstrap = cluster.bootstrap().join(",");
     let group = ["--bootstrap-server", &bootstrap, "--group", "word-count"];
     let arguments = [&group[..], arguments].concat();
-    let mut tool = Jvm::start(folder, "kafka-streams-groups", TOOL, &arguments)?;
+    let mut tool = Jvm::start(dir, "kafka-streams-groups", TOOL, &arguments)?;
     tool.wait()?;
     tool.printed()
 }

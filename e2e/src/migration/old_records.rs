@@ -13,16 +13,16 @@ const WRITER: &str = "broker/crates/io/storage/tests/oracle/MessageOracle.java";
 
 /// Writes legacy records into an empty partition (such as `topic-0`) of a stopped node.
 pub(super) fn put(server: &Server, partition: &str) -> Result<()> {
-    let folder = server.partition(partition)?;
+    let dir = server.partition(partition)?;
     // The next broker rebuilds the indexes. Legacy formats have no leader epochs, so the first
     // epoch starts after these records.
-    let index = |extension| folder.join(SEGMENT).with_extension(extension);
-    for file in [index("index"), index("timeindex"), folder.join("leader-epoch-checkpoint")] {
+    let index = |extension| dir.join(SEGMENT).with_extension(extension);
+    for file in [index("index"), index("timeindex"), dir.join("leader-epoch-checkpoint")] {
         if file.exists() {
             fs::remove_file(file)?;
         }
     }
     let mut java = system::java()?;
     java.arg("-XX:TieredStopAtLevel=1").arg(barnabas_testkit::repository().join(WRITER));
-    process::output(java.arg("write").arg(folder.join(SEGMENT))).map(|_| ())
+    process::output(java.arg("write").arg(dir.join(SEGMENT))).map(|_| ())
 }

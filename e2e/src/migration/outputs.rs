@@ -12,8 +12,8 @@ const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0:
 
 /// Compares tool output between Apache Kafka and `ours`, starting from identical directories.
 pub(super) fn run(ours: &System) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let server = Server::format(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let server = Server::format(dir.path())?;
     let mut kafka = server.start(&System::Apache)?;
     progress::step("Apache Kafka: groups and transactions", || tools(&server, "fill"))?;
     kafka.terminate()?;
@@ -37,6 +37,6 @@ fn show(server: &Server, system: &System) -> Result<String> {
 fn tools(server: &Server, command: &str) -> Result<String> {
     let mut java = clients::jvm(&barnabas_testkit::repository().join("e2e/clients"), "Outputs")?;
     java.args([command, &server.bootstrap()]);
-    let printed = run_with_timeout(&mut java, &server.folder().join("client"));
+    let printed = run_with_timeout(&mut java, &server.dir().join("client"));
     printed.context(format!("Outputs.java {command}{}", server.tail()))
 }

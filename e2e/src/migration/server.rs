@@ -12,7 +12,7 @@ use barnabas_testkit::{ensure, fail, ports, process};
 use rustix::process::Signal;
 
 /// Startup and shutdown timeout.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const LOG_LINES_SHOWN: usize = 15;
 /// The log directories.
@@ -22,7 +22,7 @@ const SAVED: &str = "saved";
 
 /// The node's directory and port.
 pub(super) struct Server {
-    folder: PathBuf,
+    dir: PathBuf,
     port: u16,
 }
 
@@ -35,9 +35,9 @@ pub(super) struct Running {
 
 impl Server {
     /// Writes the settings, and has Apache Kafka format the directories.
-    pub(super) fn format(folder: &Path) -> Result<Self> {
+    pub(super) fn format(dir: &Path) -> Result<Self> {
         let [port, controller] = ports::free()?;
-        let [first, second] = DIRECTORIES.map(|name| folder.join(name));
+        let [first, second] = DIRECTORIES.map(|name| dir.join(name));
         let lines = [
             "process.roles=broker,controller".to_owned(),
             "node.id=1".to_owned(),
@@ -60,7 +60,7 @@ impl Server {
             "log.retention.check.interval.ms=300".to_owned(),
             "log.cleaner.backoff.ms=100".to_owned(),
         ];
-        let server = Self { folder: folder.to_owned(), port };
+        let server = Self { dir: dir.to_owned(), port };
         fs::write(server.properties(), lines.join("\n") + "\n")?;
         let mut format = system::java()?;
         format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
@@ -71,14 +71,14 @@ impl Server {
 
     /// Starts the node and waits until it accepts connections.
     pub(super) fn start(&self, system: &System) -> Result<Running> {
-        let mut command = system.broker(&self.folder)?;
+        let mut command = system.broker(&self.dir)?;
         // Nothing is measured, and the JVMs are too short-lived to benefit from the C2 compiler.
         command.env("JDK_JAVA_OPTIONS", "-XX:TieredStopAtLevel=1");
         let log = File::options().create(true).append(true).open(self.log())?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         let child = Some(command.spawn().context(system.name())?);
         let mut running = Running { system: system.clone(), child, log: self.log() };
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
             let ended = running.child.as_mut().map(Child::try_wait).transpose()?.flatten();
             if let Some(status) = ended {
@@ -92,17 +92,17 @@ impl Server {
 
     /// Backs up the log directories of the stopped node.
     pub(super) fn save(&self) -> Result<()> {
-        let saved = self.folder.join(SAVED);
+        let saved = self.dir.join(SAVED);
         fs::create_dir(&saved)?;
-        let directories = DIRECTORIES.map(|name| self.folder.join(name));
+        let directories = DIRECTORIES.map(|name| self.dir.join(name));
         process::output(Command::new("cp").arg("-a").args(directories).arg(saved)).map(|_| ())
     }
 
     /// Restores the log directories from the backup.
     pub(super) fn restore(&self) -> Result<()> {
         for name in DIRECTORIES {
-            fs::remove_dir_all(self.folder.join(name))?;
-            fs::rename(self.folder.join(SAVED).join(name), self.folder.join(name))?;
+            fs::remove_dir_all(self.dir.join(name))?;
+            fs::rename(self.dir.join(SAVED).join(name), self.dir.join(name))?;
         }
         Ok(())
     }
@@ -113,12 +113,12 @@ impl Server {
 
     /// Returns the directory of a partition, such as `topic-0`.
     pub(super) fn partition(&self, name: &str) -> Result<PathBuf> {
-        let mut folders = DIRECTORIES.iter().map(|it| self.folder.join(it).join(name));
-        folders.find(|folder| folder.exists()).context(format!("there is no {name}"))
+        let mut dirs = DIRECTORIES.iter().map(|it| self.dir.join(it).join(name));
+        dirs.find(|dir| dir.exists()).context(format!("there is no {name}"))
     }
 
-    pub(super) fn folder(&self) -> &Path {
-        &self.folder
+    pub(super) fn dir(&self) -> &Path {
+        &self.dir
     }
 
     /// Returns the tail of the node's log.
@@ -127,11 +127,11 @@ impl Server {
     }
 
     fn properties(&self) -> PathBuf {
-        self.folder.join("server.properties")
+        self.dir.join("server.properties")
     }
 
     fn log(&self) -> PathBuf {
-        self.folder.join("log")
+        self.dir.join("log")
     }
 }
 
@@ -140,7 +140,7 @@ impl Running {
     pub(super) fn terminate(&mut self) -> Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         process::signal_process(child.id(), Signal::TERM);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while Instant::now() < deadline {
             if let Some(status) = child.try_wait()? {
                 // The JVM reports the signal (128 + 15) even when it shut down cleanly.

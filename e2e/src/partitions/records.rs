@@ -9,7 +9,7 @@ use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
-use super::LED_MAX;
+use super::LEADER_TIMEOUT;
 
 /// Produces a record to each partition, retrying those without a leader.
 pub(super) fn produce(
@@ -18,7 +18,7 @@ pub(super) fn produce(
     size: i32,
     round: i64,
 ) -> Result<()> {
-    let deadline = Instant::now() + LED_MAX;
+    let deadline = Instant::now() + LEADER_TIMEOUT;
     let mut left: Vec<i32> = (0..size).collect();
     loop {
         left = try_produce(connection, topic, &left, round)?;
@@ -73,7 +73,7 @@ pub(super) fn read(
     partitions: Vec<i32>,
     records: i64,
 ) -> Result<()> {
-    let deadline = Instant::now() + LED_MAX;
+    let deadline = Instant::now() + LEADER_TIMEOUT;
     let mut left: Vec<(i32, i64)> = partitions.into_iter().map(|index| (index, 0)).collect();
     while !left.is_empty() {
         let request = kafka::fetch_request(topic, &left);

@@ -8,7 +8,7 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::system::System;
 
-use super::{IDLE, LED_MAX, Meter, Options, SETTLED, Topics, count, records, row};
+use super::{IDLE, LEADER_TIMEOUT, Meter, Options, SETTLED, Topics, count, records, row};
 
 const REPLICAS: i16 = 3;
 /// The topic that gets records while all others are idle.
@@ -70,10 +70,10 @@ impl Fixture {
     }
 
     fn timed(&mut self, what: &str, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         work(self).context(what)?;
         let running: Vec<u32> = self.cluster.nodes().iter().filter_map(Node::pid).collect();
-        self.meter.step(what, begun, &running)
+        self.meter.step(what, started_at, &running)
     }
 
     fn memory(&self, what: &str) -> Result<()> {
@@ -94,16 +94,16 @@ impl Fixture {
     /// Prints the `acks=all` latency of one partition while all others are idle.
     fn measure_latency(&self) -> Result<()> {
         self.connect(0)?.create_replicated(BUSY, 1, REPLICAS, &[])?;
-        self.cluster.await_in_sync(BUSY, LED_MAX)?;
+        self.cluster.await_in_sync(BUSY, LEADER_TIMEOUT)?;
         let mut waits = Vec::new();
         for (leader, led) in self.led(BUSY, &[0])? {
             let mut connection = self.connect(leader)?;
-            until("the busy topic accepts a record", LED_MAX, || {
+            until("the busy topic accepts a record", LEADER_TIMEOUT, || {
                 let left = records::try_produce(&mut connection, BUSY, &led, 0)?;
                 Ok((!left.is_empty()).then(|| "it does not".to_owned()))
             })?;
-            let begun = Instant::now();
-            while waits.is_empty() || begun.elapsed() < BUSY_TIME {
+            let started_at = Instant::now();
+            while waits.is_empty() || started_at.elapsed() < BUSY_TIME {
                 let sent = Instant::now();
                 records::try_produce(&mut connection, BUSY, &led, 0)?;
                 waits.push(sent.elapsed());
@@ -117,7 +117,7 @@ impl Fixture {
 
     fn connect(&self, broker: i32) -> Result<Connection> {
         let connection = self.cluster.connect(broker)?;
-        connection.answer_within(LED_MAX)?;
+        connection.answer_within(LEADER_TIMEOUT)?;
         Ok(connection)
     }
 
@@ -130,9 +130,9 @@ impl Fixture {
     /// Starts stopped nodes and waits until every replica is in sync.
     fn start(&mut self) -> Result<()> {
         self.cluster.start_all()?;
-        self.cluster.await_brokers(self.cluster.nodes().len(), LED_MAX)?;
+        self.cluster.await_brokers(self.cluster.nodes().len(), LEADER_TIMEOUT)?;
         for (topic, _) in self.topics.all() {
-            self.cluster.await_in_sync(&topic, LED_MAX)?;
+            self.cluster.await_in_sync(&topic, LEADER_TIMEOUT)?;
         }
         Ok(())
     }
@@ -141,16 +141,16 @@ impl Fixture {
     fn produce(&mut self) -> Result<()> {
         for (topic, size) in self.topics.all() {
             let mut left: Vec<i32> = (0..size).collect();
-            until(&format!("{topic} accepts a record in each partition"), LED_MAX, || {
-                let mut refused = Vec::new();
+            until(&format!("{topic} accepts a record in each partition"), LEADER_TIMEOUT, || {
+                let mut rejected = Vec::new();
                 for (leader, led) in self.led(&topic, &left)? {
                     let offered = self.connect(leader).and_then(|mut connection| {
                         records::try_produce(&mut connection, &topic, &led, self.topics.rounds)
                     });
                     // The leader may have stopped, so retry with its successor.
-                    refused.extend(offered.unwrap_or(led));
+                    rejected.extend(offered.unwrap_or(led));
                 }
-                left = refused;
+                left = rejected;
                 Ok((!left.is_empty()).then(|| format!("{} do not", left.len())))
             })?;
         }

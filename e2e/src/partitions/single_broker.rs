@@ -9,18 +9,18 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::{ensure, usage};
 
-use super::{IDLE, LED_MAX, Meter, Options, SETTLED, Topics, count, records, row};
+use super::{IDLE, LEADER_TIMEOUT, Meter, Options, SETTLED, Topics, count, records, row};
 
 /// Maximum number of warnings and errors from a healthy broker, including repeats.
 const WARNINGS_MAX: usize = 20;
 
 /// Single-broker variant of [`super::run`].
-pub(super) fn run(options: &Options, binary: &Path, folder: &Path, topics: Topics) -> Result<()> {
+pub(super) fn run(options: &Options, binary: &Path, dir: &Path, topics: Topics) -> Result<()> {
     println!("{} partitions on a broker that may open {} files", options.count, options.files);
-    let broker = Broker::start(binary, folder, &["auto.create.topics.enable=false"])?;
+    let broker = Broker::start(binary, dir, &["auto.create.topics.enable=false"])?;
     let mut fixture = Fixture { broker, topics, meter: Meter::default() };
     fixture.exercise(options.creation_max)?;
-    let warnings = warnings(&folder.join("broker.log"))?;
+    let warnings = warnings(&dir.join("broker.log"))?;
     row("warnings in the log", count(warnings.len()), "");
     ensure!(
         warnings.len() <= WARNINGS_MAX,
@@ -72,10 +72,10 @@ impl Fixture {
     }
 
     fn timed(&mut self, what: &str, work: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         work(self).context(what)?;
         let running: Vec<u32> = self.broker.pid().into_iter().collect();
-        self.meter.step(what, begun, &running)
+        self.meter.step(what, started_at, &running)
     }
 
     fn memory(&self, what: &str) -> Result<()> {
@@ -99,7 +99,7 @@ impl Fixture {
 
     fn connect(&self) -> Result<Connection> {
         let connection = Connection::open(&self.broker.bootstrap())?;
-        connection.answer_within(LED_MAX)?;
+        connection.answer_within(LEADER_TIMEOUT)?;
         Ok(connection)
     }
 
@@ -124,8 +124,8 @@ impl Fixture {
     }
 
     fn scrape(&mut self) -> Result<()> {
-        let answer = self.broker.metrics()?;
-        row("its size", count(answer.len()) / f64::from(1 << 20), "MiB");
+        let response = self.broker.metrics()?;
+        row("its size", count(response.len()) / f64::from(1 << 20), "MiB");
         Ok(())
     }
 }

@@ -61,24 +61,24 @@ pub(super) fn run(binary: &Path, tally: &mut Tally) {
 }
 
 fn check_running(binary: &Path) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let secured = Secured::create(folder.path(), PLAIN)?;
-    let tokens = Tokens::create(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let secured = Secured::create(dir.path(), PLAIN)?;
+    let tokens = Tokens::create(dir.path())?;
     let mut lines = secured.lines(PROTOCOL);
     lines.extend(tokens.lines());
     lines.push(format!("ssl.key.password={KEY}"));
-    let mut broker = Broker::start_at_trace(binary, folder.path(), &lines)?;
+    let mut broker = Broker::start_at_trace(binary, dir.path(), &lines)?;
     let address = broker.bootstrap();
     let salted = SHA_512.salted_password(SCRAM, b"salt", ITERATIONS);
-    let file = folder.path().join("private.txt");
+    let file = dir.path().join("private.txt");
     fs::write(&file, FILE)?;
     let mut responses = send_passwords(&secured, &address, &salted)?;
     // Both are invalid: the file is not a key store, and the key has no certificate.
     for (name, value) in [("location", &*file.display().to_string()), ("key", NEW_KEY)] {
         responses += &set_invalid(&secured, &address, name, value)?;
     }
-    let (refusals, hmac) = tokens.show(&secured, &address)?;
-    responses += &refusals;
+    let (rejections, hmac) = tokens.show(&secured, &address)?;
+    responses += &rejections;
     let token_secrets = tokens.secrets(&hmac);
     let token_secrets: Vec<&str> = token_secrets.iter().map(String::as_str).collect();
     let all = [ALL.as_slice(), token_secrets.as_slice()].concat();
@@ -89,7 +89,7 @@ fn check_running(binary: &Path) -> Result<()> {
     broker.restart()?;
     Connection::open_by(&address, &alice(&secured, SCRAM))?.brokers()?;
     broker.terminate()?;
-    let log = fs::read(folder.path().join("broker.log"))?;
+    let log = fs::read(dir.path().join("broker.log"))?;
     let is_trace = String::from_utf8_lossy(&log).contains("TRACE");
     ensure!(is_trace, "the broker does not log at trace");
     ensure_absent("the log", &log, &all)?;
@@ -130,7 +130,7 @@ fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<Str
     for mechanism in [Mechanism::Plain, Mechanism::Scram(SHA_512)] {
         // Users sometimes enter the password as the user name.
         for (user, password) in [(ADMIN, WRONG), ("alice", WRONG), (WRONG, SCRAM)] {
-            responses += &refusal(address, &secured.access(PROTOCOL, mechanism, user, password))?;
+            responses += &rejection(address, &secured.access(PROTOCOL, mechanism, user, password))?;
         }
     }
     for (name, value, is_valid) in [
@@ -159,10 +159,10 @@ fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<Str
 }
 
 /// Returns the error of an authentication attempt that must fail.
-fn refusal(address: &str, access: &Access) -> Result<String> {
+fn rejection(address: &str, access: &Access) -> Result<String> {
     match Connection::open_by(address, access) {
         Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),
-        Err(refusal) => Ok(format!("{refusal}\n")),
+        Err(rejection) => Ok(format!("{rejection}\n")),
     }
 }
 
@@ -200,14 +200,14 @@ fn alter(name: &str, value: Option<&str>) -> IncrementalAlterConfigsRequest {
 
 fn check_failed_start(binary: &Path) -> Result<()> {
     for line in UNUSABLE {
-        let folder = tempfile::tempdir()?;
-        let mut lines = Secured::create(folder.path(), PLAIN)?.lines(PROTOCOL);
+        let dir = tempfile::tempdir()?;
+        let mut lines = Secured::create(dir.path(), PLAIN)?.lines(PROTOCOL);
         lines.push(line.to_owned());
-        let Err(failure) = Broker::start_at_trace(binary, folder.path(), &lines) else {
+        let Err(failure) = Broker::start_at_trace(binary, dir.path(), &lines) else {
             return Err(Failure::new(format!("a broker starts with {line}")));
         };
         ensure_absent("the failure", failure.to_string().as_bytes(), &ALL)?;
-        ensure_absent("the log", &fs::read(folder.path().join("broker.log"))?, &ALL)?;
+        ensure_absent("the log", &fs::read(dir.path().join("broker.log"))?, &ALL)?;
     }
     Ok(())
 }
@@ -226,8 +226,8 @@ fn holds(content: &[u8], part: &[u8]) -> bool {
 }
 
 /// Visits every file under a directory.
-fn search(folder: &Path, visit: &dyn Fn(&[u8], &Path) -> Result<()>) -> Result<()> {
-    for entry in fs::read_dir(folder)? {
+fn search(dir: &Path, visit: &dyn Fn(&[u8], &Path) -> Result<()>) -> Result<()> {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
             search(&path, visit)?;

@@ -62,12 +62,12 @@ pub(super) fn run(binary: &Path, tally: &mut Tally) {
 }
 
 fn check_stall(binary: &Path, stall: Stall) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let secured = Secured::create(folder.path(), "the password of the admin")?;
+    let dir = tempfile::tempdir()?;
+    let secured = Secured::create(dir.path(), "the password of the admin")?;
     let lines = secured.lines(PROTOCOL);
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
-    let mut broker = Broker::start(binary, folder.path(), &lines)?;
-    let mut other = Broker::start(binary, &folder.path().join("other"), &lines)?;
+    let mut broker = Broker::start(binary, dir.path(), &lines)?;
+    let mut other = Broker::start(binary, &dir.path().join("other"), &lines)?;
     let pid = broker.pid().context("the broker has exited")?;
     let addresses = [broker.bootstrap(), other.bootstrap()];
     let access = secured.admin(PROTOCOL);
@@ -115,12 +115,12 @@ fn await_idle(pid: u32) -> Result<()> {
 fn measure_latency(addresses: &[String; 2], access: &Access) -> Result<[Waits; 2]> {
     let [loaded, idle] = addresses;
     let mut open = [Connection::open_by(loaded, access)?, Connection::open_by(idle, access)?];
-    let answers =
+    let responses =
         Waits::by_turns("request", REQUESTS, Duration::ZERO, |at| open[at].brokers().map(drop))?;
     let logins = Waits::by_turns("authentication", CONNECTIONS, Duration::ZERO, |at| {
         Connection::open_by(&addresses[at], access)?.brokers().map(drop)
     })?;
-    Ok([answers, logins])
+    Ok([responses, logins])
 }
 
 /// Whether latency is about the same with and without the stalled clients.
@@ -161,8 +161,8 @@ fn within_sasl(address: &str, secured: &Secured, at: u32) -> Result<Box<dyn Send
     connection.request(&SaslHandshakeRequest { mechanism: mechanism.name().to_owned() }, 1)?;
     let auth_bytes = SecretBytes(login.begin("nonce".to_owned()).0.into());
     let request = SaslAuthenticateRequest { auth_bytes };
-    let answer = connection.request(&request, 2)?;
-    ensure!(!answer.auth_bytes.0.is_empty(), "no SCRAM challenge: {answer:?}");
+    let response = connection.request(&request, 2)?;
+    ensure!(!response.auth_bytes.0.is_empty(), "no SCRAM challenge: {response:?}");
     let frame = kafka::frame(&request, 2)?;
     let size = if at.is_multiple_of(8) { LARGEST_MESSAGE } else { MESSAGE };
     connection.send(&size.to_be_bytes())?;

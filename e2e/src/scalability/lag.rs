@@ -23,13 +23,13 @@ const SCRAPE_MAX: f64 = 1.0;
 const AGE_MAX: f64 = 15.0;
 const CPU_MAX: f64 = 2.0;
 /// Timeout for lag to be reported, generous for slow machines.
-const KNOWN_MAX: Duration = Duration::from_secs(120);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Prints scrape duration, lag staleness and idle CPU with many groups, and fails if a release
 /// build exceeds the limits. On a shared machine, only checks that lag is reported.
 pub(super) fn run(binary: &Path, is_shared: bool) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let broker = Broker::start(binary, folder.path(), &[])?;
+    let dir = tempfile::tempdir()?;
+    let broker = Broker::start(binary, dir.path(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
     connection.create_topic(TOPIC, PARTITIONS, &[])?;
     let offsets: Vec<(i32, i64)> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();
@@ -45,9 +45,9 @@ pub(super) fn run(binary: &Path, is_shared: bool) -> Result<()> {
     let mut longest = Duration::ZERO;
     let mut scraped = Vec::new();
     for _ in 0..SCRAPES {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         scraped = broker.metrics()?;
-        longest = longest.max(begun.elapsed());
+        longest = longest.max(started_at.elapsed());
     }
     println!("  a scrape: {} KiB, at most {:.2} s", scraped.len() >> 10, longest.as_secs_f64());
     let text = String::from_utf8_lossy(&scraped);
@@ -57,12 +57,12 @@ pub(super) fn run(binary: &Path, is_shared: bool) -> Result<()> {
         return Ok(());
     }
     let pid = broker.pid().context("the broker is not running")?;
-    let (begun, before) = (Instant::now(), usage::cpu_seconds(pid)?);
+    let (started_at, before) = (Instant::now(), usage::cpu_seconds(pid)?);
     for _ in 0..INTERVALS {
         std::thread::sleep(INTERVAL);
         broker.metrics()?;
     }
-    let used = 100.0 * (usage::cpu_seconds(pid)? - before) / begun.elapsed().as_secs_f64();
+    let used = 100.0 * (usage::cpu_seconds(pid)? - before) / started_at.elapsed().as_secs_f64();
     println!("  scraped every {} s: {used:.1} % of a core", INTERVAL.as_secs());
     let measurements = [
         ("s until new records are part of the lag", age.as_secs_f64(), AGE_MAX),
@@ -89,7 +89,7 @@ fn check_limits(binary: &Path, measurements: &[(&str, f64, f64)]) -> Result<()> 
 /// Whether the binary is in Cargo's `release` directory.
 fn is_release_build(binary: &Path) -> Result<bool> {
     let path = std::path::absolute(binary).context(binary.display())?;
-    Ok(path.parent().is_some_and(|folder| folder.ends_with("release")))
+    Ok(path.parent().is_some_and(|dir| dir.ends_with("release")))
 }
 
 /// Produces a record to each partition.
@@ -103,16 +103,16 @@ fn produce(connection: &mut Connection) -> Result<()> {
 
 /// Waits until every group reports `lag`.
 fn await_lag(broker: &Broker, lag: i32) -> Result<Duration> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let line = format!("topic=\"{TOPIC}\"}} {lag}");
     loop {
         let text = String::from_utf8_lossy(&broker.metrics()?).into_owned();
         let sums = text.lines().filter(|it| it.starts_with("kafka_consumergroup_lag_sum{"));
         let count = sums.filter(|it| it.ends_with(&line)).count();
         if count == GROUPS {
-            return Ok(begun.elapsed());
+            return Ok(started_at.elapsed());
         }
-        if begun.elapsed() > KNOWN_MAX {
+        if started_at.elapsed() > PROPAGATION_TIMEOUT {
             return Err(Failure::new(format!("{count} of {GROUPS} groups have a lag of {lag}")));
         }
         std::thread::sleep(Duration::from_secs(1));

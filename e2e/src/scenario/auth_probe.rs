@@ -52,12 +52,12 @@ pub(super) fn during(
     work: impl FnOnce() -> Result<()>,
     (brokers, all, pause): (&[Broker], &[Clients], Duration),
 ) -> Result<usize> {
-    let is_over = AtomicBool::new(false);
+    let is_done = AtomicBool::new(false);
     let connect = |clients: &Clients, broker: &Broker| -> Result<usize> {
         let mut count = 0;
         // The last attempt begins after the work has ended.
         loop {
-            let is_last = is_over.load(Ordering::Acquire);
+            let is_last = is_done.load(Ordering::Acquire);
             clients
                 .connect(broker)
                 .context(format!("attempt {count} at port {} of {}", clients.port, broker.pod))?;
@@ -74,7 +74,7 @@ pub(super) fn during(
         let threads: Vec<_> =
             pairs.map(|(clients, it)| scope.spawn(move || connect(clients, it))).collect();
         let worked = work();
-        is_over.store(true, Ordering::Release);
+        is_done.store(true, Ordering::Release);
         let mut count = 0;
         for thread in threads {
             count += thread.join().map_err(|_| Failure::new("a client has panicked"))??;

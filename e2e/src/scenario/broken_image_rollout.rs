@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "broken";
@@ -24,7 +24,7 @@ const STUCK_MAX: Duration = Duration::from_secs(150);
 /// Applies an unpullable image, a non-broker image, then the correct one.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
@@ -38,11 +38,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         let wait = load.mark()?.as_secs_f64();
         stage.say(&format!("{reason}: longest wait {wait:.2} s"));
     }
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.change(CLUSTER, &json!({"image": null}))?;
     brokers.whole(3)?;
     let wait = load.mark()?.as_secs_f64();
-    let healed = begun.elapsed().as_secs_f64();
+    let healed = started_at.elapsed().as_secs_f64();
     stage.say(&format!("recovered {healed:.1} s after the revert, longest wait {wait:.2} s"));
     brokers.judge(load)?;
 

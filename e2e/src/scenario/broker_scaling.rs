@@ -8,19 +8,19 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{Connection, Partition};
 
 use crate::scenario::brokers::{Broker, Brokers, Patience, TOPIC};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 
 const CLUSTER: &str = "scaling";
 /// The broker that is added and removed.
 const FOURTH: i32 = 13;
 const FIRST: [i32; 3] = [10, 11, 12];
 /// How long replicas may take to move.
-const MOVED_MAX: Duration = Duration::from_secs(60);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Three, four and three brokers, under the load of a default client.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest(3))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
@@ -34,10 +34,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.say(&format!("it leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
 
     scale_down_is_blocked(stage, &all)?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     clear(stage)?;
     brokers.whole(3)?;
-    let gone = begun.elapsed().as_secs_f64();
+    let gone = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("removed {gone:.1} s after the first move, longest wait {wait:.2} s"));
     ensure!(brokers.list()? == before, "a broker that stays was restarted");
@@ -50,10 +50,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// Adds the fourth broker and checks that new topics use it.
 fn scale_up(stage: &Stage<'_>) -> Result<()> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&manifest(4))?;
-    stage.settled(CLUSTER, READY_MAX)?;
-    let took = begun.elapsed().as_secs_f64();
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
+    let took = started_at.elapsed().as_secs_f64();
     stage.say(&format!("a fourth broker serves after {took:.1} s"));
     stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 4\n"))?;
     stage.ready("kafkatopic/wide")?;
@@ -65,24 +65,25 @@ fn scale_up(stage: &Stage<'_>) -> Result<()> {
 
 /// Reassigns a partition, replacing its leader with the fourth broker.
 fn lead(brokers: Brokers<'_>) -> Result<Duration> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let leader = brokers.leader()?.id;
     let mut target = vec![FOURTH];
     target.extend(FIRST.iter().filter(|id| **id != leader));
     brokers.reassign(TOPIC, &[(0, target.clone())])?;
-    brokers.until(TOPIC, "the new broker leads a partition", MOVED_MAX, |partition| {
+    brokers.until(TOPIC, "the new broker leads a partition", MOVE_TIMEOUT, |partition| {
         partition.index != 0
             || partition.leader == FOURTH
                 && partition.replicas == target
                 && partition.in_sync.len() == target.len()
     })?;
-    Ok(begun.elapsed())
+    Ok(started_at.elapsed())
 }
 
 /// Checks that scale-down is blocked while the broker holds replicas.
 fn scale_down_is_blocked(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     stage.apply(&manifest(3))?;
-    let message = stage.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_MAX)?;
+    let message =
+        stage.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_TIMEOUT)?;
     stage.say(&message);
     for word in [FOURTH.to_string().as_str(), TOPIC, "wide", "kafka-reassign-partitions"] {
         ensure!(message.contains(word), "the status does not mention {word}: {message}");
@@ -102,7 +103,7 @@ fn clear(stage: &Stage<'_>) -> Result<()> {
         let held = held.iter().filter(|partition| partition.replicas.contains(&FOURTH));
         let moves: Vec<_> = held.map(|partition| (partition.index, FIRST.to_vec())).collect();
         brokers.reassign(topic, &moves)?;
-        brokers.until(topic, "no replica is on the fourth broker", MOVED_MAX, |partition| {
+        brokers.until(topic, "no replica is on the fourth broker", MOVE_TIMEOUT, |partition| {
             !partition.replicas.contains(&FOURTH)
         })?;
     }

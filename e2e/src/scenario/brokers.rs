@@ -15,8 +15,8 @@ use crate::scenario::user::User;
 pub(super) const TOPIC: &str = "ledger";
 pub(super) const PARTITIONS: i32 = 6;
 /// Timeout for a broker to be back in sync, including recovery of its Kubernetes node.
-const WHOLE_MAX: Duration = Duration::from_secs(120);
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The node pool of three nodes that are brokers and controllers.
 pub(super) const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
@@ -88,12 +88,12 @@ impl<'a> Brokers<'a> {
         let mut last = None;
         for broker in self.list()? {
             let connection = Connection::open(&format!("{}:9092", broker.address));
-            let answer = connection.and_then(|mut connection| {
-                connection.answer_within(ANSWER_MAX)?;
+            let response = connection.and_then(|mut connection| {
+                connection.answer_within(RESPONSE_TIMEOUT)?;
                 request(&mut connection)
             });
-            match answer {
-                Ok(answer) => return Ok(answer),
+            match response {
+                Ok(response) => return Ok(response),
                 Err(error) => last = Some(error),
             }
         }
@@ -132,15 +132,15 @@ impl<'a> Brokers<'a> {
     /// Waits until `count` brokers have pods, [`TOPIC`] is fully in sync and the cluster is
     /// reconciled.
     pub(super) fn whole(self, count: usize) -> Result<()> {
-        self.stage.kubernetes.until("all brokers have pods", WHOLE_MAX, || {
+        self.stage.kubernetes.until("all brokers have pods", RECOVERY_TIMEOUT, || {
             let serving = self.list()?.len();
             ensure!(serving == count, "{serving} of {count} brokers have a pod");
             Ok(true)
         })?;
-        self.until(TOPIC, "all replicas are in sync", WHOLE_MAX, |partition| {
+        self.until(TOPIC, "all replicas are in sync", RECOVERY_TIMEOUT, |partition| {
             partition.leader >= 0 && partition.in_sync.len() == partition.replicas.len()
         })?;
-        self.stage.settled(self.cluster, WHOLE_MAX).map(|_| ())
+        self.stage.settled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
     }
 
     /// Waits until `holds` is true for every partition. On timeout, reports the first that fails.

@@ -15,7 +15,7 @@ const FILE: &str = "network.pcap";
 /// A running capture, stopped on drop.
 pub(super) struct Capture {
     _tcpdump: Running,
-    folder: TempDir,
+    dir: TempDir,
     /// Held open, because tcpdump exits if its stderr is closed.
     _stderr: BufReader<ChildStderr>,
 }
@@ -29,11 +29,11 @@ impl Capture {
     /// Fails if tcpdump cannot be installed or started.
     pub(super) fn start(bed: &Bed, filter: &str) -> Result<Self> {
         packages::ensure(&[("tcpdump", "tcpdump")])?;
-        let folder = tempfile::tempdir()?;
+        let dir = tempfile::tempdir()?;
         let mut tcpdump = bed.inside("tcpdump");
         // Write unbuffered, as the directory's owner.
         tcpdump.args(["-i", "kube0", "--immediate-mode", "-U", "-Z", "root", "-w"]);
-        tcpdump.arg(folder.path().join(FILE)).arg(filter);
+        tcpdump.arg(dir.path().join(FILE)).arg(filter);
         tcpdump.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
         let mut tcpdump = Running(tcpdump.spawn().context("tcpdump")?);
         let mut messages = BufReader::new(tcpdump.0.stderr.take().context("no pipe from tcpdump")?);
@@ -42,17 +42,17 @@ impl Capture {
             let length = messages.read_line(&mut all)?;
             ensure!(length > 0, "tcpdump does not listen: {all}");
         }
-        Ok(Self { _tcpdump: tcpdump, folder, _stderr: messages })
+        Ok(Self { _tcpdump: tcpdump, dir, _stderr: messages })
     }
 
     /// Whether any single captured packet contains `text`.
     pub(super) fn has(&self, text: &str) -> Result<bool> {
-        let seen = std::fs::read(self.folder.path().join(FILE))?;
+        let seen = std::fs::read(self.dir.path().join(FILE))?;
         Ok(String::from_utf8_lossy(&seen).contains(text))
     }
 
     /// Returns the number of bytes captured.
     pub(super) fn size(&self) -> Result<u64> {
-        Ok(std::fs::metadata(self.folder.path().join(FILE))?.len())
+        Ok(std::fs::metadata(self.dir.path().join(FILE))?.len())
     }
 }

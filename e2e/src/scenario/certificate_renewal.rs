@@ -14,7 +14,7 @@ use barnabas_testkit::kafka::Connection;
 
 use crate::scenario::auth_probe::{self, Clients};
 use crate::scenario::brokers::{Brokers, THREE, TOPIC};
-use crate::scenario::context::{READY_MAX, Stage, cluster_with};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with};
 use crate::scenario::operator;
 use crate::scenario::user::User;
 
@@ -37,7 +37,7 @@ const CLIENTS: usize = 20;
 /// Pause between probe connections to a broker, to limit CPU load.
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long the operator, the kubelets and the brokers may take to notice a change.
-const NOTICED_MAX: Duration = Duration::from_secs(180);
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// A renewal step and its expected effects.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ const STEPS: [RenewalStep; 4] = [
 /// Runs a renewal by age, a full requested replacement, and the first step after key loss.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
     let user = User::create(stage, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
@@ -113,7 +113,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         let old_key = users[1].files.text("user.key")?;
         take(stage, step, change)?;
         let what = format!("user Secrets reflect {step:?}");
-        stage.kubernetes.until(&what, NOTICED_MAX, || {
+        stage.kubernetes.until(&what, DETECTION_TIMEOUT, || {
             let mut have_cas = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
@@ -173,7 +173,7 @@ fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) 
     change()?;
     // A restarted operator checks all certificates immediately.
     operator::restart(stage)?;
-    stage.kubernetes.until(&format!("{step:?}"), NOTICED_MAX, || {
+    stage.kubernetes.until(&format!("{step:?}"), DETECTION_TIMEOUT, || {
         let secret = stage.get(&format!("secret/{CA_SECRET}"))?;
         let value = secret["metadata"]["annotations"][REPLACE].as_str().unwrap_or_default();
         let taken = value.split_once(SINCE).map_or("", |(name, _)| name);
@@ -183,7 +183,7 @@ fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) 
     if step.nodes == NodeUpdate::Nothing {
         return Ok(());
     }
-    stage.kubernetes.until("the brokers have read new files", NOTICED_MAX, || {
+    stage.kubernetes.until("the brokers have read new files", DETECTION_TIMEOUT, || {
         stage.refresh_files(CLUSTER)?;
         let now = reloads(stage)?;
         ensure!(now.iter().zip(&before).all(|(now, before)| now > before), "{before:?}, {now:?}");
@@ -198,7 +198,7 @@ fn await_certificates(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let trusted = user.files.text("ca.crt")?;
     let newest = trusted.rfind("-----BEGIN").context("ca.crt without a certificate")?;
     fs::write(user.files.path("ca.crt"), &trusted[newest..])?;
-    stage.kubernetes.until("the nodes have new certificates", NOTICED_MAX, || {
+    stage.kubernetes.until("the nodes have new certificates", DETECTION_TIMEOUT, || {
         stage.refresh_files(CLUSTER)?;
         connect(stage, user).map(|_| true)
     })?;

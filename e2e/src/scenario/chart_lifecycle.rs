@@ -7,7 +7,7 @@ use barnabas_testkit::prometheus::Prometheus;
 use barnabas_testkit::{ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{READY_MAX, Stage, scram_cluster, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, scram_cluster, topic_of};
 use crate::scenario::operator;
 
 /// The operator image, retagged as a later version.
@@ -101,7 +101,7 @@ fn revoke_operator_permission(stage: &Stage<'_>, prometheus: &Prometheus) -> Res
     change("kafkatopic/abandoned", &json!({"spec": {"config": {"retention.ms": 3_600_000}}}))?;
     prometheus.until_raised(FAILS)?;
     change(ROLE, &json!({"rules": all}))?;
-    stage.topic_settled("abandoned", READY_MAX).map(|_| ())
+    stage.topic_settled("abandoned", READY_TIMEOUT).map(|_| ())
 }
 
 /// A team installs and upgrades its own operator with a tool that ignores hook annotations, then
@@ -178,7 +178,7 @@ spec:
 /// Checks that the operator reconciles the cluster, using a change that needs no restart.
 fn check_reconciles(stage: &Stage<'_>, throttle: i64) -> Result<()> {
     stage.change("lasting", &json!({"replicationThrottle": throttle}))?;
-    stage.settled("lasting", READY_MAX).map(|_| ())
+    stage.settled("lasting", READY_TIMEOUT).map(|_| ())
 }
 
 /// Checks that `manifests/operator.yaml` ends with the chart's default rendering.

@@ -8,7 +8,7 @@ use barnabas_testkit::kafka::Partition;
 use barnabas_testkit::{ensure, process};
 
 use crate::scenario::brokers::{Brokers, Patience, TOPIC};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 
 const CLUSTER: &str = "tended";
 /// One broker more than the topics have replicas.
@@ -19,18 +19,18 @@ const POOLS: &str = "  - {name: control, roles: [controller], storage: {size: 1G
 const DONE_MAX: u32 = 300;
 
 /// Runs the CLI with the test cluster's kubeconfig.
-struct Person<'a> {
+struct Cli<'a> {
     stage: &'a Stage<'a>,
 }
 
-impl Person<'_> {
+impl Cli<'_> {
     fn command(&self, line: &str) -> Result<Command> {
         let mut command = self.stage.barnabas()?;
         command.args(line.split(' '));
         Ok(command)
     }
 
-    fn types(&self, line: &str) -> Result<String> {
+    fn run(&self, line: &str) -> Result<String> {
         process::output(&mut self.command(line)?)
     }
 
@@ -42,38 +42,38 @@ impl Person<'_> {
 
 /// Restarts, drains and uncordons a partition leader.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let person = Person { stage };
+    let cli = Cli { stage };
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
-    let diagnosis = person.types("why")?;
+    let diagnosis = cli.run("why")?;
     ensure!(diagnosis.contains("tended is ready"), "`why` printed {diagnosis:?}");
     ensure!(diagnosis.contains("Days left of its certificate"), "`why` printed {diagnosis:?}");
-    ensure!(person.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic was found");
+    ensure!(cli.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic was found");
 
     let mut load = brokers.load(Patience::Default)?;
     let id = brokers.leader()?.id;
-    restart(&person, brokers, id)?;
+    restart(&cli, brokers, id)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("longest wait of a send {wait:.2} s"));
-    drain(&person, brokers, id)?;
+    drain(&cli, brokers, id)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("longest wait of a send {wait:.2} s"));
-    uncordon(&person, brokers, id)?;
+    uncordon(&cli, brokers, id)?;
     brokers.judge(load)
 }
 
 /// Checks that only the named broker restarts, and that a dry run restarts none.
-fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+fn restart(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let before = brokers.list()?;
-    person.types(&format!("restart {id} --dry-run"))?;
-    ensure!(person.exit_code("restart 99")? == Some(3), "node 99 was restarted");
+    cli.run(&format!("restart {id} --dry-run"))?;
+    ensure!(cli.exit_code("restart 99")? == Some(3), "node 99 was restarted");
     ensure!(brokers.list()? == before, "a dry run restarted a broker");
-    let begun = Instant::now();
-    person.types(&format!("restart {id} --wait {DONE_MAX}"))?;
-    let took = begun.elapsed().as_secs_f64();
-    person.stage.say(&format!("a broker was restarted in {took:.1} s"));
+    let started_at = Instant::now();
+    cli.run(&format!("restart {id} --wait {DONE_MAX}"))?;
+    let took = started_at.elapsed().as_secs_f64();
+    cli.stage.say(&format!("a broker was restarted in {took:.1} s"));
     brokers.whole(before.len())?;
     let after = brokers.list()?;
     let other = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
@@ -83,16 +83,16 @@ fn restart(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
 }
 
 /// Checks that a drained broker loses its replicas, gets no new ones and keeps running.
-fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+fn drain(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let before = brokers.list()?;
-    person.types(&format!("drain {id} --dry-run"))?;
-    ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "a dry run began a drain");
-    let begun = Instant::now();
-    person.types(&format!("drain {id} --wait {DONE_MAX}"))?;
-    let took = begun.elapsed().as_secs_f64();
-    person.stage.say(&format!("a broker was drained in {took:.1} s"));
-    person.stage.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
-    person.stage.ready("kafkatopic/later")?;
+    cli.run(&format!("drain {id} --dry-run"))?;
+    ensure!(cli.exit_code(&format!("uncordon {id}"))? == Some(3), "a dry run began a drain");
+    let started_at = Instant::now();
+    cli.run(&format!("drain {id} --wait {DONE_MAX}"))?;
+    let took = started_at.elapsed().as_secs_f64();
+    cli.stage.say(&format!("a broker was drained in {took:.1} s"));
+    cli.stage.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
+    cli.stage.ready("kafkatopic/later")?;
     for topic in [TOPIC, "later"] {
         let partitions = brokers.topic(topic)?;
         let is_kept = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
@@ -100,7 +100,7 @@ fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     }
     let hint = format!("drained brokers get no replicas: {id}");
     for line in ["why", "status --wait 60"] {
-        let printed = person.types(line)?;
+        let printed = cli.run(line)?;
         ensure!(printed.contains(&hint), "`{line}` printed {printed:?}");
     }
     ensure!(brokers.list()? == before, "the drain restarted a broker");
@@ -108,13 +108,13 @@ fn drain(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
 }
 
 /// Checks that a topic that needs all brokers can be created again.
-fn uncordon(person: &Person<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
-    person.types(&format!("uncordon {id} --dry-run"))?;
-    person.types(&format!("uncordon {id}")).context("after a dry run")?;
-    ensure!(person.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
-    person.stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
-    person.stage.ready("kafkatopic/wide")?;
+fn uncordon(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
+    cli.run(&format!("uncordon {id} --dry-run"))?;
+    cli.run(&format!("uncordon {id}")).context("after a dry run")?;
+    ensure!(cli.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
+    cli.stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
+    cli.stage.ready("kafkatopic/wide")?;
     let wide = brokers.topic("wide")?;
     ensure!(wide.iter().all(|it| it.replicas.contains(&id)), "it is not used again: {wide:?}");
-    person.stage.settled(CLUSTER, READY_MAX).map(|_| ())
+    cli.stage.settled(CLUSTER, READY_TIMEOUT).map(|_| ())
 }

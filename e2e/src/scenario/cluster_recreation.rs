@@ -9,7 +9,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use serde_json::Value;
 
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, scram_cluster};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, scram_cluster};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
@@ -22,13 +22,13 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     correct_the_class(stage)?;
     let manifest = cluster_of(CLUSTER, POOL);
     stage.apply(&manifest)?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let before = cluster_id(stage)?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.kubectl(&["delete", "kafkacluster", CLUSTER, "--wait=false"])?;
     stage.apply(&manifest)?;
     stage.settled(CLUSTER, RECREATE_TIMEOUT)?;
-    stage.say(&format!("recreated after {:.1} s", begun.elapsed().as_secs_f64()));
+    stage.say(&format!("recreated after {:.1} s", started_at.elapsed().as_secs_f64()));
     ensure!(cluster_id(stage)? != before, "reused the cluster id of PVCs that were being deleted");
     revoke_on_return(stage)
 }
@@ -39,12 +39,14 @@ fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest)?;
     let deleted = User::create(stage, ("kept", "deleted"), "scram-sha-512", "orders")?;
     let mut other = User::create(stage, ("kept", "other"), "scram-sha-512", "orders")?;
-    stage.kubernetes.until("the user authenticates", READY_MAX, || deleted.can_authenticate())?;
+    stage
+        .kubernetes
+        .until("the user authenticates", READY_TIMEOUT, || deleted.can_authenticate())?;
     stage.kubectl(&["delete", "kafkacluster", "kept", "--cascade=foreground", "--timeout=120s"])?;
     stage.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
     stage.apply(&manifest)?;
     stage.settled("kept", RECREATE_TIMEOUT)?;
-    stage.kubernetes.until("only the deleted user is rejected", READY_MAX, || {
+    stage.kubernetes.until("only the deleted user is rejected", READY_TIMEOUT, || {
         // The cluster has a new CA.
         other.renew()?;
         fs::copy(other.files.path("ca.crt"), deleted.files.path("ca.crt"))?;
@@ -62,14 +64,14 @@ fn correct_the_class(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&of_class("standart"))?;
     let until = |object: &str, what: &str, path: &str, value: Value| {
         let holds = |object: &Value| Ok(object.pointer(path) == Some(&value));
-        stage.kubernetes.until_object(&stage.namespace, object, what, READY_MAX, holds)
+        stage.kubernetes.until_object(&stage.namespace, object, what, READY_TIMEOUT, holds)
     };
     let claim = "persistentvolumeclaim/data-mistyped-brokers-0";
     until(claim, "the PVC is pending", "/status/phase", "Pending".into())?;
     let disks = "/status/nodePools/0/disks";
     until("kafkacluster/mistyped", "the status reports no volumes", disks, 0.into())?;
     stage.apply(&of_class("standard"))?;
-    let took = stage.settled("mistyped", READY_MAX)?.as_secs_f64();
+    let took = stage.settled("mistyped", READY_TIMEOUT)?.as_secs_f64();
     stage.say(&format!("serves {took:.1} s after its storage class was corrected"));
     Ok(())
 }

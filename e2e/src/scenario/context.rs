@@ -11,7 +11,7 @@ use barnabas_testkit::test_cluster::Bed;
 use serde_json::Value;
 
 /// Generous, because the machine is small and other scenarios may restart the operator.
-pub(super) const READY_MAX: Duration = Duration::from_secs(120);
+pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The environment of one scenario.
 pub(super) struct Stage<'a> {
@@ -82,15 +82,15 @@ impl Stage<'_> {
 
     /// Applies a minimal cluster and returns how long it took to become Ready.
     pub(super) fn cluster(&self, name: &str) -> Result<Duration> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         self.apply(&cluster(name))?;
         self.ready(&format!("kafkacluster/{name}"))?;
-        Ok(begun.elapsed())
+        Ok(started_at.elapsed())
     }
 
     /// Waits until an object is Ready.
     pub(super) fn ready(&self, object: &str) -> Result<()> {
-        self.kubernetes.wait(&self.namespace, object, "Ready", READY_MAX)
+        self.kubernetes.wait(&self.namespace, object, "Ready", READY_TIMEOUT)
     }
 
     /// Fetches an object.
@@ -159,13 +159,13 @@ impl Stage<'_> {
     }
 
     /// Waits until an object is `Stalled` for violating this KafkaTenant rule.
-    pub(super) fn refused(&self, object: &str, rule: &str) -> Result<()> {
-        let is_refused = || {
+    pub(super) fn rejected(&self, object: &str, rule: &str) -> Result<()> {
+        let is_rejected = || {
             let found = self.get(object)?;
             Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
         };
         let what = format!("{object} is rejected: {rule}");
-        self.kubernetes.until(&what, READY_MAX, is_refused).map(|_| ())
+        self.kubernetes.until(&what, READY_TIMEOUT, is_rejected).map(|_| ())
     }
 
     /// Annotates a cluster's pods so that kubelets refresh mounted files now, not up to a minute
@@ -206,7 +206,7 @@ impl Stage<'_> {
 
     /// Waits until the only broker of a cluster takes connections, and connects to it.
     pub(super) fn connect(&self, cluster: &str) -> Result<Link> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         loop {
             let service = format!("service/{cluster}-bootstrap");
             let link =
@@ -217,7 +217,7 @@ impl Stage<'_> {
                 });
             match link {
                 Ok(link) => return Ok(link),
-                Err(error) if begun.elapsed() > READY_MAX => return Err(error),
+                Err(error) if started_at.elapsed() > READY_TIMEOUT => return Err(error),
                 Err(_) => std::thread::sleep(Duration::from_millis(100)),
             }
         }

@@ -14,7 +14,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use crate::scenario::brokers::{Brokers, Patience};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 use crate::scenario::operator;
 use crate::scenario::quorum_probe::{QuorumHistory, QuorumProbe};
 use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
@@ -46,9 +46,9 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let five = pods(stage)?;
     ensure!(before.is_subset(&five), "an existing node restarted: {before:?}, {five:?}");
     scale_down(stage, &probe, &mut load)?;
-    stage
-        .kubernetes
-        .until("the pods of two controllers are gone", READY_MAX, || Ok(pods(stage)? == before))?;
+    stage.kubernetes.until("the pods of two controllers are gone", READY_TIMEOUT, || {
+        Ok(pods(stage)? == before)
+    })?;
     brokers.judge(load)?;
 
     check_voters(stage, &probe.finish()?)?;
@@ -61,23 +61,23 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 fn scale_up(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     load.mark()?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&manifest(FIVE.len()))?;
     probe.until(stage, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
     operator::restart(stage)?;
     settles_with(stage, &FIVE)?;
-    let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
+    let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     stage.say(&format!("five controllers after {took:.1} s, longest wait of a send {wait:.2} s"));
     Ok(())
 }
 
 fn scale_down(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&manifest(THREE.len()))?;
     probe.until(stage, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
     operator::kill(stage)?;
     settles_with(stage, &THREE)?;
-    let (took, wait) = (begun.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
+    let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     stage.say(&format!(
         "three controllers after {took:.1} s, the operator killed on the way, longest wait of a \
          send {wait:.2} s"
@@ -124,8 +124,8 @@ fn check_voters(stage: &Stage<'_>, history: &QuorumHistory) -> Result<()> {
 fn voters(stage: &Stage<'_>) -> Result<Vec<BTreeSet<i64>>> {
     let claim = format!("data-{CLUSTER}-control-0");
     let volume = stage.kubectl(&["get", "pvc", &claim, "-o", "jsonpath={.spec.volumeName}"])?;
-    let folder = stage.kubectl(&["get", "pv", &volume, "-o", "jsonpath={.spec.local.path}"])?;
-    let log = Path::new(&folder).join("data/__cluster_metadata-0/00000000000000000000.log");
+    let dir = stage.kubectl(&["get", "pv", &volume, "-o", "jsonpath={.spec.local.path}"])?;
+    let log = Path::new(&dir).join("data/__cluster_metadata-0/00000000000000000000.log");
     let mut dump = system::java()?;
     dump.args(["org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files"]);
     let printed = process::output(dump.arg(log))?;

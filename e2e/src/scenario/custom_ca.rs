@@ -9,7 +9,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::pki::{Authority, Subject};
 
 use crate::scenario::certificate;
-use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "signed";
@@ -23,19 +23,20 @@ const LISTENERS: &str = "  - name: secure
 ";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 /// How long the operator, the kubelet and the broker may take to notice a Secret.
-const NOTICED_MAX: Duration = Duration::from_secs(180);
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(180);
 /// Validity of the broker certificate.
 const VALIDITY: Duration = Duration::from_secs(90 * 86_400);
 
 /// Creates the cluster before its certificate Secrets.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
-    let missing = stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_MAX)?;
+    let missing =
+        stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_TIMEOUT)?;
     ensure!(missing.contains("Secret web"), "{missing}");
     let before = stage.pod_uid(CLUSTER)?;
 
-    let folder = tempfile::tempdir()?;
-    let ca = Authority::create(folder.path())?;
+    let dir = tempfile::tempdir()?;
+    let ca = Authority::create(dir.path())?;
     ca.issue(&Subject {
         file: "partner",
         common_name: "partner",
@@ -44,11 +45,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         addresses: &[],
     })?;
     let from_file =
-        |key: &str, file: &str| format!("--from-file={key}={}", folder.path().join(file).display());
+        |key: &str, file: &str| format!("--from-file={key}={}", dir.path().join(file).display());
     let ca_file = from_file("ca.crt", "ca.crt");
     stage.kubectl(&["create", "secret", "generic", "company", &ca_file])?;
     certificate::bring(stage, CLUSTER, &ca, VALIDITY)?;
-    stage.settled(CLUSTER, NOTICED_MAX)?;
+    stage.settled(CLUSTER, DETECTION_TIMEOUT)?;
     let resource = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
     let expires = &resource["status"]["listeners"][0]["certificateExpires"];
     ensure!(expires.is_string(), "the status of {CLUSTER} has no certificate expiry");
@@ -59,29 +60,29 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let known = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
     ensure!(known == 2, "the user's Secret has {known} CAs");
     // Trust only the custom CA.
-    fs::copy(folder.path().join("ca.crt"), app.files.path("ca.crt"))?;
+    fs::copy(dir.path().join("ca.crt"), app.files.path("ca.crt"))?;
     let shown = || {
         stage.refresh_files(CLUSTER)?;
         app.can_authenticate()
     };
-    stage.kubernetes.until("the broker presents the certificate", NOTICED_MAX, shown)?;
+    stage.kubernetes.until("the broker presents the certificate", DETECTION_TIMEOUT, shown)?;
     app.send(TOPIC, "a record\n")?;
 
     let partner = User::create(stage, (CLUSTER, "partner"), "tls-external", TOPIC)?;
     for extension in ["crt", "key"] {
-        let file = folder.path().join(format!("partner.{extension}"));
+        let file = dir.path().join(format!("partner.{extension}"));
         fs::copy(file, partner.files.path(&format!("user.{extension}")))?;
     }
     let trusted = || {
         stage.refresh_files(CLUSTER)?;
         partner.can_authenticate()
     };
-    stage.kubernetes.until("the partner authenticates", NOTICED_MAX, trusted)?;
+    stage.kubernetes.until("the partner authenticates", DETECTION_TIMEOUT, trusted)?;
     let read = partner.receive(TOPIC)?;
     ensure!(read == "a record\n", "the partner reads {read:?}");
 
     // This listener presents an operator-issued certificate.
-    fs::copy(folder.path().join("ca.crt"), partner.files.path("ca.crt"))?;
+    fs::copy(dir.path().join("ca.crt"), partner.files.path("ca.crt"))?;
     ensure!(!partner.can_authenticate()?, "the partner accepted an untrusted certificate");
     let root = [from_file("tls.crt", "ca.crt"), from_file("tls.key", "ca.key")];
     stage.kubectl(&["create", "secret", "generic", "root", &root[0], &root[1]])?;
@@ -89,7 +90,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=merge", "-p", patch])?;
     stage.kubernetes.until(
         "the broker certificate chains to the custom CA",
-        NOTICED_MAX,
+        DETECTION_TIMEOUT,
         trusted,
     )?;
     ensure!(stage.pod_uid(CLUSTER)? == before, "a certificate restarted the broker");
@@ -99,7 +100,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 /// Replacing the deprecated `ca_file` fields must not restart the broker or reissue certificates.
 fn rename_ca_fields(stage: &Stage<'_>) -> Result<()> {
     let snapshot = || -> Result<_> {
-        stage.settled(CLUSTER, NOTICED_MAX)?;
+        stage.settled(CLUSTER, DETECTION_TIMEOUT)?;
         Ok((stage.pod_uid(CLUSTER)?, stage.get(&format!("secret/{CLUSTER}-tls"))?["data"].take()))
     };
     let before = snapshot()?;

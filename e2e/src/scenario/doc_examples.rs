@@ -14,8 +14,8 @@ use barnabas_testkit::user_secret::UserFiles;
 use barnabas_testkit::{artifacts, ensure, ports, repository};
 use tempfile::TempDir;
 
-use crate::docs::{Desk, Page, Reader};
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::docs::{Page, Reader, Shell};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 
 /// The cluster of the samples, and the broker that gets a new disk and is restarted.
 const CLUSTER: &str = "events";
@@ -29,7 +29,7 @@ spec:
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";
 /// Timeout for a restart. The active controller restarts last.
-const ROLLED_MAX: Duration = Duration::from_secs(360);
+const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(360);
 /// Sample record values.
 const TYPED: &str = "typed by hand";
 const LATER: &str = "sent later";
@@ -37,8 +37,8 @@ const LATER: &str = "sent later";
 /// The environment in which the examples run.
 struct Walkthrough<'a> {
     stage: &'a Stage<'a>,
-    folder: &'a Path,
-    desk: Desk,
+    dir: &'a Path,
+    shell: Shell,
     /// The local port of `forward`.
     port: u16,
 }
@@ -47,27 +47,27 @@ struct Walkthrough<'a> {
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     // The first example creates the namespace.
     stage.kubernetes.kubectl(&["delete", "namespace", &stage.namespace])?;
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
-    let walkthrough = Walkthrough::new(stage, folder.path())?;
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
+    let walkthrough = Walkthrough::new(stage, dir.path())?;
     let mut page = Page::open("docs/operator.md", Reader::Kubernetes)?;
-    page.run(&walkthrough.desk, "barnabas-samples")?;
+    page.run(&walkthrough.shell, "barnabas-samples")?;
     walkthrough.install_plugin()?;
     walkthrough.check_forward(&mut page)?;
     walkthrough.use_client_pod(&mut page)?;
     walkthrough.administer(&mut page)?;
     walkthrough.replace_volume(&mut page)?;
     walkthrough.restart_brokers(&mut page)?;
-    let shown = page.run(&walkthrough.desk, "get kafkacluster events")?;
+    let shown = page.run(&walkthrough.shell, "get kafkacluster events")?;
     ensure!(shown.contains("kind: KafkaCluster"), "unexpected output: {shown}");
     page.end()?;
     walkthrough.run_reference_examples()
 }
 
 impl<'a> Walkthrough<'a> {
-    fn new(stage: &'a Stage<'a>, folder: &'a Path) -> Result<Self> {
+    fn new(stage: &'a Stage<'a>, dir: &'a Path) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         let [port] = ports::free()?;
-        let (place, namespace) = (folder.display(), &stage.namespace);
+        let (place, namespace) = (dir.display(), &stage.namespace);
         let substitutions = vec![
             // Must be first, because later replacements may contain `/tmp/`.
             ("/tmp/", format!("{place}/")),
@@ -79,23 +79,23 @@ impl<'a> Walkthrough<'a> {
             ("orders-app forward", format!("orders-app forward --port {port}")),
             ("./kafka-console-producer.sh", format!("echo {TYPED} | ./kafka-console-producer.sh")),
         ];
-        let desk = Desk::new(folder, substitutions);
-        desk.install_for(stage.bed, "kubectl")?;
+        let shell = Shell::new(dir, substitutions);
+        shell.install_for(stage.bed, "kubectl")?;
         // The operator and the samples are there already.
-        desk.install("make", &Command::new("true"))?;
-        desk.install("kcat", &stage.bed.inside("kcat"))?;
-        desk.install_kafka_tools_in(stage.bed)?;
-        desk.link("barnabas", &artifacts::command_line()?)?;
-        desk.link("manifests", &repository().join("manifests"))?;
-        desk.write(&release::samples_file(), &samples::manifest()?)?;
-        Ok(Self { stage, folder, desk, port })
+        shell.install("make", &Command::new("true"))?;
+        shell.install("kcat", &stage.bed.inside("kcat"))?;
+        shell.install_kafka_tools_in(stage.bed)?;
+        shell.link("barnabas", &artifacts::command_line()?)?;
+        shell.link("manifests", &repository().join("manifests"))?;
+        shell.write(&release::samples_file(), &samples::manifest()?)?;
+        Ok(Self { stage, dir, shell, port })
     }
 
     fn install_plugin(&self) -> Result<()> {
         let mut page = Page::open("docs/cli.md", Reader::Kubernetes)?;
-        let topics = page.run(&self.desk, "ln -s")?;
+        let topics = page.run(&self.shell, "ln -s")?;
         ensure!(topics.contains("orders"), "the topics are {topics:?}");
-        let settings = page.run(&self.desk, "user config")?;
+        let settings = page.run(&self.shell, "user config")?;
         ensure!(settings.contains("spring.kafka."), "the settings are {settings:?}");
         page.end()
     }
@@ -103,33 +103,33 @@ impl<'a> Walkthrough<'a> {
     /// Runs the `forward` examples of two pages.
     fn check_forward(&self, page: &mut Page) -> Result<()> {
         let list = format!("barnabas --bootstrap 127.0.0.1:{} topic list", self.port);
-        let forward = page.start(&self.desk, "--user orders-app forward")?;
+        let forward = page.start(&self.shell, "--user orders-app forward")?;
         forward.listens(self.port)?;
-        let topics = self.desk.run(&list)?;
+        let topics = self.shell.run(&list)?;
         ensure!(topics.contains("orders"), "forwarded, the topics are {topics:?}");
         drop(forward);
         let mut page = Page::open("docs/outside.md", Reader::Kubernetes)?;
-        page.start(&self.desk, "kubectl barnabas")?.prints(&self.port.to_string())?;
+        page.start(&self.shell, "kubectl barnabas")?.prints(&self.port.to_string())?;
         page.end()
     }
 
     /// Runs the in-pod commands on the host, with the files that the pod mounts.
     fn use_client_pod(&self, page: &mut Page) -> Result<()> {
         self.load_shell_image()?;
-        page.run(&self.desk, "manifests/client.yaml")?;
+        page.run(&self.shell, "manifests/client.yaml")?;
         self.mount_secret("orders-app")?;
         let mut readme = Page::open("README.md", Reader::Kubernetes)?;
-        let shown = readme.run(&self.desk, "make up")?;
+        let shown = readme.run(&self.shell, "make up")?;
         ensure!(
             shown.contains("kafkauser.kafka.barnabas.dev/orders-app"),
             "unexpected output: {shown}"
         );
-        readme.start(&self.desk, "kafka-console-producer.sh")?.prints(TYPED)?;
+        readme.start(&self.shell, "kafka-console-producer.sh")?.prints(TYPED)?;
         readme.end()?;
         let produce = "kubectl barnabas -n kafka --user orders-app produce orders";
-        self.desk.run(&format!("echo {LATER} | {produce}"))?;
-        page.start(&self.desk, "kafka-console-consumer.sh")?.prints(LATER)?;
-        let read = page.run(&self.desk, "kcat -F")?;
+        self.shell.run(&format!("echo {LATER} | {produce}"))?;
+        page.start(&self.shell, "kafka-console-consumer.sh")?.prints(LATER)?;
+        let read = page.run(&self.shell, "kcat -F")?;
         ensure!(read.contains(TYPED) && read.contains(LATER), "kcat reads {read:?}");
         Ok(())
     }
@@ -140,7 +140,7 @@ impl<'a> Walkthrough<'a> {
         let mut lines = manifest.lines();
         let name =
             lines.find_map(|line| line.trim().strip_prefix("image: ")).context("no image")?;
-        let script = self.folder.join("shell");
+        let script = self.dir.join("shell");
         fs::write(&script, "#!/bin/sh\nexec /bin/sh \"$@\"\n")?;
         let busybox = PathBuf::from("/bin/busybox");
         let files = [("bin/sh", &busybox), ("bin/sleep", &busybox), ("bin/bash", &script)];
@@ -150,57 +150,56 @@ impl<'a> Walkthrough<'a> {
         image.name = format!("docker.io/{name}");
         image.entries = files.map(entry).into();
         image.folders = vec!["opt/kafka/bin".to_owned()];
-        let archive = self.folder.join("image.tar");
+        let archive = self.dir.join("image.tar");
         image.write(&archive)?;
         self.stage.bed.load_archive(&archive)
     }
 
     /// The Secret of a user, as a pod mounts it at `/user`.
     fn mount_secret(&self, user: &str) -> Result<()> {
-        let folder = self.folder.join("user");
-        fs::create_dir_all(&folder)?;
-        UserFiles::write(&self.stage.get(&format!("secret/{user}"))?, &folder).map(|_| ())
+        let dir = self.dir.join("user");
+        fs::create_dir_all(&dir)?;
+        UserFiles::write(&self.stage.get(&format!("secret/{user}"))?, &dir).map(|_| ())
     }
 
     /// Adds brokers, and moves replicas among them.
     fn administer(&self, page: &mut Page) -> Result<()> {
-        page.run(&self.desk, "metadata: {name: admin}")?;
+        page.run(&self.shell, "metadata: {name: admin}")?;
         self.mount_secret("admin")?;
-        let topics = page.run(&self.desk, "kafka-topics.sh")?;
+        let topics = page.run(&self.shell, "kafka-topics.sh")?;
         ensure!(topics.contains("Topic: orders"), "the administrator sees {topics:?}");
         self.grant_team_access(page)?;
         let pools = page.configuration("{name: more")?.to_owned();
-        self.desk.write("cluster.yaml", &format!("{LISTENERS}{pools}"))?;
-        page.run(&self.desk, "-f cluster.yaml")?;
-        page.run(&self.desk, "drain 2")?;
-        let moved = page.run(&self.desk, "kafka-reassign-partitions.sh")?;
+        self.shell.write("cluster.yaml", &format!("{LISTENERS}{pools}"))?;
+        page.run(&self.shell, "-f cluster.yaml")?;
+        page.run(&self.shell, "drain 2")?;
+        let moved = page.run(&self.shell, "kafka-reassign-partitions.sh")?;
         ensure!(moved.contains("orders-0"), "unexpected output: {moved:?}");
         Ok(())
     }
 
     /// Checks that owners can create KafkaTenants and namespace editors can create KafkaUsers.
     fn grant_team_access(&self, page: &mut Page) -> Result<()> {
-        page.run(&self.desk, "create rolebinding")?;
+        page.run(&self.shell, "create rolebinding")?;
         let edit = "kubectl create rolebinding team -n kafka --group=TEAM --clusterrole=edit";
-        self.desk.run(edit)?;
+        self.shell.run(edit)?;
         for (group, resource) in [("GROUP", "kafkatenants"), ("TEAM", "kafkausers")] {
-            let walkthrough = format!("--as=somebody --as-group={group}");
-            self.desk
-                .run(&format!("kubectl auth can-i create {resource} -n kafka {walkthrough}"))?;
+            let subject = format!("--as=somebody --as-group={group}");
+            self.shell.run(&format!("kubectl auth can-i create {resource} -n kafka {subject}"))?;
         }
         let tenants = "kubectl auth can-i create kafkatenants -n kafka --as=somebody";
-        let allowed = self.desk.run(&format!("{tenants} --as-group=TEAM || true"))?;
+        let allowed = self.shell.run(&format!("{tenants} --as-group=TEAM || true"))?;
         ensure!(allowed.trim() == "no", "a team can create KafkaTenants: {allowed}");
         Ok(())
     }
 
     fn replace_volume(&self, page: &mut Page) -> Result<()> {
-        self.stage.settled(CLUSTER, READY_MAX)?;
+        self.stage.settled(CLUSTER, READY_TIMEOUT)?;
         let disk = format!("pvc/data-{BROKER}");
         let before = self.stage.uid(&disk)?;
-        let watch = page.start(&self.desk, "delete pvc")?;
-        self.stage.another(&disk, &before, READY_MAX)?;
-        self.stage.settled(CLUSTER, READY_MAX)?;
+        let watch = page.start(&self.shell, "delete pvc")?;
+        self.stage.another(&disk, &before, READY_TIMEOUT)?;
+        self.stage.settled(CLUSTER, READY_TIMEOUT)?;
         drop(watch);
         Ok(())
     }
@@ -210,8 +209,8 @@ impl<'a> Walkthrough<'a> {
         for commands in ["restart 1", "rollout restart"] {
             self.stage.ready(&pod)?;
             let before = self.stage.uid(&pod)?;
-            page.run(&self.desk, commands)?;
-            self.stage.another(&pod, &before, ROLLED_MAX)?;
+            page.run(&self.shell, commands)?;
+            self.stage.another(&pod, &before, ROLLOUT_TIMEOUT)?;
         }
         Ok(())
     }
@@ -219,16 +218,16 @@ impl<'a> Walkthrough<'a> {
     fn run_reference_examples(&self) -> Result<()> {
         let mut page = Page::open("docs/operator-reference.md", Reader::Kubernetes)?;
         for commands in ["drain-2=true", "plaintext-nodes=true"] {
-            let printed = page.run(&self.desk, commands)?;
+            let printed = page.run(&self.shell, commands)?;
             ensure!(printed.contains("annotated"), "{commands}: {printed:?}");
         }
-        page.run(&self.desk, "get secret events-tls")?;
-        let ca = self.desk.run("cat ca.crt")?;
+        page.run(&self.shell, "get secret events-tls")?;
+        let ca = self.shell.run("cat ca.crt")?;
         ensure!(ca.contains("BEGIN CERTIFICATE"), "ca.crt contains {ca:?}");
-        page.run(&self.desk, "replace=true")?;
-        self.stage.kubernetes.until("clients trust a second CA", READY_MAX, || {
+        page.run(&self.shell, "replace=true")?;
+        self.stage.kubernetes.until("clients trust a second CA", READY_TIMEOUT, || {
             self.mount_secret("orders-app")?;
-            let known = fs::read_to_string(self.folder.join("user/ca.crt"))?;
+            let known = fs::read_to_string(self.dir.join("user/ca.crt"))?;
             Ok(known.matches("BEGIN CERTIFICATE").count() == 2)
         })?;
         page.end()

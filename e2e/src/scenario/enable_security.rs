@@ -15,7 +15,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 use crate::scenario::operator;
 use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
@@ -24,14 +24,14 @@ const CLUSTER: &str = "opened";
 /// Restarts per node: to accept TLS, to use it, and to require it.
 const ROLLS: usize = 3;
 /// Timeout for all restarts, including the operator outage.
-const ROLLED_MAX: Duration = Duration::from_secs(1_200);
+const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// Three rolling updates under load, then one more.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
     let open = cluster_of(CLUSTER, THREE).replace(&format!("{{name: {CLUSTER}}}"), &metadata);
     stage.apply(&open)?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
 
@@ -46,9 +46,9 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     };
     let guarded = [secure("users", 9093, "scram-sha-512"), secure("partners", 9094, "tls")];
     stage.change(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
-    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
     operator::kill(stage)?;
-    let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
+    let took = stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
     brokers.whole(3)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
@@ -63,7 +63,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let users: Vec<User<'_>> = users.into_iter().collect::<Result<_>>()?;
     java_opens_store(users.last().context("no user")?)?;
     stage.change(CLUSTER, &json!({"listeners": guarded}))?;
-    stage.settled(CLUSTER, ROLLED_MAX)?;
+    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
     for (user, count) in users.iter().zip(1..) {
         user.send("orders", "a record\n")?;
         let read = user.receive("orders")?.lines().count();

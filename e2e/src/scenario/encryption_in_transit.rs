@@ -10,7 +10,7 @@ use barnabas_testkit::{ensure, repository};
 
 use crate::scenario::brokers::{Brokers, THREE};
 use crate::scenario::capture::Capture;
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 use crate::scenario::user::User;
 
 const HIDDEN: &str = "for the eyes of orders-app only";
@@ -28,9 +28,9 @@ const SEEN_MAX: Duration = Duration::from_secs(30);
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of("open", THREE))?;
     stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
-    stage.settled("events", READY_MAX)?;
+    stage.settled("events", READY_TIMEOUT)?;
     stage.ready("kafkatopic/orders")?;
-    stage.settled("open", READY_MAX)?;
+    stage.settled("open", READY_TIMEOUT)?;
     let capture = Capture::start(stage.bed, "tcp")?;
     let user = User::of(stage, "orders-app")?;
     user.send("orders", &format!("{HIDDEN}\n").repeat(COUNT))?;
@@ -59,9 +59,9 @@ fn nodes_require_certificates(stage: &Stage<'_>, user: &User<'_>) -> Result<()> 
             // With TLS 1.3, the rejection surfaces on the first read.
             let connection = Connection::open_to(&address, host, &access);
             let received = connection.and_then(|mut connection| connection.receive_bytes());
-            let is_refused =
+            let is_rejected =
                 received.as_ref().is_err_and(|why| why.to_string().contains("CertificateRequired"));
-            ensure!(is_refused, "without a certificate, {address} returned {received:?}");
+            ensure!(is_rejected, "without a certificate, {address} returned {received:?}");
         }
     }
     Ok(())
@@ -72,7 +72,7 @@ fn produce_plaintext(stage: &Stage<'_>) -> Result<Connection> {
     let brokers = Brokers::new(stage, "open");
     brokers.ask(|connection| connection.create_replicated(PLAINTEXT_TOPIC, 1, 3, &[]))?;
     let is_in_sync = |partition: &Partition| partition.leader >= 0 && partition.in_sync.len() == 3;
-    brokers.until(PLAINTEXT_TOPIC, "all replicas are in sync", READY_MAX, is_in_sync)?;
+    brokers.until(PLAINTEXT_TOPIC, "all replicas are in sync", READY_TIMEOUT, is_in_sync)?;
     let leader = brokers.topic(PLAINTEXT_TOPIC)?.first().context("no partition")?.leader;
     let address = brokers.of(leader)?.address;
     let copies = Capture::start(stage.bed, &format!("tcp port 9091 and host {address}"))?;

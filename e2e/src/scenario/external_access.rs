@@ -10,9 +10,9 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{checkov, ensure, gateway_api, kafka, process};
 use serde_json::json;
 
-use crate::docs::{Desk, Page, Reader};
+use crate::docs::{Page, Reader, Shell};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
 use crate::scenario::user::User;
 use clients::{Client, Outside, Pod};
 
@@ -63,14 +63,14 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     assign_load_balancers(stage)?;
     // The brokers start meanwhile.
     Pod::load_image(stage)?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     passes_checkov(stage)?;
     let before = Brokers::new(stage, CLUSTER).list()?;
     stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 3\n"))?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;
     let user = User::create(stage, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
 
-    // The Secret has the addresses of the first listener. The command line needs the last one.
+    // The Secret has the addresses of the first listener. The CLI needs the last one.
     let mut list = stage.barnabas()?;
     list.args(["-c", CLUSTER, "--user", USER, "topic", "list", "--output", "name"]);
     let listed = process::output(&mut list)?;
@@ -99,8 +99,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// Checks the live objects against the same checkov rules as the manifests.
 fn passes_checkov(stage: &Stage<'_>) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let file = folder.path().join("objects.yaml");
+    let dir = tempfile::tempdir()?;
+    let file = dir.path().join("objects.yaml");
     let label = format!("kafka.barnabas.dev/cluster={CLUSTER}");
     fs::write(&file, stage.kubectl(&["get", OWNED_KINDS, "-l", &label, "-o", "yaml"])?)?;
     let printed = process::output(checkov::check()?.arg("-f").arg(&file))?;
@@ -130,7 +130,7 @@ fn round_trip(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<
 fn assign_load_balancers(stage: &Stage<'_>) -> Result<()> {
     for id in BROKERS {
         let service = format!("service/{CLUSTER}-{id}-partners");
-        stage.kubernetes.until(&format!("{service} exists"), READY_MAX, || {
+        stage.kubernetes.until(&format!("{service} exists"), READY_TIMEOUT, || {
             Ok(stage.kubernetes.get(&stage.namespace, &service)?.is_some())
         })?;
         let address = stage.bed.slot().load_balancer(id + 1).to_string();
@@ -153,7 +153,7 @@ fn assign_load_balancers(stage: &Stage<'_>) -> Result<()> {
 
 /// Runs the examples of docs/outside.md, with its port-forward in the background.
 fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let port = stage.bed.slot().node_port();
     let own = [
         ("-n kafka", format!("-n {}", stage.namespace)),
@@ -161,16 +161,16 @@ fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
         ("orders-app", USER.to_owned()),
         (LAPTOP_PORT, port.to_string()),
     ];
-    let desk = Desk::new(folder.path(), own.into());
-    desk.install_for(stage.bed, "kubectl")?;
+    let shell = Shell::new(dir.path(), own.into());
+    shell.install_for(stage.bed, "kubectl")?;
     let mut page = Page::open("docs/outside.md", Reader::Outside)?;
-    let forwarded = page.start(&desk, "port-forward")?;
+    let forwarded = page.start(&shell, "port-forward")?;
     for id in BROKERS {
         forwarded.listens(port + u16::from(id))?;
     }
     round_trip(stage, "laptop", client)?;
-    page.run(&desk, "get secret")?;
-    let read = page.run(&desk, "echo hello | kcat")?;
+    page.run(&shell, "get secret")?;
+    let read = page.run(&shell, "echo hello | kcat")?;
     ensure!(read.lines().any(|line| line == "hello"), "the page reads {read:?}");
     page.end()
 }
@@ -178,7 +178,7 @@ fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
 /// Removes `ingressClass` and checks that the Ingresses are deleted.
 fn disable_ingresses(stage: &Stage<'_>, listeners: &str) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, &listeners.replace(INGRESS_CLASS, ""), THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let left = stage.kubectl(&["get", "ingresses", "-o", "name"])?;
     ensure!(left.trim().is_empty(), "leftover Ingresses: {left}");
     Ok(())

@@ -7,7 +7,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
 use crate::scenario::brokers::{Broker, Brokers, Patience, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 
 const CLUSTER: &str = "outage";
 /// The broker's process name.
@@ -18,7 +18,7 @@ const ROUNDS: usize = 2;
 /// is printed separately, because the cluster does not cause it.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("  config: {flush.messages: 1}\n")?;
     let mut load = brokers.load(Patience::Default)?;
@@ -26,16 +26,17 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         load.mark()?;
         let uids: Vec<String> = brokers.list()?.into_iter().map(|broker| broker.uid).collect();
         let killed = stage.bed.processes_in_pods(BROKER, &uids)?;
-        let begun = Instant::now();
+        let started_at = Instant::now();
         stage.bed.kill_in_pods(BROKER, &uids)?;
-        let started = stage.kubernetes.until("the kubelet starts them again", READY_MAX, || {
-            let running = stage.bed.processes_in_pods(BROKER, &uids)?;
-            Ok(running.iter().all(|pid| !killed.contains(pid)))
-        })?;
+        let started =
+            stage.kubernetes.until("the kubelet starts them again", READY_TIMEOUT, || {
+                let running = stage.bed.processes_in_pods(BROKER, &uids)?;
+                Ok(running.iter().all(|pid| !killed.contains(pid)))
+            })?;
         let started = started.as_secs_f64();
         let wait = load.mark()?;
         brokers.whole(3)?;
-        let back = begun.elapsed().as_secs_f64();
+        let back = started_at.elapsed().as_secs_f64();
         let wait = load.mark()?.max(wait).as_secs_f64();
         stage.say(&format!(
             "all brokers killed, {round}: started again after {started:.1} s, longest wait \

@@ -45,11 +45,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         let (first, rest) = text.split_once('\n').context("an empty manifest")?;
         let expected = first.strip_prefix("# rejected: ").context("no expected message")?;
         let name = file.display().to_string();
-        let refusal = match rest.split_once("\n---\n") {
-            None => dry_run.refusal(rest).context(&name)?,
+        let rejection = match rest.split_once("\n---\n") {
+            None => dry_run.rejection(rest).context(&name)?,
             Some((before, after)) => update(stage, before, after).context(&name)?,
         };
-        match refusal {
+        match rejection {
             None => accepted.push(file),
             Some(message) if !message.contains(expected) => {
                 unclear.push(format!("{name}: {message}"));
@@ -67,7 +67,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 fn check_helm_validation(dry_run: &DryRunClient<'_>) -> Result<()> {
     for name in WIDER_IF_PRUNED {
         let text = fs::read_to_string(repository().join("crds/tests/bad").join(name))?;
-        ensure!(dry_run.refusal(&text)?.is_some(), "{name} is accepted with Helm's validation");
+        ensure!(dry_run.rejection(&text)?.is_some(), "{name} is accepted with Helm's validation");
     }
     Ok(())
 }
@@ -79,16 +79,16 @@ fn accepts_valid(dry_run: &DryRunClient<'_>) -> Result<()> {
     for file in files {
         let text = fs::read_to_string(&file)?;
         let first = text.split("\n---\n").next().unwrap_or_default();
-        if let Some(refusal) = dry_run.refusal(first).context(file.display())? {
-            fail!("{} was rejected: {refusal}", file.display());
+        if let Some(rejection) = dry_run.rejection(first).context(file.display())? {
+            fail!("{} was rejected: {rejection}", file.display());
         }
     }
     Ok(())
 }
 
 /// Lists the files of a corpus directory.
-fn manifests(folder: &str) -> Result<Vec<PathBuf>> {
-    let entries = fs::read_dir(repository().join("crds/tests").join(folder))?;
+fn manifests(dir: &str) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(repository().join("crds/tests").join(dir))?;
     let files = entries.map(|entry| entry.map(|entry| entry.path()));
     let mut files = files.collect::<std::io::Result<Vec<_>>>()?;
     files.sort();
@@ -98,11 +98,11 @@ fn manifests(folder: &str) -> Result<Vec<PathBuf>> {
 /// Applies an update and returns the rejection message, if any.
 fn update(stage: &Stage<'_>, before: &str, after: &str) -> Result<Option<String>> {
     stage.apply(before)?;
-    let refusal = stage.apply(after).err().map(|error| error.to_string());
+    let rejection = stage.apply(after).err().map(|error| error.to_string());
     // The next update may reuse the object name.
     let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers";
     stage.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
-    Ok(refusal)
+    Ok(rejection)
 }
 
 /// Sends the request of `kubectl apply --dry-run=server` directly, because one process per manifest
@@ -123,7 +123,7 @@ impl<'a> DryRunClient<'a> {
     }
 
     /// Returns the API server's rejection message, if any.
-    fn refusal(&self, manifest: &str) -> Result<Option<String>> {
+    fn rejection(&self, manifest: &str) -> Result<Option<String>> {
         let object: Value = serde_yaml::from_str(manifest)?;
         let kind = object["kind"].as_str().context("no kind")?;
         let kind = GroupVersionKind::gvk("kafka.barnabas.dev", "v1alpha1", kind);

@@ -57,7 +57,7 @@ const METRICS: [&str; 3] = ["barnabas_", "kafka_", "process_"];
 /// A label that looks like a metric.
 const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
 /// Some series need several scrapes and a lag computation by the brokers.
-const SHOWN_MAX: Duration = Duration::from_secs(120);
+const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs all queries on a healthy cluster, then injects faults and checks the alerts.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
@@ -68,8 +68,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.ready("kafkauser/watcher")?;
     generate_activity(stage)?;
     let chart = Monitoring::render(stage)?;
-    let folder = tempfile::tempdir()?;
-    let rules = folder.path().join("rules.yaml");
+    let dir = tempfile::tempdir()?;
+    let rules = dir.path().join("rules.yaml");
     // JSON is YAML, too.
     std::fs::write(&rules, chart.rules.to_string())?;
     let mut targets = monitor::targets(stage, &chart.monitor)?;
@@ -78,7 +78,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let mut left = chart.dashboard_queries(&stage.namespace)?;
     left.extend(chart.of_alerts()?);
     let count = left.len();
-    stage.kubernetes.until("every query returns data", SHOWN_MAX, || {
+    stage.kubernetes.until("every query returns data", VISIBLE_TIMEOUT, || {
         left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
         ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
         Ok(true)

@@ -7,7 +7,7 @@ use barnabas_testkit::kubernetes::condition;
 use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{READY_MAX, Stage, scram_cluster, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, scram_cluster, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "shared";
@@ -24,7 +24,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 fn in_shop(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     let own = format!("{}.orders", shop.namespace);
     topic(stage, shop, "orders", &own, (2, 1_000_000))?;
-    shop.refused("kafkatopic/orders", "NotGranted")?;
+    shop.rejected("kafkatopic/orders", "NotGranted")?;
     stage.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
@@ -40,20 +40,20 @@ spec:
     ))?;
     shop.ready("kafkatopic/orders")?;
     topic(stage, shop, "foreign", "salaries", (1, 1_000_000))?;
-    shop.refused("kafkatopic/foreign", "TopicPrefix")?;
+    shop.rejected("kafkatopic/foreign", "TopicPrefix")?;
     for (name, size, rule) in
         [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
     {
         topic(stage, shop, name, &format!("{}.{name}", shop.namespace), size)?;
-        shop.refused(&format!("kafkatopic/{name}"), rule)?;
+        shop.rejected(&format!("kafkatopic/{name}"), rule)?;
     }
 
     user(stage, shop, "greedy", ("'*'", 1_000))?;
-    shop.refused("kafkauser/greedy", "AclPrefix")?;
+    shop.rejected("kafkauser/greedy", "AclPrefix")?;
     user(stage, shop, "app", (&own, 900_000))?;
     let app = User::of(shop, "app")?;
     user(stage, shop, "fast", (&own, 200_000))?;
-    shop.refused("kafkauser/fast", "ProducerLimit")?;
+    shop.rejected("kafkauser/fast", "ProducerLimit")?;
     app.send(&own, "ours\n")?;
     ensure!(app.receive(&own)? == "ours\n", "the tenant does not get its own record back");
     let seen = app.topics()?;
@@ -71,17 +71,17 @@ spec:
         }
         Err(Failure::new(tenant["status"].to_string()))
     };
-    stage.kubernetes.until("the KafkaTenant reports its usage", READY_MAX, uses)?;
+    stage.kubernetes.until("the KafkaTenant reports its usage", READY_TIMEOUT, uses)?;
     check_cli_usage(stage, &shop.namespace)?;
     tenant_cli::run(stage, shop, &own)?;
     reports_grants(stage, shop)?;
     let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
     shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
-    stage.topic_settled("salaries", READY_MAX)?;
+    stage.topic_settled("salaries", READY_TIMEOUT)?;
     ensure!(id()? == before, "deleting the tenant's KafkaTopic deleted a foreign topic");
     stage.kubectl(&["delete", "kafkatenant", "shop"])?;
-    shop.refused("kafkauser/app", "NotGranted")?;
+    shop.rejected("kafkauser/app", "NotGranted")?;
     ensure!(app.receive(&own).is_err(), "the user keeps its ACLs without a KafkaTenant");
     Ok(())
 }
@@ -113,7 +113,7 @@ spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes:
         );
         Ok(true)
     };
-    stage.kubernetes.until("the KafkaTenant has warnings", READY_MAX, warns)?;
+    stage.kubernetes.until("the KafkaTenant has warnings", READY_TIMEOUT, warns)?;
     stage.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
 }
 

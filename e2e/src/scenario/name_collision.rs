@@ -4,7 +4,7 @@
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 
 /// Clusters with their pools.
 const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "brokers")];
@@ -22,7 +22,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         &stage.namespace,
         NAME,
         "the ConfigMap exists",
-        READY_MAX,
+        READY_TIMEOUT,
         |object| {
             let name = object["metadata"]["ownerReferences"][0]["name"].as_str();
             name.unwrap_or_default().clone_into(&mut owner);
@@ -30,8 +30,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         },
     )?;
     let other = if owner == "shop" { "shop-eu" } else { "shop" };
-    let message = stage.until_condition(other, "Stalled", "NameTaken", READY_MAX)?;
+    let message = stage.until_condition(other, "Stalled", "NameTaken", READY_TIMEOUT)?;
     ensure!(message.contains(&format!("belongs to KafkaCluster {owner}:")), "{message}");
-    stage.settled(&owner, READY_MAX)?;
+    stage.settled(&owner, READY_TIMEOUT)?;
     Ok(())
 }

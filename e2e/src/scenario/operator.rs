@@ -5,7 +5,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::Target;
 
 use crate::scenario::OPERATOR_LABEL;
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 
 /// The operator's process name.
 const PROGRAM: &str = "barnabas-operator";
@@ -32,7 +32,7 @@ pub(super) fn targets(stage: &Stage<'_>) -> Result<Vec<Target>> {
 pub(super) fn kill(stage: &Stage<'_>) -> Result<()> {
     // Another scenario may have just killed the operator.
     let killed = || stage.bed.kill(PROGRAM).map(|()| true);
-    stage.kubernetes.until("an operator runs", READY_MAX, killed)?;
+    stage.kubernetes.until("an operator runs", READY_TIMEOUT, killed)?;
     delete(stage, &["--grace-period=0", "--force"])
 }
 

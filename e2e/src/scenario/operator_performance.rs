@@ -51,12 +51,12 @@ fn one_by_one(stage: &Stage<'_>) -> Result<f64> {
         for number in 0..=20 {
             let name = format!("single{number}");
             let object = serde_yaml::from_str(&topic_of("figures", &name, "  partitions: 1\n"))?;
-            let begun = Instant::now();
+            let started_at = Instant::now();
             topics.create(&kube::api::PostParams::default(), &object).await?;
             let ready = async {
                 while let Some(object) = seen.try_next().await? {
                     if object.name_any() == name && is_ready(&object.data) {
-                        return Ok(begun.elapsed());
+                        return Ok(started_at.elapsed());
                     }
                 }
                 fail!("the watch ended")
@@ -78,7 +78,7 @@ fn at_once(stage: &Stage<'_>) -> Result<f64> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(file.path(), manifests.join("---\n"))?;
     let path = file.path().display().to_string();
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.kubectl(&["create", "-f", &path])?;
     stage.kubernetes.until("1,000 topics are Ready", Duration::from_secs(600), || {
         let listed = stage.kubectl(&["get", "kafkatopics", "-o", "json"])?;
@@ -86,7 +86,7 @@ fn at_once(stage: &Stage<'_>) -> Result<f64> {
         let items = listed["items"].as_array().context("no list")?;
         Ok(items.iter().filter(|item| is_ready(item)).count() >= TOPICS)
     })?;
-    Ok(begun.elapsed().as_secs_f64())
+    Ok(started_at.elapsed().as_secs_f64())
 }
 
 /// Counts idle writes by comparing the resource versions of everything the operator owns.

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::scenario::auth_probe::{self, Clients};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "passwords";
@@ -33,7 +33,7 @@ const NEXT_RECONCILE: Duration = Duration::from_secs(5);
 /// Tests the old and the new Secret while a probe authenticates continuously.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     stage.ready(&format!("kafkatopic/{TOPIC}"))?;
     let old = User::create(stage, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
@@ -56,11 +56,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// Passes each Secret update to the clients immediately, until the rotation is complete.
 fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     let first = old.files.text("password")?;
     let mut passwords = BTreeSet::from([first.clone()]);
     let mut take = |secret: &Value| -> Result<bool> {
-        let files = UserFiles::write(secret, folder.path())?;
+        let files = UserFiles::write(secret, dir.path())?;
         clients.take(&files)?;
         let password = files.text("password")?;
         let is_new = password != first;
@@ -69,7 +69,7 @@ fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result
     };
     let (namespace, secret) = (&stage.namespace, format!("secret/{USER}"));
     let what = "there is a new password";
-    stage.kubernetes.until_object(namespace, &secret, what, READY_MAX, &mut take)?;
+    stage.kubernetes.until_object(namespace, &secret, what, READY_TIMEOUT, &mut take)?;
     stage.ready(&format!("kafkauser/{USER}"))?;
     thread::sleep(NEXT_RECONCILE);
     take(&stage.get(&secret)?)?;

@@ -4,7 +4,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka;
 
-use crate::scenario::context::{READY_MAX, Stage, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
 
 const RECORDS: i64 = 1_000;
 const GROUP: &str = "readers";
@@ -30,11 +30,9 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     let uid = container_of(stage)?;
     stage.bed.kill_in_pods("barnabas-broker", &[stage.pod_uid("durable")?])?;
-    stage.kubernetes.until(
-        "a new container runs",
-        READY_MAX,
-        || Ok(container_of(stage)? != uid),
-    )?;
+    stage
+        .kubernetes
+        .until("a new container runs", READY_TIMEOUT, || Ok(container_of(stage)? != uid))?;
     verify_data(stage).context("after kill -9")
 }
 

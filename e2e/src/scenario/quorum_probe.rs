@@ -18,7 +18,7 @@ const TOPIC: &str = "witness";
 /// Pause between changes.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long a change may take before it is tried again.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The quorum, right after a change of metadata was acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +37,7 @@ pub(super) struct QuorumProbe {
 
 #[derive(Default)]
 struct Shared {
-    is_over: AtomicBool,
+    is_done: AtomicBool,
     samples: Mutex<Vec<Sample>>,
 }
 
@@ -75,7 +75,7 @@ impl QuorumProbe {
 
     /// Stops the probe and returns its samples. Fails if there are none.
     pub(super) fn finish(self) -> Result<QuorumHistory> {
-        self.shared.is_over.store(true, Ordering::Relaxed);
+        self.shared.is_done.store(true, Ordering::Relaxed);
         self.thread.join().map_err(|_| Failure::new("the quorum probe panicked"))?;
         let samples = std::mem::take(&mut *self.shared.samples());
         samples.first().context("no change of metadata was acknowledged")?;
@@ -86,7 +86,7 @@ impl QuorumProbe {
 fn run_probe(address: &str, shared: &Shared) {
     let mut connection = None;
     let mut number = 0;
-    while !shared.is_over.load(Ordering::Relaxed) {
+    while !shared.is_done.load(Ordering::Relaxed) {
         number += 1;
         match take_sample(&mut connection, address, number) {
             Ok(sample) => shared.samples().push(sample),
@@ -102,7 +102,7 @@ fn take_sample(kept: &mut Option<Connection>, address: &str, number: u64) -> Res
         Some(connection) => connection,
         None => kept.insert(Connection::open(address)?),
     };
-    connection.answer_within(ANSWER_MAX)?;
+    connection.answer_within(RESPONSE_TIMEOUT)?;
     let retention = (3_600_000 + number).to_string();
     connection.set_topic_config(TOPIC, "retention.ms", &retention)?;
     let quorum = connection.quorum()?;

@@ -12,16 +12,16 @@ pub(super) fn given() -> Option<PathBuf> {
 }
 
 /// Loads both release images into every node.
-pub(super) fn load(bed: &Bed, folder: &Path) -> Result<()> {
+pub(super) fn load(bed: &Bed, dir: &Path) -> Result<()> {
     for image in ["broker", "operator"] {
-        bed.load_archive(&folder.join(release::image_file(image)))?;
+        bed.load_archive(&dir.join(release::image_file(image)))?;
     }
     Ok(())
 }
 
 /// Returns the release's image names, broker first.
-pub(super) fn images(folder: &Path) -> Result<Vec<String>> {
-    let list = folder.join("images.txt");
+pub(super) fn images(dir: &Path) -> Result<Vec<String>> {
+    let list = dir.join("images.txt");
     let text = std::fs::read_to_string(&list).context(list.display())?;
     Ok(text.lines().map(str::to_owned).collect())
 }

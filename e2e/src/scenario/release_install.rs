@@ -20,10 +20,10 @@ use barnabas_testkit::release::{self, Programs};
 use barnabas_testkit::test_cluster::{Bed, packages};
 use barnabas_testkit::{ensure, ports, process};
 
-use crate::docs::{Desk, Page, Reader};
+use crate::docs::{Page, Reader, Shell};
 use crate::quickstart::{Budget, format_with_budget};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
 use crate::scenario::{await_removal, clean_up, release_files};
 use registry::Registry;
 
@@ -62,13 +62,13 @@ const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
 /// Installs the manifest, then replaces it with the chart without restarting brokers.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
-    let folder = match release_files::given() {
+    let dir = match release_files::given() {
         Some(given) => given,
         None => packed(temporary.path())?,
     };
     deployment::uninstall(&stage.kubernetes)?;
-    release_files::load(stage.bed, &folder)?;
-    let manifest = folder.join(release::manifest_file()).display().to_string();
+    release_files::load(stage.bed, &dir)?;
+    let manifest = dir.join(release::manifest_file()).display().to_string();
     // Another release may have left its custom resources.
     let server_side = ["apply", "--server-side", "--force-conflicts", "-f", &manifest];
     stage.kubernetes.kubectl(&server_side)?;
@@ -81,34 +81,34 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let before = brokers.list()?;
     for broker in &before {
-        check_release_image(stage, &broker.pod, &folder)?;
+        check_release_image(stage, &broker.pod, &dir)?;
     }
-    let person = Person::new(stage, &folder, temporary.path())?;
-    person.run_quickstart()?;
+    let cli = Cli::new(stage, &dir, temporary.path())?;
+    cli.run_quickstart()?;
 
     // The custom resources have no such label, and stay.
     let labelled = ["delete", "-f", &manifest, "-l", "app.kubernetes.io/name=barnabas-operator"];
     stage.kubernetes.kubectl(&labelled)?;
-    let chart = folder.join(release::chart_file());
+    let chart = dir.join(release::chart_file());
     deployment::install_chart(&stage.kubernetes, &chart, &[])?;
     stage.apply(&topic_of(CLUSTER, "kept", "  partitions: 2\n"))?;
     stage.ready("kafkatopic/kept")?;
     ensure!(brokers.list()? == before, "the chart restarted a broker of the manifest");
-    let read = person.types("consume kept --exit")?;
+    let read = cli.run("consume kept --exit")?;
     ensure!(read == LINE, "read {read:?}");
 
     deployment::uninstall(&stage.kubernetes)?;
     ensure!(brokers.list()? == before, "the removal of the operator touched a broker");
-    run_doc_examples(stage, &folder)?;
+    run_doc_examples(stage, &dir)?;
     // Later scenarios expect the operator built from the checkout.
     deployment::install(&stage.kubernetes, &[])
 }
 
 /// Runs `work` and prints its duration and budget.
 fn timed<T>(stage: &Stage<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let done = work()?;
-    stage.say(&format_with_budget(begun.elapsed(), budget));
+    stage.say(&format_with_budget(started_at.elapsed(), budget));
     Ok(done)
 }
 
@@ -123,9 +123,9 @@ fn packed(parent: &Path) -> Result<PathBuf> {
         command_line: stripped(&command_line, &parent.join("barnabas-cli"))?,
         macos_command_line: None,
     };
-    let folder = parent.join("release");
-    release::write(&folder, REGISTRY, &[programs])?;
-    Ok(folder)
+    let dir = parent.join("release");
+    release::write(&dir, REGISTRY, &[programs])?;
+    Ok(dir)
 }
 
 /// Strips debug info, which is over half of a binary, as a release does.
@@ -134,8 +134,8 @@ fn stripped(binary: &Path, target: &Path) -> Result<PathBuf> {
     Ok(target.to_owned())
 }
 
-fn check_release_image(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()> {
-    let images = release_files::images(folder)?;
+fn check_release_image(stage: &Stage<'_>, pod: &str, dir: &Path) -> Result<()> {
+    let images = release_files::images(dir)?;
     let path = "jsonpath={.spec.containers[0].image}";
     let image = stage.kubectl(&["get", "pod", pod, "-o", path])?;
     ensure!(images.contains(&image), "{image} is not of the release: {images:?}");
@@ -143,20 +143,20 @@ fn check_release_image(stage: &Stage<'_>, pod: &str, folder: &Path) -> Result<()
 }
 
 /// Installs the release's CLI as a kubectl plugin.
-fn unpack_plugin(folder: &Path, programs: &Path) -> Result<()> {
+fn unpack_plugin(dir: &Path, programs: &Path) -> Result<()> {
     let mut unpack = Command::new("tar");
-    unpack.arg("-xzf").arg(folder.join(release::command_line_file(Architecture::Amd64)));
+    unpack.arg("-xzf").arg(dir.join(release::command_line_file(Architecture::Amd64)));
     process::output(unpack.arg("-C").arg(programs))?;
     Ok(fs::rename(programs.join("barnabas"), programs.join("kubectl-barnabas"))?)
 }
 
 /// Runs the documentation's release examples in new namespaces.
-fn run_doc_examples(stage: &Stage<'_>, folder: &Path) -> Result<()> {
+fn run_doc_examples(stage: &Stage<'_>, dir: &Path) -> Result<()> {
     let (work_dir, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let registry = Registry::start(stage.bed, stored.path())?;
     let stages = ["manual", "moved"].map(|name| stage.beside(name));
-    let desk = desk(&stages, work_dir.path(), &std::path::absolute(folder)?, &registry)?;
-    let result = run_pages(&desk, &registry);
+    let shell = shell(&stages, work_dir.path(), &std::path::absolute(dir)?, &registry)?;
+    let result = run_pages(&shell, &registry);
     let cleaned = stages.each_ref().map(clean_up);
     result?;
     for (stage, cleaned) in stages.iter().zip(cleaned) {
@@ -168,13 +168,13 @@ fn run_doc_examples(stage: &Stage<'_>, folder: &Path) -> Result<()> {
 
 /// Builds a shell with the release artifacts and a registry account. `inner` and `moved` replace
 /// the namespaces `kafka` and `events`.
-fn desk(
+fn shell(
     [inner, moved]: &[Stage<'_>; 2],
     work_dir: &Path,
-    folder: &Path,
+    dir: &Path,
     registry: &Registry,
-) -> Result<Desk> {
-    let images = release_files::images(folder)?;
+) -> Result<Shell> {
+    let images = release_files::images(dir)?;
     let path = path_of(images.first().context("the release names no image")?);
     let Registry { writers, readers, .. } = registry;
     let account = Registry::account();
@@ -194,31 +194,31 @@ fn desk(
         ("REGISTRY", format!("{writers}/{path}")),
         ("HOST", writers.clone()),
         ("VERSION", release::VERSION.to_owned()),
-        ("FOLDER", folder.display().to_string()),
+        ("FOLDER", dir.display().to_string()),
     ];
-    let desk = Desk::new(work_dir, substitutions);
+    let shell = Shell::new(work_dir, substitutions);
     for name in [release::image_file("broker"), release::image_file("operator")] {
-        desk.link(&name, &folder.join(&name))?;
+        shell.link(&name, &dir.join(&name))?;
     }
-    desk.link(&release::chart_file(), &folder.join(release::chart_file()))?;
-    desk.install_for(inner.bed, "kubectl")?;
-    install_publishers(&desk, inner.bed, work_dir)?;
-    unpack_plugin(folder, work_dir)?;
-    desk.link("barnabas", &work_dir.join("kubectl-barnabas"))?;
-    Ok(desk)
+    shell.link(&release::chart_file(), &dir.join(release::chart_file()))?;
+    shell.install_for(inner.bed, "kubectl")?;
+    install_publishers(&shell, inner.bed, work_dir)?;
+    unpack_plugin(dir, work_dir)?;
+    shell.link("barnabas", &work_dir.join("kubectl-barnabas"))?;
+    Ok(shell)
 }
 
 /// Installs skopeo and helm, with their registry credentials stored in `work_dir`.
-fn install_publishers(desk: &Desk, bed: &Bed, work_dir: &Path) -> Result<()> {
+fn install_publishers(shell: &Shell, bed: &Bed, work_dir: &Path) -> Result<()> {
     packages::ensure(&[("skopeo", "skopeo")])?;
     let mut skopeo = bed.inside("env");
     skopeo.arg(format!("REGISTRY_AUTH_FILE={}", work_dir.join("skopeo.json").display()));
     // Ignore the host's signature policy.
-    desk.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
+    shell.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
     let mut helm = bed.inside("env");
     helm.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
     helm.arg(format!("HELM_REGISTRY_CONFIG={}", work_dir.join("helm.json").display()));
-    desk.install("helm", helm.arg(bed.programs().join("helm")))
+    shell.install("helm", helm.arg(bed.programs().join("helm")))
 }
 
 /// Returns an image's path below the registry host, which the chart keeps for other registries.
@@ -229,51 +229,51 @@ fn path_of(image: &str) -> &str {
     path.rsplit_once('/').map_or("", |(path, _)| path)
 }
 
-fn run_pages(desk: &Desk, registry: &Registry) -> Result<()> {
+fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
     let mut releases = Page::open("docs/releases.md", Reader::Release)?;
-    releases.run(desk, "helm push")?;
-    releases.run(desk, "helm install")?;
+    releases.run(shell, "helm push")?;
+    releases.run(shell, "helm install")?;
     releases.end()?;
-    desk.run(REPLACE)?;
+    shell.run(REPLACE)?;
     let mut operator = Page::open("docs/operator.md", Reader::Release)?;
-    operator.run(desk, "skopeo copy")?;
-    desk.run(REPLACE)?;
+    operator.run(shell, "skopeo copy")?;
+    shell.run(REPLACE)?;
 
     let mut page = Page::open("README.md", Reader::Release)?;
-    let printed = page.run(desk, "helm install")?;
+    let printed = page.run(shell, "helm install")?;
     page.end()?;
     let topic = printed.lines().last().unwrap_or_default();
     ensure!(topic.starts_with("orders "), "the user sees {topic:?}");
-    let image = desk.run(IMAGE)?;
+    let image = shell.run(IMAGE)?;
     ensure!(image.starts_with(&registry.readers), "a broker runs {image}");
     let mut examples = Page::open("docs/cli.md", Reader::Release)?;
-    let applied = examples.run(desk, "topic create orders")?;
+    let applied = examples.run(shell, "topic create orders")?;
     ensure!(
         applied.contains("kafkatopic.kafka.barnabas.dev/orders"),
         "unexpected output: {applied:?}"
     );
-    strimzi::import(desk, &mut examples)?;
+    strimzi::import(shell, &mut examples)?;
     examples.end()?;
 
-    operator.start(desk, "helm upgrade")?.prints("events")?;
-    operator.run(desk, "helm uninstall")?;
-    let released = operator.run(desk, "finalizers")?;
+    operator.start(shell, "helm upgrade")?.prints("events")?;
+    operator.run(shell, "helm uninstall")?;
+    let released = operator.run(shell, "finalizers")?;
     ensure!(released.contains("kafkauser.kafka.barnabas.dev/orders-app"), "{released:?}");
     operator.end()
 }
 
 /// Runs the release's CLI as a kubectl plugin, from outside the pod network.
-struct Person<'a> {
+struct Cli<'a> {
     stage: &'a Stage<'a>,
     /// A `PATH` that includes the plugin.
     path: String,
 }
 
-impl<'a> Person<'a> {
-    fn new(stage: &'a Stage<'a>, folder: &Path, home: &Path) -> Result<Self> {
+impl<'a> Cli<'a> {
+    fn new(stage: &'a Stage<'a>, dir: &Path, home: &Path) -> Result<Self> {
         let programs = home.join("bin");
         fs::create_dir(&programs)?;
-        unpack_plugin(folder, &programs)?;
+        unpack_plugin(dir, &programs)?;
         let others = std::env::var("PATH").unwrap_or_default();
         Ok(Self { stage, path: format!("{}:{others}", programs.display()) })
     }
@@ -283,21 +283,21 @@ impl<'a> Person<'a> {
         let settings = timed(self.stage, USER_READY, || {
             self.stage.apply(USER)?;
             self.stage.ready("kafkauser/admin")?;
-            self.types("user config")
+            self.run("user config")
         })?;
         ensure!(settings.contains("sasl.jaas.config="), "the settings have no password");
         let read = timed(self.stage, RECORD_READ, || {
-            self.types("topic create kept")?;
+            self.run("topic create kept")?;
             process::output_with_input(&mut self.command("produce kept"), LINE.as_bytes())?;
-            self.types("consume kept --exit")
+            self.run("consume kept --exit")
         })?;
         ensure!(read == LINE, "read {read:?}");
-        let shown = timed(self.stage, STATUS_SHOWN, || self.types("status --wait 60"))?;
+        let shown = timed(self.stage, STATUS_SHOWN, || self.run("status --wait 60"))?;
         ensure!(shown.contains("DAYS-LEFT"), "no certificate is shown: {shown}");
-        let listed = self.types("topic list --output name")?;
+        let listed = self.run("topic list --output name")?;
         ensure!(listed == "kept\n", "unexpected topics: {listed:?}");
-        self.types("group reset readers --topic kept --to start")?;
-        let listed = self.types("group list --output name")?;
+        self.run("group reset readers --topic kept --to start")?;
+        let listed = self.run("group list --output name")?;
         ensure!(listed == "readers\n", "unexpected groups: {listed:?}");
         packages::ensure(&[("kcat", "kcat")])?;
         timed(self.stage, RECORD_FORWARDED, || self.forwards())
@@ -310,7 +310,7 @@ impl<'a> Person<'a> {
         forward.stdin(Stdio::null()).stdout(Stdio::null());
         let _forward = Running(forward.spawn().context("forward")?);
         let address = format!("127.0.0.1:{port}");
-        until("the port is open", READY_MAX, || {
+        until("the port is open", READY_TIMEOUT, || {
             Ok(TcpStream::connect(&address).err().map(|error| error.to_string()))
         })?;
         let mut kcat = Command::new("kcat");
@@ -328,10 +328,10 @@ impl<'a> Person<'a> {
     }
 
     /// Runs a command and prints its duration.
-    fn types(&self, line: &str) -> Result<String> {
-        let begun = Instant::now();
+    fn run(&self, line: &str) -> Result<String> {
+        let started_at = Instant::now();
         let printed = process::output(&mut self.command(line))?;
-        let seconds = begun.elapsed().as_secs_f64();
+        let seconds = started_at.elapsed().as_secs_f64();
         self.stage.say(&format!("kubectl barnabas {line}: {seconds:.2} s"));
         Ok(printed)
     }

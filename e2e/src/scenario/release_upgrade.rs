@@ -14,7 +14,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 use crate::scenario::release_files;
 use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
@@ -26,7 +26,7 @@ const OPERATOR: &str = "localhost/barnabas/operator:earlier";
 /// The chart's defaults. Helm reuses the previous release's values unless some are given.
 const DEFAULTS: &[&str] = &["image.tag=", "brokerImage="];
 /// Timeout for up to four restarts of every node.
-const ROLLED_MAX: Duration = Duration::from_secs(480);
+const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(480);
 
 /// Restarts of each 0.1.0 node: for the new image, to start using TLS, and to require it.
 const ROLLS_FROM_0_1_0: usize = 3;
@@ -50,7 +50,7 @@ pub(super) fn from_0_1_0_with_security(stage: &Stage<'_>) -> Result<()> {
 pub(super) fn from_0_2_0(stage: &Stage<'_>) -> Result<()> {
     install_earlier(stage, V0_2_0)?;
     enable_security(stage)?;
-    stage.settled(CLUSTER, ROLLED_MAX)?;
+    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let user = user_with_a_record(stage)?;
     upgrade(stage, 1..=1, || Ok(()))?;
     reads_its_record(&user)
@@ -102,9 +102,9 @@ fn upgrade(
     let mut load = brokers.load(Patience::Default)?;
     load.mark()?;
     let new = install_next(stage)?;
-    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_MAX)?;
+    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
     meanwhile()?;
-    let took = stage.settled(CLUSTER, ROLLED_MAX)?.as_secs_f64();
+    let took = stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
     brokers.whole(3)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
@@ -119,14 +119,14 @@ fn upgrade(
 
 /// Installs the prebuilt release if given, otherwise the checkout. Returns the broker image.
 fn install_next(stage: &Stage<'_>) -> Result<String> {
-    let Some(folder) = release_files::given() else {
+    let Some(dir) = release_files::given() else {
         deployment::load_into_bed(stage.bed, &Binaries::build()?)?;
         deployment::install(&stage.kubernetes, DEFAULTS)?;
         return Ok(deployment::BROKER_IMAGE.to_owned());
     };
-    release_files::load(stage.bed, &folder)?;
-    deployment::install_chart(&stage.kubernetes, &folder.join(release::chart_file()), DEFAULTS)?;
-    release_files::images(&folder)?.into_iter().next().context("a release without images")
+    release_files::load(stage.bed, &dir)?;
+    deployment::install_chart(&stage.kubernetes, &dir.join(release::chart_file()), DEFAULTS)?;
+    release_files::images(&dir)?.into_iter().next().context("a release without images")
 }
 
 /// Installs the release of `commit`, and a cluster of three combined nodes.
@@ -138,6 +138,6 @@ fn install_earlier(stage: &Stage<'_>, commit: &str) -> Result<EarlierRelease> {
     let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
     deployment::install_chart(&stage.kubernetes, &release.chart(), &values)?;
     stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     Ok(release)
 }

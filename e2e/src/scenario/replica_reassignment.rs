@@ -13,7 +13,7 @@ use barnabas_testkit::kafka::{self, Connection, Partition};
 use serde_json::json;
 
 use crate::scenario::brokers::{Broker, Brokers, PARTITIONS, Patience, TOPIC};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 use crate::scenario::operator;
 use crate::scenario::watch::{Watch, WatchEvent, reason};
 
@@ -33,7 +33,7 @@ const THROTTLE_SLACK: f64 = 1.5;
 /// Timeout for seven nodes to start on a shared machine.
 const STARTED_MAX: Duration = Duration::from_secs(240);
 /// Reassignment timeout. Other scenarios may restart the operator meanwhile.
-const MOVED_MAX: Duration = Duration::from_secs(240);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Moves to another node pool with a throttle, then to two racks without one.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
@@ -58,7 +58,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     verify_data(brokers, &all).context("after the move to another pool")?;
 
     stage.change(CLUSTER, &json!({"replicationThrottle": null}))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     to_two_racks(stage, &all)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
@@ -70,7 +70,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 /// Checks that the throttle is set, enforced and removed, even across an operator restart.
 fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let broker = all.first().context("a cluster without brokers")?;
     thread::scope(|scope| {
         // The move is over within seconds, which calls of kubectl can take on a busy machine.
@@ -85,14 +85,14 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     operator::kill(stage)?;
     let second: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id >= 20).collect();
     let arrived = |partition: &Partition| is_settled(partition) && is_within(partition, &second);
-    brokers.until(BULK, "all replicas are in the second pool", MOVED_MAX, arrived)?;
-    let moved = begun.elapsed().as_secs_f64();
-    brokers.until(TOPIC, "all replicas are in the second pool", MOVED_MAX, arrived)?;
+    brokers.until(BULK, "all replicas are in the second pool", MOVE_TIMEOUT, arrived)?;
+    let moved = started_at.elapsed().as_secs_f64();
+    brokers.until(TOPIC, "all replicas are in the second pool", MOVE_TIMEOUT, arrived)?;
     for topic in [BULK, TOPIC] {
-        stage.topic_settled(topic, MOVED_MAX)?;
+        stage.topic_settled(topic, MOVE_TIMEOUT)?;
         until_throttled(broker, topic, false)?;
     }
-    let ended = begun.elapsed().as_secs_f64();
+    let ended = started_at.elapsed().as_secs_f64();
     let bytes = BULK_REPLICAS as usize * BATCHES * BATCH_RECORDS * RECORD_BYTES;
     #[expect(clippy::cast_precision_loss, reason = "megabytes")]
     let least = bytes as f64 / f64::from(THROTTLE);
@@ -109,7 +109,7 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
 fn until_reported(stage: &Stage<'_>) -> Result<()> {
     let (object, what) = (format!("kafkatopic/{BULK}"), "the status reports MovingReplicas");
     let reported =
-        stage.kubernetes.until_object(&stage.namespace, &object, what, READY_MAX, |topic| {
+        stage.kubernetes.until_object(&stage.namespace, &object, what, READY_TIMEOUT, |topic| {
             let conditions = topic["status"]["conditions"].to_string();
             ensure!(conditions.contains("MovingReplicas"), "{conditions}");
             Ok(true)
@@ -122,7 +122,7 @@ fn until_reported(stage: &Stage<'_>) -> Result<()> {
 fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> {
     let mut connection = connect(broker)?;
     let what = format!("{topic} is {}throttled", if is_wanted { "" } else { "no longer " });
-    let seen = until(&what, MOVED_MAX, || {
+    let seen = until(&what, MOVE_TIMEOUT, || {
         for name in THROTTLED {
             let value = connection.topic_config(topic, name)?;
             if (value.as_deref() == Some("*")) != is_wanted {
@@ -138,20 +138,20 @@ fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> 
 fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(stage, CLUSTER);
     let zones = zones(stage, all)?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&bulk("{racks: [zone-1, zone-2]}"))?;
     stage.apply(&ledger(2, "{racks: [zone-1, zone-2]}"))?;
     for topic in [BULK, TOPIC] {
-        brokers.until(topic, "a replica in each of two racks", MOVED_MAX, |partition| {
+        brokers.until(topic, "a replica in each of two racks", MOVE_TIMEOUT, |partition| {
             let racks: Vec<_> = partition.replicas.iter().filter_map(|id| zones.get(id)).collect();
             let racks: BTreeSet<&str> = racks.into_iter().map(String::as_str).collect();
             is_settled(partition)
                 && partition.replicas.len() == 2
                 && racks == BTreeSet::from(["zone-1", "zone-2"])
         })?;
-        stage.topic_settled(topic, MOVED_MAX)?;
+        stage.topic_settled(topic, MOVE_TIMEOUT)?;
     }
-    let took = begun.elapsed().as_secs_f64();
+    let took = started_at.elapsed().as_secs_f64();
     stage.say(&format!("in two racks, without a throttle, after {took:.1} s"));
     Ok(())
 }
@@ -174,7 +174,11 @@ fn check_progress(stage: &Stage<'_>, states: &[WatchEvent<KafkaTopic>]) -> Resul
     }
     progress.dedup();
     ensure!(!progress.is_empty(), "the status never reported MovingReplicas");
-    stage.say(&format!("status of {BULK}: {}; {}", progress.join("; "), "the topic matches the spec"));
+    stage.say(&format!(
+        "status of {BULK}: {}; {}",
+        progress.join("; "),
+        "the topic matches the spec"
+    ));
     Ok(())
 }
 

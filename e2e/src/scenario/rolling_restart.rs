@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, Patience};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
 use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
 
 const CLUSTER: &str = "rolling";
@@ -19,12 +19,12 @@ const POOLS: &str = "  - {name: control, roles: [controller], replicas: 3, stora
 ";
 const NODES: usize = 6;
 /// Timeout for restarting all nodes.
-const ROLLED_MAX: Duration = Duration::from_secs(180);
+const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// One roll of three brokers and three controllers.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(stage, CLUSTER);
     brokers.create_topic("")?;
 
@@ -32,10 +32,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
     let mut load = brokers.load(Patience::Default)?;
     load.mark()?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.change(CLUSTER, &json!({"config": {"replica.lag.time.max.ms": 20_000}}))?;
-    stage.settled(CLUSTER, ROLLED_MAX)?;
-    let took = begun.elapsed().as_secs_f64();
+    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    let took = started_at.elapsed().as_secs_f64();
     brokers.whole(3)?;
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("six nodes restarted in {took:.1} s, longest wait {wait:.2} s"));

@@ -6,8 +6,8 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::{ensure, process};
 use serde_json::json;
 
-use crate::docs::{Desk, Page, Reader};
-use crate::scenario::context::{READY_MAX, Stage, cluster_with, topic_of};
+use crate::docs::{Page, Reader, Shell};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "tokens";
@@ -61,7 +61,7 @@ fn limit_other_accounts(stage: &Stage<'_>) -> Result<()> {
             ensure!(effective.contains(&format!("requestPercentage {expected}")), "{effective}");
             Ok(true)
         };
-        stage.kubernetes.until("the brokers have the default quota", READY_MAX, is_applied)?;
+        stage.kubernetes.until("the brokers have the default quota", READY_TIMEOUT, is_applied)?;
     }
     Ok(())
 }
@@ -87,20 +87,20 @@ fn transfer_acls(stage: &Stage<'_>) -> Result<()> {
         ensure!(is_set, "the group has {found:?}");
         Ok(true)
     };
-    stage.kubernetes.until("the group has its config", READY_MAX, has_config).map(|_| ())
+    stage.kubernetes.until("the group has its config", READY_TIMEOUT, has_config).map(|_| ())
 }
 
 /// Lists topics with a token, using the documented JVM options.
 fn topics(stage: &Stage<'_>, user: &User<'_>, token: &str) -> Result<String> {
     let file = user.files.path("token");
     fs::write(&file, token.trim())?;
-    let desk = Desk::new(user.files.folder(), vec![(MOUNTED, file.display().to_string())]);
-    desk.write("token.properties", &user.files.text("client.properties")?)?;
-    desk.install_kafka_tools_in(stage.bed)?;
+    let shell = Shell::new(user.files.folder(), vec![(MOUNTED, file.display().to_string())]);
+    shell.write("token.properties", &user.files.text("client.properties")?)?;
+    shell.install_kafka_tools_in(stage.bed)?;
     let mut page = Page::open("docs/operator.md", Reader::ServiceAccounts)?;
     let settings = page.take("JAVA_TOOL_OPTIONS")?.text;
     page.end()?;
     let servers = user.files.text("bootstrap.servers")?;
     let list = format!("--list --bootstrap-server {servers} --command-config token.properties");
-    desk.run(&format!("{settings}kafka-topics.sh {list}"))
+    shell.run(&format!("{settings}kafka-topics.sh {list}"))
 }

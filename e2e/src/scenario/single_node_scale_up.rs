@@ -12,7 +12,7 @@ use barnabas_wire::api::alter_share_group_offsets::{
 };
 
 use crate::scenario::brokers::{Brokers, PARTITIONS, Patience, TOPIC};
-use crate::scenario::context::{READY_MAX, Stage, cluster_of, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
 
 const CLUSTER: &str = "small";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
@@ -32,10 +32,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     create_internal_topics(stage, brokers)?;
     let mut load = brokers.load(Patience::Default)?;
 
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&cluster_of(CLUSTER, POOLS))?;
     stage.settled(CLUSTER, GROWN_MAX)?;
-    let took = begun.elapsed().as_secs_f64();
+    let took = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     stage.say(&format!("three brokers instead of one after {took:.1} s, longest wait {wait:.2} s"));
     stage.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
@@ -59,7 +59,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 fn create_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
     brokers.ask(|connection| connection.commit("early", TOPIC, 0, 0))?;
     brokers.ask(|connection| connection.init_producer("early"))?;
-    stage.kubernetes.until("a share group is created", READY_MAX, || {
+    stage.kubernetes.until("a share group is created", READY_TIMEOUT, || {
         brokers.ask(create_share_group).map(|()| true)
     })?;
     for topic in INTERNAL {
@@ -79,10 +79,10 @@ fn create_share_group(connection: &mut Connection) -> Result<()> {
     };
     let group_id = "sharers".to_owned();
     let request = AlterShareGroupOffsetsRequest { group_id, topics: vec![topic] };
-    let answer = connection.request(&request, 0)?;
-    let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+    let response = connection.request(&request, 0)?;
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     let codes = partitions.map(|partition| partition.error_code);
-    for code in std::iter::once(answer.error_code).chain(codes) {
+    for code in std::iter::once(response.error_code).chain(codes) {
         ensure!(code.is_none(), "failed to create the share group: {code:?}");
     }
     Ok(())

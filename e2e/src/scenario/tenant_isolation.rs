@@ -135,7 +135,7 @@ spec:
     };
     let user = format!("kafkauser/{cluster}");
     apply_user(REQUEST_PERCENTAGE + 1)?;
-    shop.refused(&user, "RequestLimit")?;
+    shop.rejected(&user, "RequestLimit")?;
     apply_user(REQUEST_PERCENTAGE)?;
     shop.ready(&user)
 }
@@ -163,14 +163,17 @@ fn during_flood<T>(
     topic: &str,
     work: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
-    let is_over = AtomicBool::new(false);
+    let is_done = AtomicBool::new(false);
     let clicks = kafka::batch(kafka::now_ms(), [[0; 1_000].as_slice()]);
     let flood = |number: usize| -> Result<()> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut connection = open()?;
-        while !is_over.load(Ordering::Relaxed) {
+        while !is_done.load(Ordering::Relaxed) {
             // The measurement is valid only during the flood.
-            ensure!(begun.elapsed() < LOAD_MAX, "the neighbour is not done after {LOAD_MAX:?}");
+            ensure!(
+                started_at.elapsed() < LOAD_MAX,
+                "the neighbour is not done after {LOAD_MAX:?}"
+            );
             if number.is_multiple_of(2) {
                 connection.produce(topic, 0, clicks.clone())?;
             } else {
@@ -185,7 +188,7 @@ fn during_flood<T>(
         let threads: Vec<_> =
             (0..CONNECTIONS).map(|number| scope.spawn(move || flood(number))).collect();
         let worked = work();
-        is_over.store(true, Ordering::Relaxed);
+        is_done.store(true, Ordering::Relaxed);
         for thread in threads {
             thread.join().map_err(|_| Failure::new("the greedy user has panicked"))??;
         }

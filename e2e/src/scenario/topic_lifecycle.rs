@@ -6,7 +6,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kubernetes::condition;
 
-use crate::scenario::context::{Link, READY_MAX, Stage, topic_of};
+use crate::scenario::context::{Link, READY_TIMEOUT, Stage, topic_of};
 
 /// Goal for reverting drift, in seconds. As with other operator goals, three times this fails.
 const DRIFT_GOAL: u32 = 5;
@@ -29,7 +29,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     ensure!(set.as_deref() == Some("3600000"), "retention.ms is {set:?}");
 
     stage.apply(&config(6, 7_200_000))?;
-    until(stage, "it has 6 partitions and the new retention", READY_MAX, || {
+    until(stage, "it has 6 partitions and the new retention", READY_TIMEOUT, || {
         let set = link.connection.topic_config("orders", "retention.ms")?;
         let grown = link.connection.partitions("orders")? == Some(6);
         Ok(grown && set.as_deref() == Some("7200000"))
@@ -69,7 +69,7 @@ fn adoption(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     // The partition count cannot decrease, which the status must report.
     link.connection.create_topic("wide", 4, &[])?;
     stage.apply(&topic_of("topics", "wide", "  partitions: 2\n"))?;
-    until(stage, "the status rejects fewer partitions", READY_MAX, || {
+    until(stage, "the status rejects fewer partitions", READY_TIMEOUT, || {
         let object = stage.kubernetes.get(&stage.namespace, "kafkatopic/wide")?;
         let object = object.unwrap_or_default();
         Ok(condition(&object, "Stalled")?["status"] == "True")
@@ -81,7 +81,7 @@ fn adoption(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
 fn keeps_its_configs(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     link.connection.create_topic("forever", 1, &[("retention.ms", "-1")])?;
     stage.apply(&topic_of("topics", "forever", "  partitions: 1\n"))?;
-    until(stage, "status names the config that the spec lacks", READY_MAX, || {
+    until(stage, "status names the config that the spec lacks", READY_TIMEOUT, || {
         let object = stage.kubernetes.get(&stage.namespace, "kafkatopic/forever")?;
         let object = object.unwrap_or_default();
         let Ok(stalled) = condition(&object, "Stalled") else { return Ok(false) };
@@ -103,7 +103,7 @@ fn deletion(stage: &Stage<'_>, link: &mut Link) -> Result<()> {
     stage.apply(&topic_of("topics", "scratch", "  partitions: 1\n  deletionPolicy: Delete\n"))?;
     stage.ready("kafkatopic/scratch")?;
     stage.kubectl(&["delete", "kafkatopic", "scratch", "--timeout=30s"])?;
-    until(stage, "Delete has deleted the topic", READY_MAX, || {
+    until(stage, "Delete has deleted the topic", READY_TIMEOUT, || {
         Ok(link.connection.partitions("scratch")?.is_none())
     })?;
     Ok(())

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::scenario::context::Stage;
 
 /// Seconds for which kcat retries authentication.
-const PATIENCE: &str = "5";
+const TIMEOUT: &str = "5";
 
 /// A KafkaUser.
 pub(super) struct User<'a> {
@@ -19,7 +19,7 @@ pub(super) struct User<'a> {
     name: String,
     /// The files of the user's Secret.
     pub files: UserFiles,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl<'a> User<'a> {
@@ -47,15 +47,15 @@ spec:
     pub(super) fn of(stage: &'a Stage<'a>, name: &str) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         stage.ready(&format!("kafkauser/{name}"))?;
-        let folder = tempfile::tempdir()?;
-        let files = UserFiles::write(&stage.get(&format!("secret/{name}"))?, folder.path())?;
-        Ok(Self { stage, name: name.to_owned(), files, folder })
+        let dir = tempfile::tempdir()?;
+        let files = UserFiles::write(&stage.get(&format!("secret/{name}"))?, dir.path())?;
+        Ok(Self { stage, name: name.to_owned(), files, dir })
     }
 
     /// Reloads the Secret.
     pub(super) fn renew(&mut self) -> Result<()> {
         let secret = self.stage.get(&format!("secret/{}", self.name))?;
-        self.files = UserFiles::write(&secret, self.folder.path())?;
+        self.files = UserFiles::write(&secret, self.dir.path())?;
         Ok(())
     }
 
@@ -72,7 +72,7 @@ spec:
 
     /// Lists the topics visible to the user.
     pub(super) fn topics(&self) -> Result<Vec<String>> {
-        let shown = process::output(self.kcat()?.args(["-L", "-m", PATIENCE]))?;
+        let shown = process::output(self.kcat()?.args(["-L", "-m", TIMEOUT]))?;
         let name = |line: &str| {
             let (name, _) = line.trim_start().strip_prefix("topic \"")?.split_once('"')?;
             Some(name.to_owned())
@@ -82,7 +82,7 @@ spec:
 
     /// Whether a new connection authenticates.
     pub(super) fn can_authenticate(&self) -> Result<bool> {
-        Ok(process::output(self.kcat()?.args(["-L", "-m", PATIENCE])).is_ok())
+        Ok(process::output(self.kcat()?.args(["-L", "-m", TIMEOUT])).is_ok())
     }
 
     fn kcat(&self) -> Result<Command> {

@@ -13,7 +13,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::brokers::{Broker, Brokers};
-use crate::scenario::context::{READY_MAX, Stage, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
 use crate::scenario::user::User;
 
 /// The topic of the samples, and one that their user may not read.
@@ -39,7 +39,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let [own, foreign] = TOPICS;
     stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
     stage.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;
-    stage.settled("events", READY_MAX)?;
+    stage.settled("events", READY_TIMEOUT)?;
     for topic in TOPICS {
         stage.ready(&format!("kafkatopic/{topic}"))?;
     }
@@ -60,7 +60,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
     delete(stage, &user)?;
     let is_gone = || Ok(stage.kubernetes.get(&stage.namespace, "secret/orders-app")?.is_none());
-    stage.kubernetes.until("its Secret is gone", READY_MAX, is_gone).map(|_| ())
+    stage.kubernetes.until("its Secret is gone", READY_TIMEOUT, is_gone).map(|_| ())
 }
 
 /// Checks that live resources do not differ from their manifests, or GitOps tools would keep
@@ -74,8 +74,8 @@ fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
     let (tenant, _) = tenant.split_once("---\n").context("tenant.yaml has only a KafkaTenant")?;
     // The user of the samples has the same name.
     let user = user.replace("metadata: {name: orders-app}", "metadata: {name: full}");
-    let folder = tempfile::tempdir()?;
-    let more = folder.path().join("more.yaml");
+    let dir = tempfile::tempdir()?;
+    let more = dir.path().join("more.yaml");
     std::fs::write(&more, format!("{tenant}---\n{user}"))?;
     stage.kubernetes.apply_path(&stage.namespace, &more)?;
     let more = more.display().to_string();
@@ -146,8 +146,8 @@ fn check_cli(stage: &Stage<'_>) -> Result<()> {
 
 /// Checks that the support bundle has Kubernetes data and no secrets.
 fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let path = folder.path().join("report.tar.gz");
+    let dir = tempfile::tempdir()?;
+    let path = dir.path().join("report.tar.gz");
     let report = ["--user", "orders-app", "report", "-o"];
     process::output(stage.barnabas()?.args(report).arg(&path))?;
     let content = process::output(Command::new("tar").arg("-xzOf").arg(&path))?;
@@ -158,8 +158,8 @@ fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
         }
     }
     for metric in ["kafka_server_raftmetrics_current_leader", "barnabas_resource_condition"] {
-        let is_there = content.lines().any(|line| line.starts_with(metric));
-        ensure!(is_there, "the report has no {metric}");
+        let is_present = content.lines().any(|line| line.starts_with(metric));
+        ensure!(is_present, "the report has no {metric}");
     }
     ensure!(content.contains("scram-sha-512"), "the report has no KafkaUser");
     let password = user.files.text("password")?;
@@ -191,7 +191,7 @@ spec:
     for user in ["stranger", "orders-app"] {
         run_cli(&format!("acl create {user} --on topic:salaries --operation read"))?;
     }
-    stage.kubernetes.until("the extra ACL is reverted", READY_MAX, || {
+    stage.kubernetes.until("the extra ACL is reverted", READY_TIMEOUT, || {
         let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
         let events = stage.kubectl(&["get", "events", selector, "-o", "name"])?;
         Ok(!events.is_empty() && !run_cli("acl list orders-app")?.contains("salaries"))
@@ -224,17 +224,17 @@ fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     connection.produce(topic, 0, batch.clone())?;
     let request = kafka::produce_request(topic, 0, batch);
 
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.kubectl(&["delete", "kafkauser", "orders-app", "--wait=false"])?;
-    let refused = || {
+    let rejected = || {
         let sent = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?);
-        let is_refused = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        ensure!(is_refused, "producing on an existing connection returned {sent:?}");
+        let is_rejected = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        ensure!(is_rejected, "producing on an existing connection returned {sent:?}");
         ensure!(!brokers.iter().any(accepts), "a broker still accepts the user");
         Ok(true)
     };
-    stage.kubernetes.until("the user is rejected", REVOKE_TIMEOUT, refused)?;
-    let taken = begun.elapsed();
+    stage.kubernetes.until("the user is rejected", REVOKE_TIMEOUT, rejected)?;
+    let taken = started_at.elapsed();
     let (seconds, goal) = (taken.as_secs_f64(), REVOKE_GOAL.as_secs());
     let message = format!("rejected {seconds:.2} s after its deletion, goal {goal}");
     stage.say(&message);

@@ -20,7 +20,7 @@ use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::scenario::context::{READY_MAX, Stage, cluster_with};
+use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with};
 
 const CLUSTER: &str = "crowded";
 const LISTENERS: &str =
@@ -49,7 +49,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     // Goals apply only to release builds.
     let alone = artifacts::wants_release().then(|| baseline::measure(stage)).transpose()?;
     stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
-    stage.settled(CLUSTER, READY_MAX)?;
+    stage.settled(CLUSTER, READY_TIMEOUT)?;
     let few = create(stage, 0..FEW)?;
     let (usual, _) = change(stage)?;
     let many = create(stage, FEW..FEW + MANY)?;
@@ -91,7 +91,7 @@ fn create(stage: &Stage<'_>, numbers: Range<u32>) -> Result<f64> {
         let users = users(stage).await?;
         let mut seen = pin!(watcher(users.clone(), watcher::Config::default()).applied_objects());
         let mut awaited: BTreeSet<String> = numbers.clone().map(name_of).collect();
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let created = futures::stream::iter(numbers)
             .map(|number| create_one(&users, number))
             .buffer_unordered(WRITES)
@@ -103,7 +103,7 @@ fn create(stage: &Stage<'_>, numbers: Range<u32>) -> Result<f64> {
                     awaited.remove(&user.name_any());
                 }
             }
-            Ok::<_, Failure>(begun.elapsed().as_secs_f64())
+            Ok::<_, Failure>(started_at.elapsed().as_secs_f64())
         };
         let both = timeout(HANG_TIMEOUT, try_join(created, all_ready)).await;
         let ((), seconds) = both.context("not all users get Ready")??;
@@ -145,13 +145,13 @@ fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
         let mut seen = pin!(watcher(users.clone(), only).applied_objects());
         for number in 0..CHANGES {
             let patch = json!({"spec": {"quotas": {"producerByteRate": 2_000_000 + number}}});
-            let begun = Instant::now();
+            let started_at = Instant::now();
             let patched =
                 users.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await?;
             let in_force = async {
                 while let Some(user) = seen.try_next().await? {
                     if user.metadata.generation == patched.metadata.generation && is_ready(&user) {
-                        return Ok(begun.elapsed().as_secs_f64());
+                        return Ok(started_at.elapsed().as_secs_f64());
                     }
                 }
                 fail!("the watch ended")

@@ -5,7 +5,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use serde_json::json;
 
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 
 /// Expands from 1 GiB to 2 GiB after a mistaken 10 TiB. The test StorageClass only updates the
 /// reported capacity, and does not grant 10 TiB.
@@ -13,19 +13,20 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     stage.cluster("growing")?;
     let started = restart(stage)?;
     resize(stage, "10Ti")?;
-    stage.until_condition("growing", "Reconciling", "GrowingStorage", READY_MAX)?;
+    stage.until_condition("growing", "Reconciling", "GrowingStorage", READY_TIMEOUT)?;
     resize(stage, "2Gi")?;
-    stage.kubernetes.until("the claim has 2Gi", READY_MAX, || {
+    stage.kubernetes.until("the claim has 2Gi", READY_TIMEOUT, || {
         let capacity = "jsonpath={.items[*].status.capacity.storage}";
         let sizes = stage.kubectl(&["get", "persistentvolumeclaims", "-o", capacity])?;
         Ok(sizes.trim() == "2Gi")
     })?;
     stage.ready("kafkacluster/growing")?;
     resize(stage, "1Gi")?;
-    let message = stage.until_condition("growing", "Stalled", "StorageCannotShrink", READY_MAX)?;
+    let message =
+        stage.until_condition("growing", "Stalled", "StorageCannotShrink", READY_TIMEOUT)?;
     ensure!(message.contains("has 2Gi and cannot shrink"), "{message}");
     resize(stage, "2Gi")?;
-    stage.settled("growing", READY_MAX)?;
+    stage.settled("growing", READY_TIMEOUT)?;
     ensure!(stage.pod_uid("growing")? == started, "the broker was restarted");
     Ok(())
 }
@@ -37,8 +38,8 @@ fn restart(stage: &Stage<'_>) -> Result<String> {
     let sets = "kafka.barnabas.dev/cluster=growing";
     stage.kubectl(&["rollout", "restart", "statefulset", "-l", sets])?;
     let is_new = || Ok(stage.pod_uid("growing")? != before);
-    stage.kubernetes.until("the broker was restarted", READY_MAX, is_new)?;
-    stage.settled("growing", READY_MAX)?;
+    stage.kubernetes.until("the broker was restarted", READY_TIMEOUT, is_new)?;
+    stage.settled("growing", READY_TIMEOUT)?;
     stage.pod_uid("growing")
 }
 

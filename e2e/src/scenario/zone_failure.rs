@@ -17,10 +17,13 @@ const CUT_OFF: Duration = Duration::from_secs(5);
 
 /// Injects the faults in sequence, with full recovery in between.
 pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     stage.apply(&cluster_of(CLUSTER, THREE))?;
     stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
-    stage.say(&format!("three brokers, apply to Ready: {:.1} s", begun.elapsed().as_secs_f64()));
+    stage.say(&format!(
+        "three brokers, apply to Ready: {:.1} s",
+        started_at.elapsed().as_secs_f64()
+    ));
     let brokers = Brokers::new(stage, CLUSTER);
     let nodes: BTreeSet<String> = brokers.list()?.into_iter().map(|broker| broker.node).collect();
     ensure!(nodes.len() == 3, "the brokers are not in three zones, but on {nodes:?}");
@@ -62,9 +65,9 @@ fn broker_is_cut_off(stage: &Stage<'_>, load: &mut Remote) -> Result<()> {
 /// Waits until everything is in sync and prints how long a record has waited at most.
 fn survived(stage: &Stage<'_>, load: &mut Remote, what: &str) -> Result<()> {
     let wait = load.mark()?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     Brokers::new(stage, CLUSTER).whole(3)?;
-    let back = begun.elapsed().as_secs_f64();
+    let back = started_at.elapsed().as_secs_f64();
     // The fault may have taken effect only after the first mark.
     let wait = load.mark()?.max(wait).as_secs_f64();
     let what = format!("{what}: longest wait");

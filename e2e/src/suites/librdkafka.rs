@@ -17,7 +17,7 @@ use barnabas_testkit::{cache, process, progress};
 
 use self::runner::Runner;
 use super::{SuiteReport, left_out};
-use crate::docs::Desk;
+use crate::docs::Shell;
 
 /// librdkafka needs this header for zstd support.
 const ZSTD: (&str, &str) = ("/usr/include/zstd.h", "libzstd-dev");
@@ -26,27 +26,21 @@ const BUILD: &str = "./configure --disable-gssapi && grep -q 'WITH_ZSTD 1' confi
                      make -j2 libs && make -C tests build";
 
 /// Runs the tests whose names contain one of `only`, or all.
-pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<SuiteReport> {
+pub(super) fn run(binary: &Path, dir: &Path, only: &[String]) -> Result<SuiteReport> {
     let built = build()?;
-    let scripts = kafka_scripts(folder)?;
+    let scripts = kafka_scripts(dir)?;
     let skipped = left_out("librdkafka")?;
     let report = Mutex::new(SuiteReport { left_out: skipped.len(), ..SuiteReport::default() });
-    let runner = Runner {
-        built: &built,
-        scripts: &scripts,
-        folder,
-        only,
-        skipped: &skipped,
-        report: &report,
-    };
+    let runner =
+        Runner { built: &built, scripts: &scripts, dir, only, skipped: &skipped, report: &report };
     rounds::run(&runner, binary, &numbers(&built.join("tests"))?)?;
     report.into_inner().map_err(|_| Failure::new("a worker panicked"))
 }
 
 /// The numbers of all tests.
-fn numbers(folder: &Path) -> Result<Vec<String>> {
+fn numbers(dir: &Path) -> Result<Vec<String>> {
     let mut numbers = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         let source = name.ends_with(".c") || name.ends_with(".cpp");
         if source && name.bytes().take(4).all(|byte| byte.is_ascii_digit()) {
@@ -62,24 +56,22 @@ fn build() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++"), ("python3", "python3"), OPENSSL, ZSTD])?;
     let manifest = barnabas_testkit::repository().join("e2e/clients/librdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
-    let folder = cache::folder("librdkafka", &[&lock, BUILD.as_bytes()], |folder| {
+    let dir = cache::folder("librdkafka", &[&lock, BUILD.as_bytes()], |dir| {
         progress::step("build librdkafka and its tests (once, about 4 minutes)", || {
             let sources = super::rdkafka::crate_dir(&manifest, "rdkafka-sys")?;
-            process::output(
-                Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(folder),
-            )?;
-            let built = folder.join("librdkafka");
+            process::output(Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(dir))?;
+            let built = dir.join("librdkafka");
             process::output(Command::new("sh").args(["-c", BUILD]).current_dir(built)).map(|_| ())
         })
     })?;
-    Ok(folder.join("librdkafka"))
+    Ok(dir.join("librdkafka"))
 }
 
 /// Installs equivalents of the Kafka scripts that a few tests call.
-fn kafka_scripts(folder: &Path) -> Result<PathBuf> {
-    let scripts = folder.join("kafka");
+fn kafka_scripts(dir: &Path) -> Result<PathBuf> {
+    let scripts = dir.join("kafka");
     let programs = scripts.join("bin");
     fs::create_dir_all(&programs)?;
-    Desk::new(&programs, Vec::new()).install_kafka_tools()?;
+    Shell::new(&programs, Vec::new()).install_kafka_tools()?;
     Ok(scripts)
 }

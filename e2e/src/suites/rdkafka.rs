@@ -23,8 +23,8 @@ const PROPERTIES: &[&str] = &[
     "transaction.state.log.min.isr=1",
 ];
 
-pub(super) fn run(binary: &Path, folder: &Path, only: &[String]) -> Result<SuiteReport> {
-    let mut broker = Broker::start_on(PORT, binary, folder, PROPERTIES)?;
+pub(super) fn run(binary: &Path, dir: &Path, only: &[String]) -> Result<SuiteReport> {
+    let mut broker = Broker::start_on(PORT, binary, dir, PROPERTIES)?;
     let report = tests(&broker.bootstrap(), only)?;
     broker.terminate()?;
     Ok(report)
@@ -74,10 +74,10 @@ fn sources() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++")])?;
     let manifest = barnabas_testkit::repository().join("e2e/clients/rdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
-    let folder = cache::folder("rdkafka-suite", &[&lock], |folder| {
+    let dir = cache::folder("rdkafka-suite", &[&lock], |dir| {
         progress::step("copy the sources of the rdkafka crate", || {
             let sources = crate_dir(&manifest, "rdkafka")?;
-            let copy = folder.join("rdkafka");
+            let copy = dir.join("rdkafka");
             process::output(Command::new("cp").arg("-r").arg(sources).arg(&copy))?;
             let manifest = copy.join("Cargo.toml");
             let text = fs::read_to_string(&manifest)?;
@@ -85,10 +85,10 @@ fn sources() -> Result<PathBuf> {
             Ok(())
         })
     })?;
-    Ok(folder.join("rdkafka"))
+    Ok(dir.join("rdkafka"))
 }
 
-/// Where cargo keeps the sources of a dependency.
+/// Returns the source directory of a dependency.
 pub(super) fn crate_dir(manifest: &Path, name: &str) -> Result<PathBuf> {
     let described = process::output(
         Command::new("cargo")

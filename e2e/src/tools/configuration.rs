@@ -10,53 +10,53 @@ use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, fail, ports};
 use tempfile::TempDir;
 
-use crate::docs::{Desk, Page, Reader};
+use crate::docs::{Page, Reader, Shell};
 use crate::faults::Setting;
 
 pub(super) fn run(setting: Setting<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
     let [clients, controllers] = ports::free()?;
     let mut page = Page::open("docs/configuration.md", Reader::Configuration)?;
-    let desk = desk(folder.path(), binary, [clients, controllers])?;
+    let shell = shell(dir.path(), binary, [clients, controllers])?;
     let smallest = page.configuration("process.roles=")?;
-    desk.write("server.properties", smallest)?;
-    page.run(&desk, "barnabas-broker format")?;
-    let broker = page.start(&desk, "barnabas-broker run")?;
+    shell.write("server.properties", smallest)?;
+    page.run(&shell, "barnabas-broker format")?;
+    let broker = page.start(&shell, "barnabas-broker run")?;
     broker.listens(clients)?;
     for (command, expected) in [
         ("kafka-features.sh", "kraft.version was upgraded to 1"),
         ("kafka-client-metrics.sh", "Altered client metrics config for producers"),
         ("--entity-type broker-loggers", "Completed updating config for broker-logger 1"),
     ] {
-        let printed = page.run(&desk, command)?;
+        let printed = page.run(&shell, command)?;
         ensure!(printed.contains(expected), "{command} did not print {expected}: {printed}");
     }
     page.end()?;
-    move_offsets(&desk)?;
+    move_offsets(&shell)?;
     broker.end()
 }
 
 /// Exports a group's offsets to a file and imports them again.
-fn move_offsets(desk: &Desk) -> Result<()> {
-    desk.run(
+fn move_offsets(shell: &Shell) -> Result<()> {
+    shell.run(
         "kafka-topics.sh --bootstrap-server HOST:PORT --create --topic moved
         kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP \
             --topic moved --reset-offsets --to-earliest --execute",
     )?;
     let mut page = Page::open("docs/migration.md", Reader::Configuration)?;
-    page.run(desk, "--export")?;
-    let written = desk.run("cat GROUP.csv")?;
+    page.run(shell, "--export")?;
+    let written = shell.run("cat GROUP.csv")?;
     ensure!(written.contains("moved"), "the file has {written:?}");
-    let printed = page.run(desk, "--from-file")?;
+    let printed = page.run(shell, "--from-file")?;
     ensure!(printed.contains("moved"), "the offsets are not set: {printed}");
     page.end()
 }
 
 /// Builds a shell with substitutions for the page's placeholders.
-fn desk(folder: &Path, binary: &Path, [clients, controllers]: [u16; 2]) -> Result<Desk> {
+fn shell(dir: &Path, binary: &Path, [clients, controllers]: [u16; 2]) -> Result<Shell> {
     let substitutions = vec![
         ("HOST:PORT", format!("127.0.0.1:{clients}")),
         ("://:9092", format!("://127.0.0.1:{clients}")),
@@ -65,10 +65,10 @@ fn desk(folder: &Path, binary: &Path, [clients, controllers]: [u16; 2]) -> Resul
         ("localhost:9093", format!("127.0.0.1:{controllers}")),
         ("GROUP", "readers".to_owned()),
         ("\"$(barnabas-broker random-uuid)\"", CLUSTER_ID.to_owned()),
-        ("/var/lib/barnabas-broker", folder.join("data").display().to_string()),
+        ("/var/lib/barnabas-broker", dir.join("data").display().to_string()),
     ];
-    let desk = Desk::new(folder, substitutions);
-    desk.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
-    desk.install_kafka_tools()?;
-    Ok(desk)
+    let shell = Shell::new(dir, substitutions);
+    shell.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
+    shell.install_kafka_tools()?;
+    Ok(shell)
 }

@@ -20,11 +20,11 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tempfile::TempDir;
 
-use crate::docs::{Desk, Going, Page, Reader};
+use crate::docs::{BackgroundJob, Page, Reader, Shell};
 use crate::faults::Setting;
 
 /// Timeout for a credential change to reach a broker.
-const KNOWN_MAX: Duration = Duration::from_secs(60);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The passwords of the page.
 const PASSWORD: &str = "PASSWORD";
 const NEW_PASSWORD: &str = "NEW";
@@ -50,12 +50,12 @@ struct User {
 /// A node and its position in the page.
 struct Node {
     page: Page,
-    desk: Desk,
+    shell: Shell,
     /// Content of `server.properties`.
     file: String,
     /// The start command.
     command: String,
-    process: Option<Going>,
+    process: Option<BackgroundJob>,
     /// The client port.
     port: u16,
     tls: Arc<ClientConfig>,
@@ -66,21 +66,21 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
     packages::ensure(&[("openssl", "openssl")])?;
-    let folder = TempDir::with_prefix("barnabas-manual-")?;
-    one_node(binary, folder.path())?;
-    three_nodes(binary, folder.path())
+    let dir = TempDir::with_prefix("barnabas-manual-")?;
+    one_node(binary, dir.path())?;
+    three_nodes(binary, dir.path())
 }
 
 /// All commands of the page.
-fn one_node(binary: &Path, folder: &Path) -> Result<()> {
+fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     let [clients, controllers] = ports::free()?;
     let mut page = Page::open("docs/security.md", Reader::Security)?;
-    let desk = desk(binary, folder, 1, clients, vec![("localhost:9093", at(controllers))])?;
-    page.run(&desk, "openssl req -x509")?;
-    let subject = page.run(&desk, "-noout -subject")?;
+    let shell = shell(binary, dir, 1, clients, vec![("localhost:9093", at(controllers))])?;
+    page.run(&shell, "openssl req -x509")?;
+    let subject = page.run(&shell, "-noout -subject")?;
     ensure!(subject.contains("CN=broker"), "the certificate is for {subject}");
     let file = page.configuration("process.roles=")?.to_owned();
-    let mut node = Node::format(page, desk, file, clients, folder)?;
+    let mut node = Node::format(page, shell, file, clients, dir)?;
     node.start()?;
     node.await_ready()?;
     passwords(&mut node)?;
@@ -101,7 +101,7 @@ fn passwords(node: &mut Node) -> Result<()> {
     node.await_accepts(&NEW_APP)?;
     node.accepts(&APP)?;
     node.run_next("--delete-config SCRAM-SHA-512")?;
-    until("the old password is rejected", KNOWN_MAX, || {
+    until("the old password is rejected", PROPAGATION_TIMEOUT, || {
         Ok(node.accepts(&APP).is_ok().then(|| "it still works".to_owned()))
     })?;
     node.accepts(&NEW_APP)
@@ -109,7 +109,7 @@ fn passwords(node: &mut Node) -> Result<()> {
 
 /// The lines that the page changes for three nodes, with access control. They have the certificate
 /// of [`one_node`], since all are on the same host.
-fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
+fn three_nodes(binary: &Path, dir: &Path) -> Result<()> {
     let (clients, controllers): ([u16; 3], [u16; 3]) = (ports::free()?, ports::free()?);
     let mut nodes = Vec::new();
     for (id, (clients, controller)) in (1..).zip(clients.into_iter().zip(controllers)) {
@@ -119,7 +119,7 @@ fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
         ];
         let voters = ["HOST1:9093", "HOST2:9093", "HOST3:9093"];
         substitutions.extend(voters.into_iter().zip(controllers.map(at)));
-        let desk = desk(binary, folder, id, clients, substitutions)?;
+        let shell = shell(binary, dir, id, clients, substitutions)?;
         let mut page = Page::open("docs/security.md", Reader::Security)?;
         page.take("openssl req -x509")?;
         page.take("-noout -subject")?;
@@ -127,7 +127,7 @@ fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
         let parts = ["process.roles=", "HOST1:", "authorizer.class.name=", "User:CN=broker"];
         let lines = parts.into_iter().map(|part| page.configuration(part));
         let file = lines.collect::<Result<String>>()?;
-        let mut node = Node::format(page, desk, file, clients, folder)?;
+        let mut node = Node::format(page, shell, file, clients, dir)?;
         node.start()?;
         nodes.push(node);
     }
@@ -142,14 +142,14 @@ fn three_nodes(binary: &Path, folder: &Path) -> Result<()> {
 }
 
 /// Builds a node's shell in a directory named after its port. All nodes share the same keys.
-fn desk(
+fn shell(
     binary: &Path,
-    folder: &Path,
+    dir: &Path,
     id: u32,
     clients: u16,
     mut substitutions: Substitutions,
-) -> Result<Desk> {
-    let home = folder.join(clients.to_string());
+) -> Result<Shell> {
+    let home = dir.join(clients.to_string());
     fs::create_dir(&home).context(home.display())?;
     substitutions.extend([
         ("HOST:PORT", at(clients)),
@@ -159,13 +159,13 @@ fn desk(
         ("DNS:HOST", "DNS:localhost".to_owned()),
         ("node.id=1", format!("node.id={id}")),
         ("--cluster-id ID", format!("--cluster-id {CLUSTER_ID}")),
-        ("/etc/kafka", folder.join("keys").display().to_string()),
+        ("/etc/kafka", dir.join("keys").display().to_string()),
         ("/var/lib/barnabas-broker", home.join("data").display().to_string()),
     ]);
-    let desk = Desk::new(&home, substitutions);
-    desk.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
-    desk.install_kafka_tools()?;
-    Ok(desk)
+    let shell = Shell::new(&home, substitutions);
+    shell.install("barnabas-broker", &Command::new(std::path::absolute(binary)?))?;
+    shell.install_kafka_tools()?;
+    Ok(shell)
 }
 
 /// Returns an address with the certificate's host name.
@@ -184,26 +184,26 @@ fn app_properties(admin: &str) -> String {
 
 impl Node {
     /// Writes the config files and runs the next block, which formats the node.
-    fn format(mut page: Page, desk: Desk, file: String, port: u16, folder: &Path) -> Result<Self> {
-        desk.write("server.properties", &file)?;
+    fn format(mut page: Page, shell: Shell, file: String, port: u16, dir: &Path) -> Result<Self> {
+        shell.write("server.properties", &file)?;
         let admin = page.configuration("security.protocol=SASL_SSL")?;
-        desk.write("admin.properties", admin)?;
-        desk.write("app.properties", &app_properties(admin))?;
-        page.run(&desk, "barnabas-broker format")?;
+        shell.write("admin.properties", admin)?;
+        shell.write("app.properties", &app_properties(admin))?;
+        page.run(&shell, "barnabas-broker format")?;
         let command = page.take("barnabas-broker run")?.text;
-        let tls = trusting(CertificateDer::from_pem_file(folder.join("keys/ca.pem"))?)?;
-        Ok(Self { page, desk, file, command, process: None, port, tls })
+        let tls = trusting(CertificateDer::from_pem_file(dir.join("keys/ca.pem"))?)?;
+        Ok(Self { page, shell, file, command, process: None, port, tls })
     }
 
     fn start(&mut self) -> Result<()> {
-        self.process = Some(self.desk.start(&self.command)?);
+        self.process = Some(self.shell.start(&self.command)?);
         Ok(())
     }
 
     /// Adds the lines of the page that have this text, and restarts the node.
     fn restart_with(&mut self, part: &str) -> Result<()> {
         self.file.push_str(self.page.configuration(part)?);
-        self.desk.write("server.properties", &self.file)?;
+        self.shell.write("server.properties", &self.file)?;
         if let Some(process) = self.process.take() {
             process.end()?;
         }
@@ -220,7 +220,7 @@ impl Node {
 
     /// Runs the page's next block.
     fn run_next(&mut self, part: &str) -> Result<String> {
-        self.page.run(&self.desk, part)
+        self.page.run(&self.shell, part)
     }
 
     /// Runs the next block and checks that it prints `expected`.
@@ -242,7 +242,7 @@ impl Node {
 
     fn await_accepts(&self, user: &User) -> Result<()> {
         let what = format!("{} authenticates with {}", user.name, user.mechanism.name());
-        until(&what, KNOWN_MAX, || self.accepts(user).map(|()| None))?;
+        until(&what, PROPAGATION_TIMEOUT, || self.accepts(user).map(|()| None))?;
         Ok(())
     }
 }

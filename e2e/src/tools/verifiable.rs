@@ -21,7 +21,7 @@ const PARTITIONS: i32 = 6;
 /// Records per second.
 const RATE: &str = "500";
 const START_MAX: Duration = Duration::from_secs(60);
-const WHOLE_MAX: Duration = Duration::from_secs(60);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the consumer may take to read the last record that was acknowledged.
 const READ_MAX: Duration = Duration::from_secs(90);
 
@@ -35,14 +35,14 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
 }
 
 fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
-    let folder = TempDir::with_prefix("barnabas-verifiable-")?;
+    let dir = TempDir::with_prefix("barnabas-verifiable-")?;
     let bootstrap = cluster.bootstrap().join(",");
-    let settings = folder.path().join("producer.properties");
+    let settings = dir.path().join("producer.properties");
     // The tool disables retries, unlike a default producer.
     fs::write(&settings, "retries=2147483647\nenable.idempotence=true\n")?;
     let settings = settings.display().to_string();
     let consumer = Tool::start(
-        folder.path(),
+        dir.path(),
         "VerifiableConsumer",
         &[
             "--bootstrap-server",
@@ -55,7 +55,7 @@ fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
         ],
     )?;
     let producer = Tool::start(
-        folder.path(),
+        dir.path(),
         "VerifiableProducer",
         &[
             "--bootstrap-server",
@@ -76,13 +76,13 @@ fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
         for broker in cluster.brokers() {
             let before = producer.acknowledged()?.len();
             cluster.node_mut(broker)?.kill();
-            until("records are acknowledged again", WHOLE_MAX, || {
+            until("records are acknowledged again", RECOVERY_TIMEOUT, || {
                 let now = producer.acknowledged()?.len();
                 Ok((now < before + 500).then(|| format!("{now} after {before}")))
             })?;
             cluster.node_mut(broker)?.start()?;
-            cluster.await_brokers(3, WHOLE_MAX)?;
-            cluster.await_in_sync(TOPIC, WHOLE_MAX)?;
+            cluster.await_brokers(3, RECOVERY_TIMEOUT)?;
+            cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
         }
     }
     verify(producer, consumer)
@@ -92,20 +92,20 @@ fn verify(mut producer: Tool, mut consumer: Tool) -> Result<()> {
     // The producer flushes on shutdown.
     producer.terminate()?;
     let acked = producer.acknowledged()?;
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let missing = loop {
         let (read, _) = consumer.read()?;
         let missing = acked.difference(&read).count();
-        if missing == 0 || begun.elapsed() > READ_MAX {
+        if missing == 0 || started_at.elapsed() > READ_MAX {
             break missing;
         }
         std::thread::sleep(Duration::from_millis(200));
     };
     consumer.terminate()?;
     let (_, duplicated) = consumer.read()?;
-    let refused = producer.events("producer_send_error")?.len();
+    let rejected = producer.events("producer_send_error")?.len();
     println!(
-        "    {} acknowledged, {refused} rejected, {missing} lost, {duplicated} duplicated",
+        "    {} acknowledged, {rejected} rejected, {missing} lost, {duplicated} duplicated",
         acked.len()
     );
     ensure!(missing == 0, "{missing} of {} acknowledged records are lost", acked.len());
@@ -120,12 +120,12 @@ struct Tool {
 }
 
 impl Tool {
-    fn start(folder: &Path, name: &str, arguments: &[&str]) -> Result<Self> {
-        let output = folder.join(name);
+    fn start(dir: &Path, name: &str, arguments: &[&str]) -> Result<Self> {
+        let output = dir.join(name);
         let mut command: Command = system::java()?;
         command.args(["-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]);
         command.arg(format!("org.apache.kafka.tools.{name}")).args(arguments);
-        let errors = File::create(folder.join(format!("{name}.log")))?;
+        let errors = File::create(dir.join(format!("{name}.log")))?;
         command.stdin(Stdio::null()).stdout(File::create(&output)?).stderr(errors);
         Ok(Self { process: command.spawn().context("java")?, output })
     }

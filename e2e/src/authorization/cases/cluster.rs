@@ -20,15 +20,15 @@ use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::permission::{Operation, ResourceType};
 use crate::authorization::resources::{TOPIC, both};
 
 /// A broker that does not exist.
 const BROKER: i32 = 77;
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::Cluster;
     use Operation::{Alter, ClusterAction, Describe};
+    use ResourceType::Cluster;
     vec![
         row(&[], |_| ApiVersionsRequest {
             client_software_name: "barnabas-e2e".to_owned(),

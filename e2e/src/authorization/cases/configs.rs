@@ -10,7 +10,7 @@ use barnabas_wire::api::incremental_alter_configs::{self, IncrementalAlterConfig
 use barnabas_wire::api::list_config_resources::ListConfigResourcesRequest;
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation, Right};
+use crate::authorization::permission::{Operation, Permission, ResourceType};
 use crate::authorization::resources::{ABSENT, GROUP, TOPIC};
 
 /// Resources (`ConfigResource.Type`) with a config of each: topics, brokers, client metrics,
@@ -25,11 +25,11 @@ const RESOURCES: &[(i8, &str, &str, &str)] = &[
 ];
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Group, Topic};
     use Operation::{AlterConfigs, DescribeConfigs};
-    const SEE: [&[Right]; 3] =
+    use ResourceType::{Cluster, Group, Topic};
+    const SEE: [&[Permission]; 3] =
         [&[(DescribeConfigs, Topic)], &[(DescribeConfigs, Cluster)], &[(DescribeConfigs, Group)]];
-    const ALTER: [&[Right]; 3] =
+    const ALTER: [&[Permission]; 3] =
         [&[(AlterConfigs, Topic)], &[(AlterConfigs, Cluster)], &[(AlterConfigs, Group)]];
     const OF: [&str; 3] = ["of topics", "of the cluster", "of groups"];
     let mut rows = Vec::new();

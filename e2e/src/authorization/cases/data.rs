@@ -19,18 +19,18 @@ use barnabas_wire::api::write_txn_markers::{
 };
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
-use crate::authorization::resources::{ABSENT, Place, both};
+use crate::authorization::permission::{Operation, ResourceType};
+use crate::authorization::resources::{ABSENT, ResourceIds, both};
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Topic};
     use Operation::{Alter, ClusterAction, Delete, Describe, IdempotentWrite, Read, Write};
+    use ResourceType::{Cluster, Topic};
     vec![
         row(&[(Write, Topic)], produce).at(PRODUCE_VERSION),
         row(&[(Write, Topic)], produce),
-        row(&[(Write, Topic)], |place| ProduceRequest {
+        row(&[(Write, Topic)], |ids| ProduceRequest {
             transactional_id: Some("unused".to_owned()),
-            ..produce(place)
+            ..produce(ids)
         })
         .called("with a transactional id, outside of transactions"),
         row(&[(Read, Topic)], fetch).at(FETCH_VERSION),
@@ -56,9 +56,9 @@ pub(super) fn rows() -> Vec<Row> {
     ]
 }
 
-fn produce(place: &Place) -> ProduceRequest {
+fn produce(ids: &ResourceIds) -> ProduceRequest {
     let topic = |name: String| TopicProduceData {
-        topic_id: place.id(&name),
+        topic_id: ids.id(&name),
         name,
         partition_data: vec![PartitionProduceData {
             index: 0,
@@ -73,9 +73,9 @@ fn produce(place: &Place) -> ProduceRequest {
     }
 }
 
-fn fetch(place: &Place) -> FetchRequest {
+fn fetch(ids: &ResourceIds) -> FetchRequest {
     let topic = |name: String| FetchTopic {
-        topic_id: place.id(&name),
+        topic_id: ids.id(&name),
         topic: name,
         partitions: vec![FetchPartition { partition_max_bytes: 1_024, ..Default::default() }],
     };

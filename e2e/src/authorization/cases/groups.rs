@@ -36,8 +36,8 @@ use barnabas_wire::api::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
 use barnabas_wire::api::sync_group::SyncGroupRequest;
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
-use crate::authorization::resources::{ABSENT, DOOMED_GROUP, GROUP, Place, both};
+use crate::authorization::permission::{Operation, ResourceType};
+use crate::authorization::resources::{ABSENT, DOOMED_GROUP, GROUP, ResourceIds, both};
 
 /// An unknown member id.
 const MEMBER: &str = "nobody";
@@ -49,8 +49,8 @@ const ONE_GROUP: i16 = 7;
 const ONE_COORDINATOR: i16 = 3;
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Group, Topic};
     use Operation::{Delete, Describe, Read};
+    use ResourceType::{Cluster, Group, Topic};
     let mut rows = offsets();
     rows.extend(share());
     rows.extend([
@@ -117,8 +117,8 @@ pub(super) fn rows() -> Vec<Row> {
 }
 
 fn offsets() -> Vec<Row> {
-    use Kind::{Group, Topic};
     use Operation::{Describe, Read};
+    use ResourceType::{Group, Topic};
     vec![
         row(&[(Read, Group)], commit).at(NAMED).called("without the topic"),
         row(&[(Read, Group), (Read, Topic)], commit).at(NAMED),
@@ -142,8 +142,8 @@ fn offsets() -> Vec<Row> {
 
 /// Share group rows. [`GROUP`] is not a share group, which only authorized users learn.
 fn share() -> Vec<Row> {
-    use Kind::{Group, Topic};
     use Operation::{Delete, Describe, Read};
+    use ResourceType::{Group, Topic};
     vec![
         row(&[(Read, Group)], |_| ShareGroupHeartbeatRequest {
             group_id: GROUP.to_owned(),
@@ -191,9 +191,9 @@ fn alter_share_offsets() -> AlterShareGroupOffsetsRequest {
     AlterShareGroupOffsetsRequest { group_id: "shared".to_owned(), topics: vec![topic] }
 }
 
-fn commit(place: &Place) -> OffsetCommitRequest {
+fn commit(ids: &ResourceIds) -> OffsetCommitRequest {
     let topic = |name: String| OffsetCommitRequestTopic {
-        topic_id: place.id(&name),
+        topic_id: ids.id(&name),
         name,
         partitions: vec![OffsetCommitRequestPartition::default()],
     };

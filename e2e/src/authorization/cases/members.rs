@@ -13,7 +13,7 @@ use barnabas_wire::api::streams_group_heartbeat::{
 use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation, Right};
+use crate::authorization::permission::{Operation, Permission, ResourceType};
 use crate::authorization::resources::{GROUP, TOPIC, both};
 use crate::authorization::server::{ADMIN, Server, Side};
 
@@ -25,16 +25,16 @@ const READING: &str = "reading";
 const ASSIGNED_MAX: Duration = Duration::from_secs(30);
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Group, Topic};
     use Operation::{Describe, Read};
-    const HEARTBEAT: [(&[Right], &str); 2] = [
+    use ResourceType::{Group, Topic};
+    const HEARTBEAT: [(&[Permission], &str); 2] = [
         (&[(Read, Group)], "for topics, without them"),
         (&[(Read, Group), (Describe, Topic)], "for topics"),
     ];
     let mut rows = Vec::new();
-    for (rights, what) in HEARTBEAT {
+    for (permissions, what) in HEARTBEAT {
         rows.extend([
-            row(rights, |_| ConsumerGroupHeartbeatRequest {
+            row(permissions, |_| ConsumerGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
                 member_epoch: 1,
@@ -42,7 +42,7 @@ pub(super) fn rows() -> Vec<Row> {
                 ..ConsumerGroupHeartbeatRequest::default()
             })
             .called(what),
-            row(rights, |_| ShareGroupHeartbeatRequest {
+            row(permissions, |_| ShareGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
                 member_epoch: 1,
@@ -50,7 +50,7 @@ pub(super) fn rows() -> Vec<Row> {
                 ..ShareGroupHeartbeatRequest::default()
             })
             .called(what),
-            row(rights, |_| StreamsGroupHeartbeatRequest {
+            row(permissions, |_| StreamsGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
                 member_epoch: 1,
@@ -100,12 +100,12 @@ fn read(server: &Server) -> Result<()> {
         ..ConsumerGroupHeartbeatRequest::default()
     };
     until(&format!("a member of {READING} reads {TOPIC}"), ASSIGNED_MAX, || {
-        let answer = admin.request(&heartbeat, version)?;
-        if answer.error_code == ErrorCode::NONE {
-            heartbeat.member_epoch = answer.member_epoch;
+        let response = admin.request(&heartbeat, version)?;
+        if response.error_code == ErrorCode::NONE {
+            heartbeat.member_epoch = response.member_epoch;
         }
-        let assigned = answer.assignment.as_ref().map_or(0, |it| it.topic_partitions.len());
-        Ok((assigned == 0).then(|| format!("{answer:?}")))
+        let assigned = response.assignment.as_ref().map_or(0, |it| it.topic_partitions.len());
+        Ok((assigned == 0).then(|| format!("{response:?}")))
     })?;
     Ok(())
 }

@@ -12,11 +12,11 @@ use barnabas_wire::api::update_raft_voter::UpdateRaftVoterRequest;
 use barnabas_wire::api::vote::VoteRequest;
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::permission::{Operation, ResourceType};
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::Cluster;
     use Operation::{Alter, ClusterAction, Describe};
+    use ResourceType::Cluster;
     vec![
         row(&[(Describe, Cluster)], |_| DescribeQuorumRequest {
             topics: vec![RequestTopicData {

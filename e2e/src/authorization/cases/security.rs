@@ -18,7 +18,7 @@ use barnabas_wire::api::sasl_authenticate::SaslAuthenticateRequest;
 use barnabas_wire::api::sasl_handshake::SaslHandshakeRequest;
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation, acl};
+use crate::authorization::permission::{Operation, ResourceType, acl};
 use crate::authorization::resources::TOKEN_OWNER;
 
 /// The user whose ACLs and credentials the requests refer to.
@@ -33,8 +33,8 @@ fn unknown() -> SecretBytes {
 }
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Topic};
     use Operation::{Alter, Describe, Read};
+    use ResourceType::{Cluster, Topic};
     let mut rows = vec![
         row(&[(Alter, Cluster)], |_| CreateAclsRequest {
             creations: vec![acl(USER, (Read, Topic))],
@@ -76,8 +76,8 @@ pub(super) fn rows() -> Vec<Row> {
 /// Listing rows run first, while only [`TOKEN_OWNER`]'s token exists. Permission to renew or expire
 /// a token depends on the token, not on ACLs.
 fn tokens() -> Vec<Row> {
-    use Kind::{DelegationToken, User};
     use Operation::{CreateTokens, Describe, DescribeTokens};
+    use ResourceType::{DelegationToken, User};
     vec![
         row(&[(DescribeTokens, User)], |_| DescribeDelegationTokenRequest { owners: None })
             .called("of users"),
@@ -90,9 +90,9 @@ fn tokens() -> Vec<Row> {
         })
         .called("for another user"),
         row(&[], |_| renewal(unknown())),
-        row(&[], |place| renewal(place.token.clone())).called("of another user"),
+        row(&[], |ids| renewal(ids.token.clone())).called("of another user"),
         row(&[], |_| expiry(unknown())),
-        row(&[], |place| expiry(place.token.clone())).called("of another user"),
+        row(&[], |ids| expiry(ids.token.clone())).called("of another user"),
     ]
 }
 

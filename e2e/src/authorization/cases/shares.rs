@@ -21,8 +21,8 @@ use barnabas_wire::api::write_share_group_state::{self, WriteShareGroupStateRequ
 use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
-use crate::authorization::resources::{GROUP, Place, TOPIC, both};
+use crate::authorization::permission::{Operation, ResourceType};
+use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, both};
 use crate::authorization::server::{ADMIN, Server, Side};
 
 /// An unknown member id.
@@ -35,8 +35,8 @@ const STATE: (&str, i32) = ("__share_group_state", 50);
 const OFFSETS_MAX: Duration = Duration::from_secs(30);
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Group, Topic};
     use Operation::{ClusterAction, Delete, Read};
+    use ResourceType::{Cluster, Group, Topic};
     vec![
         row(&[(Read, Group)], fetch).called("without the topic"),
         row(&[(Read, Group), (Read, Topic)], fetch),
@@ -45,34 +45,34 @@ pub(super) fn rows() -> Vec<Row> {
             member_id: Some(MEMBER.to_owned()),
             ..ShareAcknowledgeRequest::default()
         }),
-        row(&[(ClusterAction, Cluster)], |place| {
+        row(&[(ClusterAction, Cluster)], |ids| {
             use initialize_share_group_state::{InitializeStateData, PartitionData};
             let partitions = vec![PartitionData::default()];
-            let topics = vec![InitializeStateData { topic_id: place.topic, partitions }];
+            let topics = vec![InitializeStateData { topic_id: ids.topic, partitions }];
             InitializeShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
         }),
-        row(&[(ClusterAction, Cluster)], |place| {
+        row(&[(ClusterAction, Cluster)], |ids| {
             use read_share_group_state::{PartitionData, ReadStateData};
             let partitions = vec![PartitionData::default()];
-            let topics = vec![ReadStateData { topic_id: place.topic, partitions }];
+            let topics = vec![ReadStateData { topic_id: ids.topic, partitions }];
             ReadShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
         }),
-        row(&[(ClusterAction, Cluster)], |place| {
+        row(&[(ClusterAction, Cluster)], |ids| {
             use write_share_group_state::{PartitionData, WriteStateData};
             let partitions = vec![PartitionData::default()];
-            let topics = vec![WriteStateData { topic_id: place.topic, partitions }];
+            let topics = vec![WriteStateData { topic_id: ids.topic, partitions }];
             WriteShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
         }),
-        row(&[(ClusterAction, Cluster)], |place| {
+        row(&[(ClusterAction, Cluster)], |ids| {
             use delete_share_group_state::{DeleteStateData, PartitionData};
             let partitions = vec![PartitionData::default()];
-            let topics = vec![DeleteStateData { topic_id: place.topic, partitions }];
+            let topics = vec![DeleteStateData { topic_id: ids.topic, partitions }];
             DeleteShareGroupStateRequest { group_id: GROUP.to_owned(), topics }
         }),
-        row(&[(ClusterAction, Cluster)], |place| {
+        row(&[(ClusterAction, Cluster)], |ids| {
             use read_share_group_state_summary::{PartitionData, ReadStateSummaryData};
             let partitions = vec![PartitionData::default()];
-            let topics = vec![ReadStateSummaryData { topic_id: place.topic, partitions }];
+            let topics = vec![ReadStateSummaryData { topic_id: ids.topic, partitions }];
             ReadShareGroupStateSummaryRequest { group_id: GROUP.to_owned(), topics }
         }),
         row(&[(Delete, Group), (Read, Topic)], |_| delete_offsets())
@@ -102,22 +102,22 @@ fn give_offsets(server: &Server) -> Result<()> {
         AlterShareGroupOffsetsRequest { group_id: SHARING.to_owned(), topics: vec![topic] };
     let version = AlterShareGroupOffsetsRequest::KEY.latest_stable_version();
     until(&format!("{SHARING} gets offsets"), OFFSETS_MAX, || {
-        let answer = admin.request(&request, version)?;
-        let partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        let response = admin.request(&request, version)?;
+        let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
         let codes = partitions.map(|partition| partition.error_code);
-        Ok(codes.ne([ErrorCode::NONE]).then(|| format!("{answer:?}")))
+        Ok(codes.ne([ErrorCode::NONE]).then(|| format!("{response:?}")))
     })?;
     Ok(())
 }
 
 /// Opens a session without fetching records, so that the response is deterministic. Apache Kafka's
 /// authorizer fails on a nonexistent topic.
-fn fetch(place: &Place) -> ShareFetchRequest {
+fn fetch(ids: &ResourceIds) -> ShareFetchRequest {
     let partitions = vec![FetchPartition::default()];
     ShareFetchRequest {
         group_id: Some(GROUP.to_owned()),
         member_id: Some(MEMBER.to_owned()),
-        topics: vec![FetchTopic { topic_id: place.topic, partitions }],
+        topics: vec![FetchTopic { topic_id: ids.topic, partitions }],
         ..ShareFetchRequest::default()
     }
 }

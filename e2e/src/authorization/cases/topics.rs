@@ -12,7 +12,7 @@ use barnabas_wire::api::list_partition_reassignments::ListPartitionReassignments
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
+use crate::authorization::permission::{Operation, ResourceType};
 use crate::authorization::resources::{ABSENT, DOOMED, both};
 
 /// The last version that returns the operations allowed on the cluster.
@@ -21,8 +21,8 @@ const METADATA_OF_CLUSTER: i16 = 10;
 const DELETE_BY_NAME: i16 = 5;
 
 pub(super) fn rows() -> Vec<Row> {
-    use Kind::{Cluster, Topic};
     use Operation::{Alter, Create, Delete, Describe};
+    use ResourceType::{Cluster, Topic};
     let mut rows = metadata();
     rows.extend([
         row(&[(Describe, Topic)], |_| pages(&both())),
@@ -58,8 +58,8 @@ pub(super) fn rows() -> Vec<Row> {
             ..DeleteTopicsRequest::default()
         })
         .at(DELETE_BY_NAME),
-        row(&[(Delete, Topic)], |place| DeleteTopicsRequest {
-            topics: vec![DeleteTopicState { name: None, topic_id: place.doomed }],
+        row(&[(Delete, Topic)], |ids| DeleteTopicsRequest {
+            topics: vec![DeleteTopicState { name: None, topic_id: ids.doomed }],
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         })
@@ -70,8 +70,8 @@ pub(super) fn rows() -> Vec<Row> {
 }
 
 fn metadata() -> Vec<Row> {
-    use Kind::{Cluster, Topic};
     use Operation::Describe;
+    use ResourceType::{Cluster, Topic};
     vec![
         row(&[(Describe, Topic)], |_| {
             metadata_request(Some(both().map(|name| named(&name)).into()))
@@ -82,8 +82,8 @@ fn metadata() -> Vec<Row> {
             ..metadata_request(Some(Vec::new()))
         })
         .at(METADATA_OF_CLUSTER),
-        row(&[(Describe, Topic)], |place| {
-            let known = MetadataRequestTopic { topic_id: place.topic, name: None };
+        row(&[(Describe, Topic)], |ids| {
+            let known = MetadataRequestTopic { topic_id: ids.topic, name: None };
             metadata_request(Some(vec![known]))
         })
         .called("by id"),
@@ -92,8 +92,8 @@ fn metadata() -> Vec<Row> {
 
 /// Apache Kafka responds before the topics exist, so no later row may list topics.
 fn creating() -> Vec<Row> {
-    use Kind::{Cluster, Topic};
     use Operation::{Create, Describe};
+    use ResourceType::{Cluster, Topic};
     vec![
         row(&[(Describe, Topic), (Create, Topic)], |_| create("made-2")).called("that creates"),
         row(&[(Describe, Topic), (Create, Cluster)], |_| create("made-3"))

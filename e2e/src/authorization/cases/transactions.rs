@@ -21,8 +21,8 @@ use barnabas_wire::api::txn_offset_commit::{
 use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
-use crate::authorization::permission::{Kind, Operation};
-use crate::authorization::resources::{GROUP, Place, TOPIC, both};
+use crate::authorization::permission::{Operation, ResourceType};
+use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, both};
 use crate::authorization::server::{ADMIN, Server, Side};
 use crate::authorization::transactional;
 
@@ -47,24 +47,24 @@ pub(super) fn rows() -> Vec<Row> {
 
 /// Topic permission is not enough: the transactional id may belong to another user.
 fn records() -> Vec<Row> {
-    use Kind::{Topic, TransactionalId};
     use Operation::Write;
+    use ResourceType::{Topic, TransactionalId};
     vec![
-        row(&[(Write, TransactionalId)], |place| produce(place, Some(ID)))
+        row(&[(Write, TransactionalId)], |ids| produce(ids, Some(ID)))
             .called("in a transaction, without the topic"),
-        row(&[(Write, TransactionalId), (Write, Topic)], |place| produce(place, Some(ID)))
+        row(&[(Write, TransactionalId), (Write, Topic)], |ids| produce(ids, Some(ID)))
             .called("in a transaction"),
-        row(&[(Write, TransactionalId), (Write, Topic)], |place| produce(place, Some(ID)))
+        row(&[(Write, TransactionalId), (Write, Topic)], |ids| produce(ids, Some(ID)))
             .at(PRODUCE_VERSION)
             .called("in a transaction"),
-        row(&[], |place| produce(place, None)).called("in a transaction, without an id"),
+        row(&[], |ids| produce(ids, None)).called("in a transaction, without an id"),
     ]
 }
 
 /// The requests that a producer sends during a transaction.
 fn steps() -> Vec<Row> {
-    use Kind::{Cluster, Group, Topic, TransactionalId};
     use Operation::{ClusterAction, Describe, Read, Write};
+    use ResourceType::{Cluster, Group, Topic, TransactionalId};
     vec![
         row(&[(Write, TransactionalId)], |_| InitProducerIdRequest {
             transactional_id: Some(ID.to_owned()),
@@ -101,8 +101,8 @@ fn steps() -> Vec<Row> {
 
 /// Requests for [`COORDINATED`].
 fn coordinated() -> Vec<Row> {
-    use Kind::{Topic, TransactionalId};
     use Operation::Describe;
+    use ResourceType::{Topic, TransactionalId};
     vec![
         row(&[(Describe, TransactionalId)], |_| coordinators())
             .called("of transactions")
@@ -116,9 +116,9 @@ fn coordinated() -> Vec<Row> {
     ]
 }
 
-fn produce(place: &Place, transactional_id: Option<&str>) -> ProduceRequest {
+fn produce(ids: &ResourceIds, transactional_id: Option<&str>) -> ProduceRequest {
     let topics = both().map(|name| {
-        let id = place.id(&name);
+        let id = ids.id(&name);
         (name, id)
     });
     transactional::produce(topics, transactional_id)
@@ -151,8 +151,8 @@ fn coordinate(server: &Server) -> Result<()> {
 fn begin(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     until(&format!("{COORDINATED} has a transaction"), COORDINATED_MAX, || {
-        let begun = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
-        Ok(begun.err().map(|error| error.to_string()))
+        let started_at = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
+        Ok(started_at.err().map(|error| error.to_string()))
     })?;
     Ok(())
 }

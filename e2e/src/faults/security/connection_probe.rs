@@ -16,7 +16,7 @@ use super::{MECHANISM, User};
 
 /// Pause between connections, so that the probe does not dominate broker load.
 const PAUSE: Duration = Duration::from_millis(20);
-const ANSWER_MAX: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Dialers for a cluster with TLS and SASL.
 pub(super) struct Access {
@@ -72,11 +72,11 @@ pub(super) fn while_connecting(
             listeners.push((PeerAddress { id: node.id(), host: host.to_owned(), port }, dialer));
         }
     }
-    let is_over = AtomicBool::new(false);
+    let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        let connecting = scope.spawn(|| connect(&listeners, &access.connector, &is_over));
+        let connecting = scope.spawn(|| connect(&listeners, &access.connector, &is_done));
         let worked = work();
-        is_over.store(true, Ordering::Relaxed);
+        is_done.store(true, Ordering::Relaxed);
         let connected = connecting.join().map_err(|_| Failure::new("the clients panicked"))?;
         worked.and(connected)
     })
@@ -85,16 +85,16 @@ pub(super) fn while_connecting(
 fn connect(
     listeners: &[(PeerAddress, &Arc<dyn Dialer>)],
     connector: &TlsConnector,
-    is_over: &AtomicBool,
+    is_done: &AtomicBool,
 ) -> Result<u32> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut count = 0;
     for (address, dialer) in listeners.iter().cycle() {
-        if is_over.load(Ordering::Relaxed) {
+        if is_done.load(Ordering::Relaxed) {
             break;
         }
         connector.update(None)?;
-        let opened = runtime.block_on(Probe::open(dialer.as_ref(), address, ANSWER_MAX));
+        let opened = runtime.block_on(Probe::open(dialer.as_ref(), address, RESPONSE_TIMEOUT));
         opened.context(format!("connection {count}, to {address}"))?;
         count += 1;
         std::thread::sleep(PAUSE);

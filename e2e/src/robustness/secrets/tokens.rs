@@ -16,7 +16,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 
-use super::{PROTOCOL, refusal};
+use super::{PROTOCOL, rejection};
 
 /// The HMAC key for delegation tokens.
 pub(super) const KEY: &str = "canary-tokens-4fb3";
@@ -35,9 +35,9 @@ pub(super) struct Tokens {
 }
 
 impl Tokens {
-    pub(super) fn create(folder: &Path) -> Result<Self> {
+    pub(super) fn create(dir: &Path) -> Result<Self> {
         let (issuer, other) = (Issuer::new()?, Issuer::new()?);
-        let keys = folder.join("keys.json");
+        let keys = dir.join("keys.json");
         fs::write(&keys, issuer.keys())?;
         Ok(Self { keys, valid: issuer.token("bob")?, foreign: other.token("bob")? })
     }
@@ -59,7 +59,7 @@ impl Tokens {
     pub(super) fn show(&self, secured: &Secured, address: &str) -> Result<(String, Bytes)> {
         let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
         Connection::open_by(address, &by(&self.valid))?.brokers()?;
-        let mut errors = refusal(address, &by(&self.foreign))?;
+        let mut errors = rejection(address, &by(&self.foreign))?;
         let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
         let request = CreateDelegationTokenRequest {
             owner_principal_type: None,
@@ -77,7 +77,7 @@ impl Tokens {
         // Delegation tokens are for SCRAM: with PLAIN, the HMAC itself is sent.
         let password = STANDARD.encode(&hmac);
         let mistake = secured.access(PROTOCOL, Mechanism::Plain, &made.token_id, &password);
-        errors += &refusal(address, &mistake)?;
+        errors += &rejection(address, &mistake)?;
         Ok((errors, hmac))
     }
 

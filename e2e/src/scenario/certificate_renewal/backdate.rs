@@ -90,8 +90,8 @@ mod tests {
 
     #[test]
     fn backdated_certificate_verifies_and_expires_earlier() {
-        let folder = tempfile::tempdir().unwrap();
-        let ca = Authority::create(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let ca = Authority::create(dir.path()).unwrap();
         let subject = Subject {
             file: "app",
             common_name: "app",
@@ -100,7 +100,7 @@ mod tests {
             addresses: &[],
         };
         ca.issue_for(DAY * 10, &subject).unwrap();
-        let text = |file: &str| fs::read_to_string(folder.path().join(file)).unwrap();
+        let text = |file: &str| fs::read_to_string(dir.path().join(file)).unwrap();
         let mut roots = RootCertStore::empty();
         roots.add(ca.certificate()).unwrap();
         let provider = Arc::new(aws_lc_rs::default_provider());

@@ -68,7 +68,7 @@ impl Client for Outside<'_> {
     }
 }
 
-/// The command line in the pod of `manifests/client.yaml`.
+/// The CLI in the pod of `manifests/client.yaml`.
 pub(super) struct Pod<'a>(&'a Stage<'a>);
 
 impl<'a> Pod<'a> {
@@ -81,8 +81,8 @@ impl<'a> Pod<'a> {
         }
         // The pod's working directory.
         image.folders.push("opt/kafka/bin".to_owned());
-        let folder = tempfile::tempdir()?;
-        let archive = folder.path().join("image.tar");
+        let dir = tempfile::tempdir()?;
+        let archive = dir.path().join("image.tar");
         image.write(&archive)?;
         stage.bed.load_archive(&archive)
     }

@@ -8,7 +8,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::prometheus::Prometheus;
 use serde_json::Value;
 
-use super::{CLUSTER, SHOWN_MAX, queries};
+use super::{CLUSTER, VISIBLE_TIMEOUT, queries};
 use crate::scenario::context::Stage;
 
 /// Environment variable with the dashboards directory.
@@ -22,9 +22,9 @@ const EXCEPTIONS: [(&str, &str); 3] = [
 
 /// Runs all queries of the dashboards in [`DIR_VARIABLE`], if it is set.
 pub(super) fn check_external(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
-    let Some(folder) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
-    let files = dashboards(&folder)?;
-    ensure!(!files.is_empty(), "{} has no dashboards: correct {DIR_VARIABLE}", folder.display());
+    let Some(dir) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
+    let files = dashboards(&dir)?;
+    ensure!(!files.is_empty(), "{} has no dashboards: correct {DIR_VARIABLE}", dir.display());
     for file in files {
         let text = fs::read_to_string(&file).context(file.display())?;
         let dashboard: Value = serde_json::from_str(&text).context(file.display())?;
@@ -35,7 +35,7 @@ pub(super) fn check_external(stage: &Stage<'_>, prometheus: &Prometheus) -> Resu
             filled.partition(|query| exception(query).is_some());
         // Rates need two scrapes.
         let what = format!("{} has its data", file.display());
-        stage.kubernetes.until(&what, SHOWN_MAX, || {
+        stage.kubernetes.until(&what, VISIBLE_TIMEOUT, || {
             left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
             ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
             Ok(true)
@@ -56,9 +56,9 @@ fn exception(query: &str) -> Option<&'static str> {
 }
 
 /// Lists the JSON files of a directory.
-fn dashboards(folder: &Path) -> Result<Vec<PathBuf>> {
+fn dashboards(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).context(folder.display())? {
+    for entry in fs::read_dir(dir).context(dir.display())? {
         let file = entry?.path();
         if file.extension().is_some_and(|extension| extension == "json") {
             files.push(file);

@@ -15,10 +15,10 @@ use bytes::Bytes;
 use rustix::process::Signal;
 
 use super::alerts::{self, Cause};
-use super::{CLUSTER, SHOWN_MAX};
+use super::{CLUSTER, VISIBLE_TIMEOUT};
 use crate::scenario::brokers::{Broker, Brokers};
 use crate::scenario::certificate;
-use crate::scenario::context::{READY_MAX, Stage, topic_of};
+use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
 
 /// The topic that takes records only while all brokers are in sync.
 const STRICT: &str = "strict";
@@ -28,8 +28,8 @@ const VALIDITY: Duration = Duration::from_secs(10 * 86_400);
 /// Creates a nearly expired listener certificate. It must exist before the cluster, because the
 /// operator does not watch the Secret.
 pub(super) fn create_expiring_certificate(stage: &Stage<'_>) -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    certificate::bring(stage, CLUSTER, &Authority::create(folder.path())?, VALIDITY)
+    let dir = tempfile::tempdir()?;
+    certificate::bring(stage, CLUSTER, &Authority::create(dir.path())?, VALIDITY)
 }
 
 /// Produces once to each broker: Prometheus sees no rate where a series begins with the fault.
@@ -50,7 +50,7 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
     all_are_raised(stage, prometheus, &[Cause::Certificate], || Ok(()))?;
     stall_consumer(stage, prometheus)?;
     stage.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
-    stage.kubernetes.wait(&stage.namespace, "kafkatopic/impossible", "Stalled", READY_MAX)?;
+    stage.kubernetes.wait(&stage.namespace, "kafkatopic/impossible", "Stalled", READY_TIMEOUT)?;
 
     let brokers = Brokers::new(stage, CLUSTER);
     let only = brokers.topic("single")?.first().context("no partition")?.leader;
@@ -61,9 +61,9 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
     // The first record waits until the broker leaves the ISR; the second is rejected immediately.
     for which in ["first", "second"] {
         let request = produce_request(STRICT, strict.index, record());
-        let answer = leader.request(&request, PRODUCE_VERSION)?;
+        let response = leader.request(&request, PRODUCE_VERSION)?;
         ensure!(
-            acknowledged(&answer).is_err(),
+            acknowledged(&response).is_err(),
             "{STRICT} accepted a {which} record with a broker down"
         );
     }
@@ -100,7 +100,7 @@ fn all_are_raised(
     mut meanwhile: impl FnMut() -> Result<()>,
 ) -> Result<()> {
     let expected = alerts::of(causes);
-    let taken = stage.kubernetes.until("the faults raise their alerts", SHOWN_MAX, || {
+    let taken = stage.kubernetes.until("the faults raise their alerts", VISIBLE_TIMEOUT, || {
         meanwhile()?;
         let raised = prometheus.raised(&expected)?;
         ensure!(raised.lines().count() == expected.len(), "of {expected:?} only\n{raised}");
@@ -117,7 +117,7 @@ fn none_is_raised(stage: &Stage<'_>, prometheus: &Prometheus, causes: &[Cause]) 
         ensure!(raised.is_empty(), "{raised}");
         Ok(true)
     };
-    stage.kubernetes.until("no alert fires on a healthy cluster", SHOWN_MAX, none).map(|_| ())
+    stage.kubernetes.until("no alert fires on a healthy cluster", VISIBLE_TIMEOUT, none).map(|_| ())
 }
 
 fn connect(brokers: Brokers<'_>, id: i32) -> Result<Connection> {

@@ -21,16 +21,16 @@ const WIDTH: u64 = 1400;
 /// If [`DIR_VARIABLE`] is set, renders each dashboard over Prometheus's lifetime as HTML, and as
 /// PNG if a browser is available.
 pub(super) fn draw(stage: &Stage<'_>, prometheus: &Prometheus, all: &[Value]) -> Result<()> {
-    let Some(folder) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
-    fs::create_dir_all(&folder).context(folder.display())?;
+    let Some(dir) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
+    fs::create_dir_all(&dir).context(dir.display())?;
     // File URLs need an absolute path.
-    let folder = folder.canonicalize().context(folder.display())?;
+    let dir = dir.canonicalize().context(dir.display())?;
     let profile = tempfile::tempdir()?;
     let period = prometheus.life();
     for dashboard in all {
         let name = dashboard["uid"].as_str().context("a dashboard has no uid")?;
         let panels = panels(stage, prometheus, dashboard, period)?;
-        let file = folder.join(name).with_extension("html");
+        let file = dir.join(name).with_extension("html");
         fs::write(&file, render::page(dashboard, &panels)).context(file.display())?;
         stage.say(&format!("drawn: {}", file.display()));
         if let Some(browser) = dev_page::browser() {

@@ -6,7 +6,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::Prometheus;
 
 use self::Needs::{Labels, LeftOut};
-use super::{CLUSTER, SHOWN_MAX};
+use super::{CLUSTER, VISIBLE_TIMEOUT};
 use crate::scenario::context::Stage;
 
 /// The expectation for a metric.
@@ -86,7 +86,7 @@ pub(super) fn dashboards_have_series(stage: &Stage<'_>, prometheus: &Prometheus)
     // Without `on`, series with equal labels would count as one, whatever their names are.
     let all = all.collect::<Vec<_>>().join(" or on (__name__) ");
     let query = format!("count by (__name__) ({all})");
-    stage.kubernetes.until("Strimzi's dashboards have their series", SHOWN_MAX, || {
+    stage.kubernetes.until("Strimzi's dashboards have their series", VISIBLE_TIMEOUT, || {
         let result = prometheus.ask(&query)?;
         let found: Vec<&str> = result.lines().filter_map(|line| line.split(' ').next()).collect();
         let wrong = differences(&found, &stage.namespace);

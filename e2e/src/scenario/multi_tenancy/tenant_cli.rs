@@ -8,7 +8,7 @@ use barnabas_testkit::{artifacts, ensure, process};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 
 /// The tenant's ServiceAccount, and the name of its Roles.
 const ACCOUNT: &str = "developer";
@@ -76,5 +76,5 @@ subjects: [{{kind: ServiceAccount, name: {ACCOUNT}, namespace: {tenant}}}]
     let subject = format!("--as=system:serviceaccount:{tenant}:{ACCOUNT}");
     let is_authorized =
         || target.kubectl(&["auth", "can-i", "get", object, &subject]).map(|_| true);
-    target.kubernetes.until("the Role is in effect", READY_MAX, is_authorized).map(|_| ())
+    target.kubernetes.until("the Role is in effect", READY_TIMEOUT, is_authorized).map(|_| ())
 }

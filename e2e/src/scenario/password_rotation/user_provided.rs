@@ -6,7 +6,7 @@ use barnabas_testkit::kafka::Connection;
 
 use super::{CLUSTER, TOPIC};
 use crate::scenario::brokers::Broker;
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 use crate::scenario::user::User;
 
 const USER: &str = "billing-app";
@@ -20,8 +20,9 @@ pub(super) fn replace(stage: &Stage<'_>, brokers: &[Broker]) -> Result<()> {
     let new = set_password(stage, brokers, ("second-choice", 2_000_000))?;
     for broker in brokers {
         let result = authenticate(&old, broker);
-        let is_refused = matches!(&result, Err(it) if it.to_string().contains("failed to authenticate"));
-        ensure!(is_refused, "with the old password, {} returned {result:?}", broker.pod);
+        let is_rejected =
+            matches!(&result, Err(it) if it.to_string().contains("failed to authenticate"));
+        ensure!(is_rejected, "with the old password, {} returned {result:?}", broker.pod);
     }
     new.send(TOPIC, "by the second choice\n")?;
     let records = new.receive(TOPIC)?;
@@ -59,7 +60,7 @@ spec:
     ensure!(login == ["SCRAM-SHA-256", password], "the Secret has the login {login:?}");
     let all_accept =
         || brokers.iter().try_for_each(|broker| authenticate(&user, broker)).map(|()| true);
-    stage.kubernetes.until("all brokers accept the password", READY_MAX, all_accept)?;
+    stage.kubernetes.until("all brokers accept the password", READY_TIMEOUT, all_accept)?;
     Ok(user)
 }
 

@@ -32,13 +32,13 @@ pub(super) struct Registry {
 impl Registry {
     /// Starts the registry on the test cluster's loopback, where containerd pulls without TLS. Data
     /// is stored in `dir`.
-    pub(super) fn start(bed: &Bed, folder: &Path) -> Result<Self> {
-        let users = folder.join("users");
+    pub(super) fn start(bed: &Bed, dir: &Path) -> Result<Self> {
+        let users = dir.join("users");
         fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
         let login = format!("auth: {{htpasswd: {{realm: all, path: '{}'}}}}\n", users.display());
         let free: [u16; 2] = ports::free()?;
         let [writers, readers] = free.map(|port| format!("127.0.0.1:{port}"));
-        let servers = [serve(bed, folder, &writers, &login)?, serve(bed, folder, &readers, "")?];
+        let servers = [serve(bed, dir, &writers, &login)?, serve(bed, dir, &readers, "")?];
         Ok(Self { writers, readers, _servers: servers })
     }
 
@@ -49,9 +49,9 @@ impl Registry {
 }
 
 /// Starts a server at an address, with more lines of its configuration.
-fn serve(bed: &Bed, folder: &Path, address: &str, more: &str) -> Result<Running> {
-    let file = folder.join(format!("{address}.yaml"));
-    let storage = folder.join("storage");
+fn serve(bed: &Bed, dir: &Path, address: &str, more: &str) -> Result<Running> {
+    let file = dir.join(format!("{address}.yaml"));
+    let storage = dir.join("storage");
     let configuration = format!(
         "version: 0.1
 storage: {{filesystem: {{rootdirectory: '{}'}}}}
@@ -60,7 +60,7 @@ http: {{addr: '{address}'}}
         storage.display()
     );
     fs::write(&file, configuration).context(file.display())?;
-    let log = folder.join(format!("{address}.log"));
+    let log = dir.join(format!("{address}.log"));
     let output = File::create(&log).context(log.display())?;
     let mut server = bed.inside(&find()?.display().to_string());
     server.arg("serve").arg(&file);
@@ -79,7 +79,7 @@ fn find() -> Result<PathBuf> {
     if process::exists(PACKAGE) {
         return Ok(PACKAGE.into());
     }
-    let unpack = |folder: &Path| packages::unpack(PACKAGE, folder);
-    let folder = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], unpack)?;
-    Ok(folder.join("usr/bin").join(PACKAGE))
+    let unpack = |dir: &Path| packages::unpack(PACKAGE, dir);
+    let dir = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], unpack)?;
+    Ok(dir.join("usr/bin").join(PACKAGE))
 }

@@ -5,8 +5,8 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use serde_json::{Value, json};
 
-use crate::docs::{Desk, Page, Reader};
-use crate::scenario::context::READY_MAX;
+use crate::docs::{Page, Reader, Shell};
+use crate::scenario::context::READY_TIMEOUT;
 
 /// File with Strimzi's CRDs. [`LISTED`] has its resources.
 const DEFINED: &str = "definitions.json";
@@ -21,37 +21,37 @@ const READY: &str = "kubectl wait kafkacluster/shop kafkatopic/orders kafkauser/
 const KEPT: &str = "kubectl get secret app -n events -o jsonpath='{.data.password}' | base64 -d";
 
 /// Follows `docs/migration.md`, after the example of `docs/cli.md`.
-pub(super) fn import(desk: &Desk, examples: &mut Page) -> Result<()> {
-    desk.run(&format!("{SECRET}{PASSWORD}"))?;
+pub(super) fn import(shell: &Shell, examples: &mut Page) -> Result<()> {
+    shell.run(&format!("{SECRET}{PASSWORD}"))?;
     let mut page = Page::open("docs/migration.md", Reader::Release)?;
-    desk.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
-    desk.run(&format!("kubectl create -f {DEFINED}"))?;
-    let written = write_resources(desk, examples, &mut page);
+    shell.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
+    shell.run(&format!("kubectl create -f {DEFINED}"))?;
+    let written = write_resources(shell, examples, &mut page);
     // Two kinds have the same names as ours, and other scenarios share this cluster.
-    let deleted = desk.run(&format!("kubectl delete -f {DEFINED}"));
+    let deleted = shell.run(&format!("kubectl delete -f {DEFINED}"));
     written.and(deleted)?;
-    page.run(desk, "get secret app")?;
-    page.run(desk, "kubectl apply")?;
+    page.run(shell, "get secret app")?;
+    page.run(shell, "kubectl apply")?;
     page.end()?;
-    desk.run(READY)?;
-    let kept = desk.run(KEPT)?;
+    shell.run(READY)?;
+    let kept = shell.run(KEPT)?;
     ensure!(kept == PASSWORD, "the user has another password: {kept}");
-    let topics = desk.run("kubectl barnabas -n events --user app topic list")?;
+    let topics = shell.run("kubectl barnabas -n events --user app topic list")?;
     ensure!(topics.contains("orders"), "with the old password, the user sees {topics:?}");
     Ok(())
 }
 
 /// Imports the Strimzi namespace and checks that importing from a file gives the same result.
-fn write_resources(desk: &Desk, examples: &mut Page, page: &mut Page) -> Result<()> {
-    desk.write(LISTED, &listed().to_string())?;
-    until("the API server accepts Strimzi resources", READY_MAX, || {
-        desk.run(&format!("kubectl apply -n kafka -f {LISTED}")).map(|_| None)
+fn write_resources(shell: &Shell, examples: &mut Page, page: &mut Page) -> Result<()> {
+    shell.write(LISTED, &listed().to_string())?;
+    until("the API server accepts Strimzi resources", READY_TIMEOUT, || {
+        shell.run(&format!("kubectl apply -n kafka -f {LISTED}")).map(|_| None)
     })?;
-    examples.run(desk, "import-strimzi")?;
-    page.run(desk, "create namespace")?;
-    page.run(desk, "import-strimzi")?;
-    let of_namespace = desk.run("cat barnabas.yaml")?;
-    let of_file = desk.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
+    examples.run(shell, "import-strimzi")?;
+    page.run(shell, "create namespace")?;
+    page.run(shell, "import-strimzi")?;
+    let of_namespace = shell.run("cat barnabas.yaml")?;
+    let of_file = shell.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
     ensure!(of_namespace == of_file, "the namespace gives\n{of_namespace}\na file\n{of_file}");
     Ok(())
 }

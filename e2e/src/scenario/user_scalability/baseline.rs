@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{HANG_TIMEOUT, MANY, WRITES, name_of, spec_of};
-use crate::scenario::context::{READY_MAX, Stage};
+use crate::scenario::context::{READY_TIMEOUT, Stage};
 
 /// API group of the copied CRD.
 const GROUP: &str = "bare.barnabas.dev";
@@ -67,7 +67,7 @@ fn define(stage: &Stage<'_>) -> Result<()> {
     stage.apply(&manifest.replace("kafka.barnabas.dev", GROUP))?;
     let is_served = || stage.kubectl(&["get", DEFINITION]).map(|_| true);
     let what = format!("{DEFINITION} is served");
-    stage.kubernetes.until(&what, READY_MAX, is_served).map(|_| ())
+    stage.kubernetes.until(&what, READY_TIMEOUT, is_served).map(|_| ())
 }
 
 /// Resources of the copy, and their Secrets.
@@ -87,13 +87,13 @@ impl Baseline {
 
     /// Returns the elapsed seconds.
     async fn write_all(&self) -> Result<f64> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let written = futures::stream::iter(0..MANY)
             .map(|number| self.write(number))
             .buffer_unordered(WRITES)
             .try_for_each(|()| ready(Ok(())));
         timeout(HANG_TIMEOUT, written).await.context("the writes without an operator")??;
-        Ok(begun.elapsed().as_secs_f64())
+        Ok(started_at.elapsed().as_secs_f64())
     }
 
     /// Creates a resource and replays the operator's writes for it.

@@ -58,20 +58,20 @@ pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
 }
 
 /// Converts the PEM files to DER and PKCS#12.
-pub(super) fn convert(folder: &Path) -> Result<()> {
+pub(super) fn convert(dir: &Path) -> Result<()> {
     packages::ensure(&[("openssl", "openssl")])?;
     let user = Way::Mtls.name();
     for name in ["ca", user] {
         let (from, to) = (format!("{name}.crt"), format!("{name}.der"));
-        openssl(folder, &["x509", "-in", &from, "-outform", "DER", "-out", &to])?;
+        openssl(dir, &["x509", "-in", &from, "-outform", "DER", "-out", &to])?;
     }
     let [key, certificate, store] =
         ["key", "crt", "p12"].map(|extension| format!("{user}.{extension}"));
     let password = format!("pass:{PASSWORD}");
     let own = ["pkcs12", "-export", "-inkey", &key, "-in", &certificate, "-certfile", "ca.crt"];
-    openssl(folder, &[&own[..], &["-passout", &password, "-out", &store]].concat())
+    openssl(dir, &[&own[..], &["-passout", &password, "-out", &store]].concat())
 }
 
-fn openssl(folder: &Path, arguments: &[&str]) -> Result<()> {
-    process::output(Command::new("openssl").args(arguments).current_dir(folder)).map(|_| ())
+fn openssl(dir: &Path, arguments: &[&str]) -> Result<()> {
+    process::output(Command::new("openssl").args(arguments).current_dir(dir)).map(|_| ())
 }

@@ -116,8 +116,8 @@ fn one_broker(runner: &Runner<'_>, binary: &Path, security: &Security) -> Result
     properties.extend(certificates::properties(security, runner.built)?);
     let properties: Vec<&str> =
         properties.iter().map(String::as_str).chain(PROPERTIES.iter().copied()).collect();
-    let folder = security.folder().join("broker");
-    let broker = Broker::start_on(security.plaintext, binary, &folder, &properties)?;
+    let dir = security.folder().join("broker");
+    let broker = Broker::start_on(security.plaintext, binary, &dir, &properties)?;
     users::add(&[broker.bootstrap()])?;
     Ok(broker)
 }
@@ -130,7 +130,7 @@ fn plaintext(
     worker: usize,
     queue: &Mutex<VecDeque<Case<'_>>>,
 ) -> Result<()> {
-    let security = Security::create(&runner.folder.join(format!("worker-{worker}")))?;
+    let security = Security::create(&runner.dir.join(format!("worker-{worker}")))?;
     let mut broker = one_broker(runner, binary, &security)?;
     let next = || queue.lock().ok().and_then(|mut queue| queue.pop_front());
     while let Some(case) = next() {
@@ -141,8 +141,8 @@ fn plaintext(
 
 /// Runs a variant of 0081 on its own broker, because it changes the cluster's ACLs and configs.
 fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test) -> Result<()> {
-    let folder = tempfile::tempdir_in(runner.folder)?;
-    let security = Security::create(&folder.path().join("security"))?;
+    let dir = tempfile::tempdir_in(runner.dir)?;
+    let security = Security::create(&dir.path().join("security"))?;
     let test = variant(sasl_test("0081", way, &security));
     if !runner.is_selected(&test) {
         return Ok(());
@@ -153,7 +153,7 @@ fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test
 }
 
 fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
-    let security = Security::create(&runner.folder.join("certificates"))?;
+    let security = Security::create(&runner.dir.join("certificates"))?;
     let (requested, required) =
         (Proxy::with_delay(security.tls, LATENCY)?, Proxy::with_delay(security.mtls, LATENCY)?);
     let tests = vec![
@@ -187,8 +187,8 @@ fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
     let authorizer = format!("authorizer.class.name={AUTHORIZER}");
     let properties = [&[advertised.as_str(), authorizer.as_str()], PROPERTIES].concat();
-    let folder = runner.folder.join("far-away");
-    let mut broker = Broker::start_on(port, binary, &folder, &properties)?;
+    let dir = runner.dir.join("far-away");
+    let mut broker = Broker::start_on(port, binary, &dir, &properties)?;
     runner.run(tests, 1);
     broker.terminate()
 }
@@ -216,7 +216,7 @@ fn without_auto_create(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 
 /// Runs the transaction and SASL tests. Brokers use SASL internally and also accept plaintext.
 fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
-    let security = Security::create(&runner.folder.join("replicated"))?;
+    let security = Security::create(&runner.dir.join("replicated"))?;
     let plain = security::plain_users();
     let scram = format!("{SCRAM_LOGIN};");
     let (keystore, authorities) = (security.keystore(), security.authorities());

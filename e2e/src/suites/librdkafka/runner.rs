@@ -32,7 +32,7 @@ pub(super) struct Runner<'a> {
     /// The directory of Kafka's scripts.
     pub scripts: &'a Path,
     /// Parent of the tests' working directories.
-    pub folder: &'a Path,
+    pub dir: &'a Path,
     /// Only tests whose name contains one of these are run; all if there is none.
     pub only: &'a [String],
     /// Tests that are not run, with the reasons.
@@ -126,11 +126,11 @@ impl Runner<'_> {
     }
 
     fn test(&self, test: &Test) -> Result<TestOutcome> {
-        let folder = self.folder.join(&test.name);
-        fs::create_dir_all(&folder)?;
-        fs::write(folder.join("test.conf"), format!("{TIMEOUTS}\n{}", test.settings))?;
+        let dir = self.dir.join(&test.name);
+        fs::create_dir_all(&dir)?;
+        fs::write(dir.join("test.conf"), format!("{TIMEOUTS}\n{}", test.settings))?;
         // 0097 has certificates there.
-        symlink(self.built.join("tests/fixtures"), folder.join("fixtures"))?;
+        symlink(self.built.join("tests/fixtures"), dir.join("fixtures"))?;
         let libraries = format!("{0}/src:{0}/src-cpp", self.built.display());
         let is_full = FULL.contains(&test.number.as_str());
         let output = Command::new("timeout")
@@ -139,7 +139,7 @@ impl Runner<'_> {
             .args((!is_full).then_some("-Q"))
             // Skip local subtests, which connect to ports that other processes may use.
             .args(["-L", "-p1"])
-            .current_dir(&folder)
+            .current_dir(&dir)
             .env("LD_LIBRARY_PATH", libraries)
             .env("TESTS", &test.number)
             .env("TEST_KAFKA_VERSION", KAFKA_VERSION)
