@@ -17,50 +17,50 @@ use crate::output::{Report, Table};
 /// `AclPermissionType`.
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
-/// `PatternType.MATCH`: every pattern that a name fits.
+/// `PatternType.MATCH`: selects every pattern that matches a name.
 const MATCH: i8 = 2;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AclCommand {
-    /// Lists who may do what.
+    /// List ACLs.
     List {
-        /// Only rules for this user, as alice or User:alice.
+        /// Filter by principal, e.g. alice or User:alice.
         principal: Option<String>,
-        /// Only rules that apply to this, as topic:orders.
+        /// Only list ACLs that apply to this resource, e.g. topic:orders.
         #[arg(long, value_name = "RESOURCE", value_parser = Pattern::parse)]
         on: Option<Pattern>,
     },
-    /// Allows a user something, or forbids it.
+    /// Create ACLs that allow or deny operations.
     Create {
         #[command(flatten)]
-        rule: Rule,
-        /// Forbids it, whatever other rules allow.
+        rule: AclArguments,
+        /// Deny the operations. Takes precedence over ACLs that allow them.
         #[arg(long)]
         deny: bool,
     },
-    /// Deletes rules for a user.
+    /// Delete ACLs.
     Delete {
         #[command(flatten)]
-        rule: Rule,
+        rule: AclArguments,
     },
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Rule {
-    /// The user, as alice or User:alice; `User:*` is everybody.
+pub(crate) struct AclArguments {
+    /// Principal, e.g. alice or User:alice. `User:*` matches all users.
     principal: String,
-    /// What it is about: topic:orders, topic:orders-* for all that begin so, topic:* for all,
-    /// group:…, transactional-id:…, delegation-token:…, user:… or cluster.
+    /// Resource pattern: topic:NAME, group:NAME, transactional-id:NAME, delegation-token:NAME,
+    /// user:NAME or cluster. Use topic:orders-* to match a prefix and topic:* to match all topics.
     #[arg(long, value_name = "RESOURCE", value_parser = Pattern::parse, required = true)]
     on: Pattern,
-    /// What may be done: all, read, write, create, delete, alter, describe and others.
+    /// Comma-separated operations: all, read, write, create, delete, alter, describe, etc.
     #[arg(long, value_name = "OPERATION", value_parser = pattern::operation)]
     #[arg(value_delimiter = ',', required = true)]
     operation: Vec<i8>,
-    /// Only from this IP address.
+    /// Client IP address that the ACL applies to.
     #[arg(long, value_name = "ADDRESS", default_value = "*")]
     host: String,
-    /// Only say what would be changed.
+    /// Print the changes without applying them.
     #[arg(long)]
     dry_run: bool,
 }
@@ -75,7 +75,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Repor
     }
 }
 
-/// A name alone is that of a user.
+/// Adds the `User:` prefix if `text` has no principal type.
 fn principal(text: &str) -> String {
     if text.contains(':') { text.to_owned() } else { format!("User:{text}") }
 }
@@ -90,10 +90,10 @@ async fn list(cluster: &Cluster, of: Option<&str>, on: Option<&Pattern>) -> Resu
         operation: ANY,
         permission_type: ANY,
     };
-    let answer = cluster.admin(request).await?;
-    Rejection::check("the rules", answer.error_code, answer.error_message)?;
+    let response = cluster.admin(request).await?;
+    Rejection::check("ACLs", response.error_code, response.error_message)?;
     let mut table = Table::new(&["principal", "permission", "operation", "resource", "host"]);
-    for resource in answer.resources {
+    for resource in response.resources {
         let (kind, pattern_type) = (resource.resource_type, resource.pattern_type);
         let on = Pattern { resource_type: kind, name: resource.resource_name, pattern_type };
         for acl in resource.acls {
@@ -109,13 +109,13 @@ async fn list(cluster: &Cluster, of: Option<&str>, on: Option<&Pattern>) -> Resu
     Ok(Report::of("acls", table))
 }
 
-/// What the outcome of an operation is listed as.
-fn title(rule: &Rule, operation: i8) -> String {
+/// Formats the name of an ACL for the result table.
+fn title(rule: &AclArguments, operation: i8) -> String {
     let (who, what) = (principal(&rule.principal), name_of(&OPERATIONS, operation));
     format!("{who} {what} {}", rule.on)
 }
 
-async fn create(cluster: &Cluster, rule: &Rule, deny: bool) -> Result<Report> {
+async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Report> {
     let mut changes = Changes::new(if deny { "forbidden" } else { "allowed" }, rule.dry_run);
     let creation = |operation: &i8| AclCreation {
         resource_type: rule.on.resource_type,
@@ -129,14 +129,15 @@ async fn create(cluster: &Cluster, rule: &Rule, deny: bool) -> Result<Report> {
     let creations: Vec<AclCreation> = rule.operation.iter().map(creation).collect();
     if rule.dry_run {
         for operation in &rule.operation {
-            // Brokers cannot rehearse this. Those without access control refuse to list rules, too.
+            // CreateAcls has no validate-only mode. DescribeAcls at least detects a missing
+            // authorizer.
             let listed = count(cluster, rule, *operation).await;
             changes.note(&title(rule, *operation), listed.map(drop));
         }
         return Ok(changes.report());
     }
-    let answer = cluster.admin(CreateAclsRequest { creations }).await?;
-    for (operation, result) in rule.operation.iter().zip(answer.results) {
+    let response = cluster.admin(CreateAclsRequest { creations }).await?;
+    for (operation, result) in rule.operation.iter().zip(response.results) {
         let title = title(rule, *operation);
         let created = Rejection::check(&title, result.error_code, result.error_message);
         changes.note(&title, created.map_err(Error::from));
@@ -144,7 +145,7 @@ async fn create(cluster: &Cluster, rule: &Rule, deny: bool) -> Result<Report> {
     Ok(changes.report())
 }
 
-async fn delete(cluster: &Cluster, rule: &Rule) -> Result<Report> {
+async fn delete(cluster: &Cluster, rule: &AclArguments) -> Result<Report> {
     let mut changes = Changes::new("deleted", rule.dry_run);
     for operation in &rule.operation {
         let title = title(rule, *operation);
@@ -154,7 +155,7 @@ async fn delete(cluster: &Cluster, rule: &Rule) -> Result<Report> {
             delete_one(cluster, rule, *operation).await
         };
         let deleted = count.and_then(|count| match count {
-            0 => Err(Error::NotFound(format!("{title}: there is no such rule"))),
+            0 => Err(Error::NotFound(format!("{title}: ACL not found"))),
             _ => Ok(()),
         });
         changes.note(&title, deleted);
@@ -162,8 +163,8 @@ async fn delete(cluster: &Cluster, rule: &Rule) -> Result<Report> {
     Ok(changes.report())
 }
 
-/// How many such rules there are.
-async fn count(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usize> {
+/// Counts the matching ACLs.
+async fn count(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<usize> {
     let request = DescribeAclsRequest {
         resource_type_filter: rule.on.resource_type,
         resource_name_filter: Some(rule.on.name.clone()),
@@ -173,12 +174,12 @@ async fn count(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usize> {
         operation,
         permission_type: ANY,
     };
-    let answer = cluster.admin(request).await?;
-    Rejection::check("the rules", answer.error_code, answer.error_message)?;
-    Ok(answer.resources.iter().map(|resource| resource.acls.len()).sum())
+    let response = cluster.admin(request).await?;
+    Rejection::check("ACLs", response.error_code, response.error_message)?;
+    Ok(response.resources.iter().map(|resource| resource.acls.len()).sum())
 }
 
-async fn delete_one(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usize> {
+async fn delete_one(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<usize> {
     let filter = DeleteAclsFilter {
         resource_type_filter: rule.on.resource_type,
         resource_name_filter: Some(rule.on.name.clone()),
@@ -190,9 +191,9 @@ async fn delete_one(cluster: &Cluster, rule: &Rule, operation: i8) -> Result<usi
     };
     let mut deleted = 0;
     for result in cluster.admin(DeleteAclsRequest { filters: vec![filter] }).await?.filter_results {
-        Rejection::check("the rules", result.error_code, result.error_message)?;
+        Rejection::check("ACLs", result.error_code, result.error_message)?;
         for acl in result.matching_acls {
-            Rejection::check("a rule", acl.error_code, acl.error_message)?;
+            Rejection::check("ACL", acl.error_code, acl.error_message)?;
             deleted += 1;
         }
     }

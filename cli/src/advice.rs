@@ -1,4 +1,4 @@
-//! Why a connection failed, and what the user can change. Pure.
+//! Classifies connection failures and suggests a fix.
 
 use std::io::{self, ErrorKind};
 
@@ -31,12 +31,12 @@ impl Cause {
         })
     }
 
-    /// The next step for a client that connects with this protocol.
+    /// Returns a hint for a client that connects with `protocol`.
     pub(crate) fn advice(self, protocol: SecurityProtocol) -> String {
         let text = match self {
             Self::Network => {
-                "Check the address: --bootstrap names other brokers, --properties a file with the \
-                 configs of a client."
+                "Check the address. Use --bootstrap to specify brokers, or --properties to \
+                 specify a client config file."
             }
             Self::Protocol | Self::Login(LoginFailure::Protocol) => return mismatch(protocol),
             Self::Certificate(failure) => return format!("TLS: {failure}."),
@@ -46,7 +46,7 @@ impl Cause {
             }
             Self::Login(LoginFailure::Mechanism) => "Set sasl.mechanism to one of these.",
             Self::Login(LoginFailure::NoToken) => {
-                "Check the file that sasl.oauthbearer.token.endpoint.url names."
+                "Check the token file specified by sasl.oauthbearer.token.endpoint.url."
             }
             Self::Login(LoginFailure::UntrustedPeer) => {
                 "Check that the address belongs to a broker of the intended cluster."
@@ -58,7 +58,7 @@ impl Cause {
 
 fn mismatch(protocol: SecurityProtocol) -> String {
     if !protocol.has_tls() && !protocol.has_sasl() {
-        return "If the listener has TLS or SASL, set security.protocol in a file for --properties."
+        return "If the listener uses TLS or SASL, set security.protocol in the --properties file."
             .to_owned();
     }
     let certificate = if protocol.has_tls() {
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_protocol_mismatch_is_blamed_on_the_protocol() {
+    fn suggests_security_protocol_only_on_mismatch() {
         let advice = |cause: Cause| cause.advice(SecurityProtocol::SaslSsl);
         let cases = [
             (Cause::of(&ErrorKind::ConnectionRefused.into()), "--bootstrap"),

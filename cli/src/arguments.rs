@@ -1,4 +1,4 @@
-//! The command line.
+//! Top-level commands and global flags.
 
 use clap::{Parser, Subcommand, ValueEnum};
 
@@ -12,7 +12,7 @@ use crate::group::GroupCommand;
 use crate::nodes::{Drain, Restart, Uncordon};
 use crate::output::Format;
 use crate::produce::Produce;
-use crate::report::Gather;
+use crate::report::ReportArguments;
 use crate::status::Status;
 use crate::strimzi::ImportStrimzi;
 use crate::top::TopCommand;
@@ -20,81 +20,81 @@ use crate::topic::TopicCommand;
 use crate::user::UserCommand;
 use crate::why::Why;
 
-/// Topics, records, groups, configs, ACLs and users of any Kafka.
+/// Manage topics, records, groups, configs, ACLs and users of any Kafka cluster.
 ///
-/// Exit codes: 0 done, 1 failed, 2 not understood, 3 not found or not healthy.
+/// Exit codes: 0 success, 1 failure, 2 usage error, 3 not found or unhealthy.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas", version, arg_required_else_help = true)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     pub command: Command,
-    /// How results are printed.
+    /// Output format.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "FORMAT")]
     pub output: Format,
-    // The last one: what follows would stand below its heading in the help.
+    // Must be last: later fields would inherit its help heading.
     #[command(flatten)]
     pub connection: ConnectionArguments,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Shows whether all brokers and partitions work.
+    /// Show broker and partition health.
     Status(Status),
-    /// Shows which topics grow fastest, which groups are furthest behind, and what tenants use.
+    /// Show topic throughput, consumer lag and tenant usage.
     #[command(subcommand)]
     Top(TopCommand),
-    /// Topics.
+    /// Manage topics.
     #[command(subcommand)]
     Topic(TopicCommand),
-    /// Sends lines of the standard input as records.
+    /// Produce records from stdin, one per line.
     Produce(Produce),
-    /// Prints records.
+    /// Consume records from a topic and print them.
     Consume(Consume),
-    /// Consumer groups.
+    /// Manage consumer groups.
     #[command(subcommand)]
     Group(GroupCommand),
-    /// Configs of topics, brokers and groups.
+    /// Manage topic, broker and group configs.
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Who may do what.
+    /// Manage ACLs.
     #[command(subcommand)]
     Acl(AclCommand),
-    /// Users with a password.
+    /// Manage SCRAM users.
     #[command(subcommand)]
     User(UserCommand),
-    /// Measures how fast the cluster takes records, and gives them back.
+    /// Benchmark throughput and latency.
     #[command(subcommand)]
     Bench(BenchCommand),
-    /// Writes an archive for somebody who helps with the cluster. No secret is in it.
+    /// Collect a support bundle.
     ///
-    /// It has what Kafka says about brokers, topics, configs and groups, but no records. With the
-    /// options of Kubernetes, it has the resources, Events, pods and logs, too. What cannot be read
-    /// is left out, and the list that this prints says why.
-    Report(Gather),
-    /// Makes the cluster available to any client on ports of this machine.
+    /// The bundle contains broker, topic, config and group metadata, but no records or secrets.
+    /// With the Kubernetes flags, it also contains custom resources, Events, pods and logs. Items
+    /// that cannot be collected are skipped and listed with the reason.
+    Report(ReportArguments),
+    /// Forward local ports to the cluster, for use by any Kafka client.
     Forward(Forward),
-    /// Shows why a cluster, topic or user in Kubernetes is not ready.
+    /// Explain why a KafkaCluster, KafkaTopic or KafkaUser is not ready.
     Why(Why),
-    /// Restarts nodes in Kubernetes, one at a time, while all others have all replicas.
+    /// Restart nodes in Kubernetes one at a time, waiting for replicas to be in sync.
     Restart(Restart),
-    /// Moves all replicas of a broker in Kubernetes to others, and keeps new ones away from it.
+    /// Cordon a broker in Kubernetes and move its replicas to other brokers.
     Drain(Drain),
-    /// Lets a drained broker have new replicas again.
+    /// Allow new replicas on a drained broker.
     Uncordon(Uncordon),
-    /// Prints resources of Strimzi as resources for the operator of Barnabas.
+    /// Convert Strimzi resources to Barnabas resources.
     ///
-    /// It reads a Kafka with its KafkaNodePools, KafkaTopics and KafkaUsers from a namespace or
-    /// from files, and changes nothing. What has no equivalent is listed on the standard error,
-    /// with what to do about it.
+    /// Reads a Kafka resource and its KafkaNodePools, KafkaTopics and KafkaUsers from a namespace
+    /// or from files, and prints the result without applying it. Settings that have no equivalent
+    /// are listed on stderr with a suggested action.
     ImportStrimzi(ImportStrimzi),
-    /// Prints what a shell needs to complete commands, topics and groups.
+    /// Print a shell completion script for commands, topics and groups.
     Completion {
-        /// The shell.
+        /// Shell to generate the script for.
         shell: Shell,
     },
-    /// Prints the version of this program, as --version does. It asks no cluster.
+    /// Print the client version.
     Version,
-    /// What completes the words of a command line.
+    /// Print completions for a partial command line.
     #[command(hide = true)]
     Complete {
         #[arg(last = true, allow_hyphen_values = true)]
@@ -119,12 +119,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn options_of_the_connection_stand_anywhere() {
+    fn connection_flags_are_global() {
         for line in ["barnabas -b h:1 topic list", "barnabas topic list --bootstrap h:1"] {
             let parsed = Arguments::try_parse_from(line.split(' ')).unwrap();
             assert!(format!("{:?}", parsed.connection).contains("h:1"), "{line}");
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_can_be_watched() {
+    fn monitoring_commands_accept_watch() {
         let all = ["status", "top topics", "top groups", "top tenants", "group list"];
         for line in all.map(|command| format!("barnabas {command} --watch")) {
             let parsed = Arguments::try_parse_from(line.split(' '));
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn the_help_has_the_connection_apart() {
+    fn connection_flags_have_their_own_headings() {
         let command = Arguments::command();
         let heading = |name: &str| {
             let mut options = command.get_arguments();
@@ -149,32 +149,32 @@ mod tests {
         };
         assert_eq!(heading("output"), None);
         assert_eq!(heading("bootstrap"), Some("Connection"));
-        assert_eq!(heading("namespace"), Some("Connection in Kubernetes"));
+        assert_eq!(heading("namespace"), Some("Kubernetes connection"));
     }
 
     #[test]
-    fn a_benchmark_that_sends_nothing_refuses_how_to_send() {
-        let is_taken = |line: &str| {
+    fn consume_benchmark_rejects_unused_producer_flags() {
+        let parses = |line: &str| {
             Arguments::try_parse_from(["barnabas", "bench"].into_iter().chain(line.split(' ')))
                 .is_ok()
         };
-        assert!(is_taken("consume t --records 5") && is_taken("consume --size 100 --acks 1"));
-        assert!(is_taken("produce t --size 100 --acks 1 --rate 5") && is_taken("e2e t --rate 5"));
+        assert!(parses("consume t --records 5") && parses("consume --size 100 --acks 1"));
+        assert!(parses("produce t --size 100 --acks 1 --rate 5") && parses("e2e t --rate 5"));
         for line in ["consume t --size 100", "consume t --acks 1", "consume --rate 5"] {
-            assert!(!is_taken(line), "{line}");
+            assert!(!parses(line), "{line}");
         }
     }
 
     #[test]
-    fn resources_of_strimzi_come_from_a_namespace_from_files_or_the_standard_input() {
-        let is_taken = |line: &str| {
+    fn import_strimzi_accepts_namespace_files_or_stdin() {
+        let parses = |line: &str| {
             let words = ["barnabas", "import-strimzi"].into_iter().chain(line.split_whitespace());
             Arguments::try_parse_from(words).is_ok()
         };
-        assert!(is_taken("-f a.yaml b.yaml") && is_taken("-f a.yaml -f b.yaml"));
-        assert!(is_taken("-f -") && is_taken("--file -"));
-        assert!(is_taken("") && is_taken("-n kafka --context old"));
-        assert!(!is_taken("-f") && !is_taken("a.yaml"));
+        assert!(parses("-f a.yaml b.yaml") && parses("-f a.yaml -f b.yaml"));
+        assert!(parses("-f -") && parses("--file -"));
+        assert!(parses("") && parses("-n kafka --context old"));
+        assert!(!parses("-f") && !parses("a.yaml"));
     }
 
     #[test]

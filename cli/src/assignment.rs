@@ -1,6 +1,6 @@
-//! `name=value` on the command line.
+//! Parses `NAME=VALUE` arguments.
 
-/// Takes a text apart at the first `=`.
+/// Splits `text` at the first `=`.
 pub(crate) fn parse(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.trim().is_empty() => {
@@ -15,7 +15,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_may_hold_anything() {
+    fn splits_at_first_equals_sign() {
         let pair = |name: &str, value: &str| Ok((name.to_owned(), value.to_owned()));
         assert_eq!(parse("a=b=c, d"), pair("a", "b=c, d"));
         assert_eq!(parse("a="), pair("a", ""));

@@ -1,4 +1,4 @@
-//! `barnabas bench`: how fast a cluster takes records, and gives them back.
+//! `barnabas bench`: throughput and latency benchmarks.
 
 mod arrivals;
 mod histogram;
@@ -20,70 +20,69 @@ use self::schedule::Schedule;
 use self::tally::Tally;
 use self::writer::{Writer, value};
 use crate::cluster::{Cluster, Isolation, Metadata, Partition};
-use crate::connection::Reach;
+use crate::connection::Connector;
 use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::position::{Position, locate};
-use crate::produce::ALL_IN_SYNC;
+use crate::produce::ACKS_ALL;
 use crate::topic::{self, Create, TopicCommand};
 
-/// The limits of a benchmark that is given neither records nor seconds.
-const RECORDS: u64 = 100_000;
-const SECONDS: u32 = 10;
-/// Records a second from end to end. At full speed they would only wait for each other.
-const GENTLE: u32 = 1000;
-/// How long the last records may take to their consumer.
-const ARRIVAL_MAX: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(5);
+/// Default limits, used if neither `--records` nor `--seconds` is set.
+const DEFAULT_RECORDS: u64 = 100_000;
+const DEFAULT_SECONDS: u32 = 10;
+/// Records per second. An unthrottled end-to-end run would only measure queueing delay.
+const DEFAULT_E2E_RATE: u32 = 1000;
+/// How long to wait for the consumer to receive the last records.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchCommand {
-    /// How fast records are stored, and how long each waits for its acknowledgement.
+    /// Measure producer throughput and acknowledgement latency.
     Produce {
         #[command(flatten)]
-        load: Load,
-        /// Records a second; without it, as many as are acknowledged.
+        load: Workload,
+        /// Records per second (default: unlimited).
         #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
         rate: Option<u32>,
     },
-    /// How fast records are read: all of a topic, or new ones.
-    // Nothing is sent to a topic that is named.
+    /// Measure consumer throughput on an existing or temporary topic.
+    // Producer flags do not apply to an existing topic, which is only read.
     #[command(mut_arg("size", |size| size.conflicts_with("topic")))]
     #[command(mut_arg("acks", |acks| acks.conflicts_with("topic")))]
-    Consume(Load),
-    /// How long records take from a producer to a consumer.
+    Consume(Workload),
+    /// Measure end-to-end latency from producer to consumer.
     #[command(name = "e2e")]
     EndToEnd {
         #[command(flatten)]
-        load: Load,
-        /// Records a second.
-        #[arg(long, value_name = "COUNT", default_value_t = GENTLE)]
+        load: Workload,
+        /// Records per second.
+        #[arg(long, value_name = "COUNT", default_value_t = DEFAULT_E2E_RATE)]
         #[arg(value_parser = clap::value_parser!(u32).range(1..))]
         rate: u32,
     },
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Load {
-    /// The topic. Records that are sent stay there. Without it, one is created, and deleted at the
-    /// end.
+pub(crate) struct Workload {
+    /// Existing topic to use; produced records are not cleaned up. Defaults to a temporary topic.
     #[arg(value_name = "TOPIC")]
     topic: Option<String>,
-    /// The size of a record.
+    /// Record size in bytes.
     #[arg(long, value_name = "BYTES", default_value_t = 1024)]
     #[arg(value_parser = clap::value_parser!(u32).range(16..=1_000_000))]
     size: u32,
-    /// Ends after so many records. With neither this nor --seconds, it sends 100000 records, or as
-    /// many as go in 10 seconds.
+    /// Stop after this many records. Without --records or --seconds, producing stops after 100000
+    /// records or 10 seconds, whichever is first.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
     records: Option<u64>,
-    /// Ends after so many seconds.
+    /// Stop after this many seconds.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     seconds: Option<u32>,
-    /// Who has to have a record before it is acknowledged.
+    /// Required acknowledgements.
     #[arg(long, value_enum, default_value_t)]
     acks: Acks,
-    /// How many partitions the new topic gets.
+    /// Number of partitions of the temporary topic.
     #[arg(short, long, value_name = "COUNT", default_value_t = 6, conflicts_with = "topic")]
     #[arg(value_parser = clap::value_parser!(i32).range(1..=1000))]
     partitions: i32,
@@ -91,18 +90,18 @@ pub(crate) struct Load {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 enum Acks {
-    /// The leader.
+    /// Leader only.
     #[value(name = "1")]
     Leader,
-    /// All replicas in sync.
+    /// All in-sync replicas.
     #[default]
     All,
 }
 
-impl Load {
+impl Workload {
     fn schedule(&self, rate: Option<u32>) -> Schedule {
         let (records, end_us) = match (self.records, self.seconds) {
-            (None, None) => (RECORDS, us(SECONDS)),
+            (None, None) => (DEFAULT_RECORDS, us(DEFAULT_SECONDS)),
             (records, seconds) => (records.unwrap_or(u64::MAX), seconds.map_or(u64::MAX, us)),
         };
         Schedule { rate, records, end_us, taken: 0 }
@@ -113,28 +112,28 @@ fn us(seconds: u32) -> u64 {
     u64::from(seconds) * 1_000_000
 }
 
-/// Brokers answer the requests of a connection in their order: a reader that waits for records must
-/// not share it with their writer.
-struct Bench<'a> {
-    writing: Cluster,
-    reading: Cluster,
-    load: &'a Load,
+/// Uses separate clients to produce and consume. Brokers respond in order on each connection, so a
+/// long-polling fetch would block produce requests.
+struct Benchmark<'a> {
+    producer: Cluster,
+    consumer: Cluster,
+    load: &'a Workload,
     topic: &'a str,
 }
 
-pub(crate) async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report> {
+pub(crate) async fn run(connector: &Connector, command: &BenchCommand) -> Result<Report> {
     let (BenchCommand::Produce { load, .. }
     | BenchCommand::Consume(load)
     | BenchCommand::EndToEnd { load, .. }) = command;
-    let cluster = || reach.cluster();
-    let own = format!("barnabas-bench-{:08x}", machine::random::<u32>());
-    let topic = load.topic.as_deref().unwrap_or(&own);
-    let bench = Bench { writing: cluster()?, reading: cluster()?, load, topic };
+    let cluster = || connector.cluster();
+    let temporary = format!("barnabas-bench-{:08x}", machine::random::<u32>());
+    let topic = load.topic.as_deref().unwrap_or(&temporary);
+    let bench = Benchmark { producer: cluster()?, consumer: cluster()?, load, topic };
     if load.topic.is_some() {
         return Box::pin(bench.measure(command)).await;
     }
-    let create = TopicCommand::Create(Create::one(own.clone(), load.partitions));
-    change(&bench.writing, &create).await?;
+    let create = TopicCommand::Create(Create::one(temporary.clone(), load.partitions));
+    run_topic_command(&bench.producer, &create).await?;
     let measured = tokio::select! {
         measured = Box::pin(bench.measure(command)) => measured,
         interrupted = signal::ctrl_c() => match interrupted {
@@ -144,29 +143,29 @@ pub(crate) async fn run(reach: &Reach, command: &BenchCommand) -> Result<Report>
     };
     let mut report = measured.unwrap_or_else(Report::failed);
     let delete =
-        TopicCommand::Delete { topics: vec![own.clone()], internal: false, dry_run: false };
-    report.failures.extend(change(&bench.writing, &delete).await.err());
+        TopicCommand::Delete { topics: vec![temporary.clone()], internal: false, dry_run: false };
+    report.failures.extend(run_topic_command(&bench.producer, &delete).await.err());
     Ok(report)
 }
 
-async fn change(cluster: &Cluster, command: &TopicCommand) -> Result<()> {
+async fn run_topic_command(cluster: &Cluster, command: &TopicCommand) -> Result<()> {
     let report = Box::pin(topic::run(cluster, command)).await?;
     report.failures.into_iter().next().map_or(Ok(()), Err)
 }
 
-impl Bench<'_> {
+impl Benchmark<'_> {
     async fn measure(&self, command: &BenchCommand) -> Result<Report> {
         let names = [self.topic.to_owned()];
-        let metadata = self.writing.metadata(Some(&names)).await?;
+        let metadata = self.producer.metadata(Some(&names)).await?;
         let partitions = metadata.partitions(self.topic)?;
-        // Opens the connections, which is not to be measured.
+        // Open the connections before the measurement starts.
         let (end, all) = (Position::End, Isolation::Uncommitted);
-        locate(&self.writing, &metadata, &partitions, end, all).await?;
+        locate(&self.producer, &metadata, &partitions, end, all).await?;
         match command {
             BenchCommand::Produce { rate, .. } => {
                 let writer = self.writer(&metadata, *rate);
                 writer.run().await?;
-                let elapsed = writer.begun.elapsed();
+                let elapsed = writer.started.elapsed();
                 Ok(writer.tally.into_inner().report("produce", elapsed))
             }
             BenchCommand::Consume(load) => {
@@ -183,14 +182,14 @@ impl Bench<'_> {
 
     fn writer<'a>(&'a self, metadata: &'a Metadata, rate: Option<u32>) -> Writer<'a> {
         Writer {
-            cluster: &self.writing,
+            cluster: &self.producer,
             metadata,
             topic: self.topic,
-            acks: if self.load.acks == Acks::All { ALL_IN_SYNC } else { 1 },
+            acks: if self.load.acks == Acks::All { ACKS_ALL } else { 1 },
             value: value(usize::try_from(self.load.size).unwrap_or(usize::MAX)),
             schedule: RefCell::new(self.load.schedule(rate)),
             tally: RefCell::default(),
-            begun: Instant::now(),
+            started: Instant::now(),
         }
     }
 
@@ -201,25 +200,27 @@ impl Bench<'_> {
         from: Position,
     ) -> Result<Fetcher<'_>> {
         let all = Isolation::Uncommitted;
-        let places = locate(&self.reading, metadata, partitions, from, all).await?;
-        let mut reader = self.reading.fetcher(self.topic, metadata.clone(), all);
-        for ((_, index), place) in places {
-            reader.add(index, place.at, (from == Position::Start).then_some(place.end));
+        let ranges = locate(&self.consumer, metadata, partitions, from, all).await?;
+        let mut reader = self.consumer.fetcher(self.topic, metadata.clone(), all);
+        for ((_, index), range) in ranges {
+            reader.add(index, range.at, (from == Position::Start).then_some(range.end));
         }
         Ok(reader)
     }
 
     async fn consume(&self, metadata: &Metadata, partitions: &[Partition]) -> Result<Report> {
         let mut reader = self.reader(metadata, partitions, Position::Start).await?;
-        let (tally, begun) = (RefCell::default(), Instant::now());
+        let (tally, started) = (RefCell::default(), Instant::now());
         let records = self.load.records.unwrap_or(u64::MAX);
         let end_us = self.load.seconds.map_or(u64::MAX, us);
-        reader.run(&mut Arrivals { tally: &tally, begun, like: None, records, end_us }).await?;
+        reader
+            .run(&mut Arrivals { tally: &tally, started, template: None, records, end_us })
+            .await?;
         let tally: Tally = tally.into_inner();
         if tally.records == 0 {
             return Err(Error::NotFound(format!("{} has no records to read", self.topic)));
         }
-        Ok(tally.report("consume", begun.elapsed()))
+        Ok(tally.report("consume", started.elapsed()))
     }
 
     async fn end_to_end(
@@ -230,31 +231,31 @@ impl Bench<'_> {
     ) -> Result<Report> {
         let mut reader = self.reader(metadata, partitions, Position::End).await?;
         let writer = self.writer(metadata, Some(rate));
-        let (tally, begun) = (RefCell::default(), writer.begun);
-        let like = Some(&writer.value[..]);
+        let (tally, started) = (RefCell::default(), writer.started);
+        let template = Some(&writer.value[..]);
         let (records, end_us) = (u64::MAX, u64::MAX);
-        let mut arrivals = Arrivals { tally: &tally, begun, like, records, end_us };
+        let mut arrivals = Arrivals { tally: &tally, started, template, records, end_us };
         tokio::select! {
             read = reader.run(&mut arrivals) => read?,
-            arrived = all_arrive(&writer, &tally) => arrived?,
+            arrived = produce_and_await_delivery(&writer, &tally) => arrived?,
         }
-        let report = tally.borrow().report("e2e", begun.elapsed());
+        let report = tally.borrow().report("e2e", started.elapsed());
         Ok(report)
     }
 }
 
-/// Sends all records, and waits for the last one at the other end.
-async fn all_arrive(writer: &Writer<'_>, arrived: &RefCell<Tally>) -> Result<()> {
+/// Produces all records and waits until the consumer has received them.
+async fn produce_and_await_delivery(writer: &Writer<'_>, arrived: &RefCell<Tally>) -> Result<()> {
     writer.run().await?;
     let sent = writer.tally.borrow().records;
-    let deadline = Instant::now() + ARRIVAL_MAX;
+    let deadline = Instant::now() + DELIVERY_TIMEOUT;
     while arrived.borrow().records < sent {
         if Instant::now() >= deadline {
             let found = arrived.borrow().records;
-            let text = format!("only {found} of {sent} records arrived at the consumer");
+            let text = format!("the consumer received only {found} of {sent} records");
             return Err(Error::Failed(text));
         }
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }

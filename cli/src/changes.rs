@@ -1,13 +1,13 @@
-//! What became of a change of several things, each of which succeeds or fails by itself.
+//! Per-resource results of a command that changes several resources independently.
 
 use serde_json::json;
 
 use crate::error::Result;
 use crate::output::{Report, Table};
 
-/// Collects the outcomes.
+/// Collects successes and failures into a [`Report`].
 pub(crate) struct Changes {
-    /// What was done, as `created`.
+    /// The result shown on success, e.g. `created`.
     done: &'static str,
     is_dry_run: bool,
     report: Report,
@@ -20,7 +20,7 @@ impl Changes {
         Self { done, is_dry_run, report: Report::default(), table }
     }
 
-    /// Notes how it went with one of them.
+    /// Records the result for one resource.
     pub(crate) fn note(&mut self, name: &str, outcome: Result<()>) {
         match outcome {
             Ok(()) => {
@@ -43,7 +43,7 @@ mod tests {
     use crate::output::Format;
 
     #[test]
-    fn one_failure_hides_nothing_that_was_done() {
+    fn reports_successes_alongside_failures() {
         let mut changes = Changes::new("deleted", true);
         changes.note("a", Ok(()));
         changes.note("b", Err(Error::NotFound("b".to_owned())));

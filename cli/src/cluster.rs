@@ -15,10 +15,10 @@ pub(crate) use configs::{Change, Resource, ResourceKind};
 
 use crate::error::{Error, Result};
 use crate::properties::address;
-use crate::text::remark;
+use crate::text::print_note;
 
 /// The broker-side timeout of requests that change the cluster, in milliseconds.
-pub(crate) const CHANGE_MS: i32 = 20_000;
+pub(crate) const OPERATION_TIMEOUT_MS: i32 = 20_000;
 
 /// A [`Client`], extended with the queries that only the CLI needs.
 pub(crate) struct Cluster(Box<Client>);
@@ -33,7 +33,7 @@ impl Cluster {
         let bootstrap = bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
         let config = ClientConfig {
             security_protocol,
-            operation_timeout_ms: CHANGE_MS,
+            operation_timeout_ms: OPERATION_TIMEOUT_MS,
             ..ClientConfig::new("barnabas", bootstrap)
         };
         Ok(Self(Box::new(Client::new(dialer, config))))
@@ -53,7 +53,9 @@ impl Cluster {
     ) -> Fetcher<'a> {
         Fetcher::new(self, topic, metadata, isolation).on_skip(|topic, index, skipped| {
             let (from, to) = (skipped.start, skipped.end);
-            remark(&format!("{topic}-{index} was deleted from {from} to {to} meanwhile"));
+            print_note(&format!(
+                "{topic}-{index}: skipping deleted records from offset {from} to {to}"
+            ));
         })
     }
 }
@@ -89,9 +91,8 @@ mod tests {
 
     use super::*;
 
-    /// A topic `t` whose partitions have these leaders; there are the brokers 1 and 2, of which 2
-    /// is the controller.
-    pub(super) fn response(leaders: &[i32]) -> MetadataResponse {
+    /// Metadata with brokers 1 and 2 (the controller) and a topic `t` with these partition leaders.
+    pub(super) fn metadata_response(leaders: &[i32]) -> MetadataResponse {
         let broker = |node_id| MetadataResponseBroker {
             node_id,
             host: format!("b{node_id}"),
@@ -116,16 +117,16 @@ mod tests {
         }
     }
 
-    /// Hosts of which only `up` is there.
+    /// A dialer that can only reach the host `up`.
     #[derive(Debug)]
-    struct Hosts;
+    struct MockDialer;
 
-    impl Dialer for Hosts {
+    impl Dialer for MockDialer {
         fn dial(&self, host: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
             let is_up = host == "up";
             Box::pin(async move {
                 if !is_up {
-                    return Err(io::Error::other("the cable is cut"));
+                    return Err(io::Error::other("network is down"));
                 }
                 let (near, far) = duplex(1 << 16);
                 tokio::spawn(serve(far));
@@ -134,52 +135,52 @@ mod tests {
         }
     }
 
-    /// Answers ApiVersions and Metadata, until the client hangs up.
+    /// Serves ApiVersions and Metadata until the client disconnects.
     async fn serve(mut stream: DuplexStream) {
         while let Ok(size) = stream.read_u32().await {
             let mut frame = vec![0; usize::try_from(size).unwrap()];
             stream.read_exact(&mut frame).await.unwrap();
             let header = RequestHeader::decode(&mut Decoder::new(frame.into())).unwrap();
             let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-            let answer = if key == ApiKey::ApiVersions {
+            let response = if key == ApiKey::ApiVersions {
                 let api = ApiVersion { api_key: 3, min_version: 0, max_version: 12 };
-                let answer =
+                let response =
                     ApiVersionsResponse { api_keys: vec![api], ..ApiVersionsResponse::default() };
-                encode_response(key, version, id, &answer)
+                encode_response(key, version, id, &response)
             } else {
-                let answer: MetadataResponse = response(&[2]);
-                encode_response(key, version, id, &answer)
+                let response: MetadataResponse = metadata_response(&[2]);
+                encode_response(key, version, id, &response)
             };
-            stream.write_all(&answer.unwrap().bytes).await.unwrap();
+            stream.write_all(&response.unwrap().bytes).await.unwrap();
         }
     }
 
     fn cluster(hosts: &[&str]) -> Cluster {
         let hosts: Vec<String> = hosts.iter().map(|host| (*host).to_owned()).collect();
-        Cluster::plaintext(Arc::new(Hosts), &hosts).unwrap()
+        Cluster::plaintext(Arc::new(MockDialer), &hosts).unwrap()
     }
 
     #[tokio::test]
-    async fn the_first_broker_that_is_there_is_asked() {
+    async fn uses_first_reachable_bootstrap_broker() {
         let metadata = cluster(&["down", "up"]).metadata(None).await.unwrap();
         assert_eq!(metadata.leader("t", 0).unwrap().host, "b2");
     }
 
     #[tokio::test]
-    async fn the_controller_changes_topics() {
+    async fn finds_the_controller() {
         assert_eq!(cluster(&["up"]).controller().await.unwrap().host, "b2");
     }
 
     #[tokio::test]
-    async fn an_error_contains_the_reason_of_the_failure() {
+    async fn connection_error_includes_cause() {
         let error = Error::from(cluster(&["down"]).metadata(None).await.unwrap_err());
         let text = error.to_string();
-        assert!(text.starts_with("cannot connect to down:9092: the cable is cut"), "{text}");
+        assert!(text.starts_with("cannot connect to down:9092: network is down"), "{text}");
         assert_eq!(error.exit_code(), 1);
     }
 
     #[tokio::test]
-    async fn what_a_broker_does_not_know_is_named() {
+    async fn unsupported_api_error_names_the_api() {
         let error = Error::from(cluster(&["up"]).coordinator("g").await.unwrap_err()).to_string();
         assert!(error.contains("FindCoordinator"), "{error}");
     }

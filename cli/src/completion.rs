@@ -1,4 +1,4 @@
-//! What completes a command line in a shell: commands, options, and names out of the cluster.
+//! Shell completion of commands, flags, topics and groups.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -8,24 +8,24 @@ use clap::{Arg, Command};
 
 use crate::arguments::Shell;
 
-/// Under this name, kubectl asks what completes `kubectl barnabas`.
+/// The executable that kubectl runs to complete `kubectl barnabas`.
 const COMPLETER: &str = "kubectl_complete-barnabas";
 
-/// Names that only the cluster knows.
+/// Resource names that must be fetched from the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Names {
     Topics,
     Groups,
 }
 
-/// What a word can become.
+/// Completion candidates for a word.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Completions {
     pub words: Vec<String>,
     pub names: Option<Names>,
 }
 
-/// The command line that is meant by the given one: kubectl passes only the words to complete.
+/// Inserts `complete --` when invoked as kubectl's completer, which receives only the words.
 pub(crate) fn command_line(mut words: Vec<OsString>) -> Vec<OsString> {
     let program = words.first().and_then(|program| Path::new(program).file_name());
     if program.is_some_and(|name| name == COMPLETER) {
@@ -35,26 +35,26 @@ pub(crate) fn command_line(mut words: Vec<OsString>) -> Vec<OsString> {
     words
 }
 
-/// Completes the last one of the words that follow the program's name.
+/// Completes the last of `words`, which exclude the binary name.
 pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
     root.build();
     let Some((last, before)) = words.split_last() else { return Completions::default() };
     let mut command = &root;
     let mut positionals = 0;
-    let mut wants_value: Option<&Arg> = None;
+    let mut pending_option: Option<&Arg> = None;
     for word in before {
-        if wants_value.take().is_some() {
+        if pending_option.take().is_some() {
             continue;
         }
         if word.starts_with('-') {
-            wants_value = option(command, word).filter(|option| takes_value(option));
+            pending_option = option(command, word).filter(|option| takes_value(option));
         } else if let Some(next) = command.find_subcommand(word) {
             (command, positionals) = (next, 0);
         } else {
             positionals += 1;
         }
     }
-    let found = if let Some(option) = wants_value {
+    let found = if let Some(option) = pending_option {
         values(option)
     } else if last.starts_with('-') {
         let options = command.get_arguments().filter(|option| !option.is_hide_set());
@@ -65,14 +65,14 @@ pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
         let words = shown.map(|command| command.get_name().to_owned()).collect();
         Completions { words, names: None }
     } else {
-        // The last positional argument takes all further words, if it takes several.
+        // A variadic last positional argument consumes the remaining words.
         let positional = command.get_positionals().nth(positionals);
         positional.or_else(|| command.get_positionals().last()).map(values).unwrap_or_default()
     };
-    Completions { words: fitting(found.words, last), ..found }
+    Completions { words: filter_candidates(found.words, last), ..found }
 }
 
-/// The option that a word is, unless it has its value with it.
+/// Looks up the flag `word`. Returns `None` if the word includes a value.
 fn option<'a>(command: &'a Command, word: &str) -> Option<&'a Arg> {
     let mut options = command.get_arguments();
     match word.strip_prefix("--") {
@@ -101,18 +101,18 @@ fn values(argument: &Arg) -> Completions {
     Completions { words, names }
 }
 
-/// Those that begin like the word. Names that mean something to a shell are left out: whoever made
-/// them may be hostile, and they would become part of a command.
-pub(crate) fn fitting(words: Vec<String>, begun: &str) -> Vec<String> {
-    let is_harmless = |character: char| {
+/// Filters candidates by prefix. Drops names with shell metacharacters, because names from the
+/// cluster are untrusted and would be inserted into a command.
+pub(crate) fn filter_candidates(words: Vec<String>, prefix: &str) -> Vec<String> {
+    let is_safe = |character: char| {
         character.is_ascii_alphanumeric() || matches!(character, '-' | '_' | '.' | '@' | '+')
     };
     let mut words = words;
-    words.retain(|word| word.starts_with(begun) && word.chars().all(is_harmless));
+    words.retain(|word| word.starts_with(prefix) && word.chars().all(is_safe));
     words
 }
 
-/// The script that makes a shell ask this program.
+/// Returns the completion script for `shell`.
 pub(crate) fn script(shell: Shell) -> &'static str {
     match shell {
         Shell::Bash => include_str!("completion/barnabas.bash"),
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_asked_for_where_they_stand() {
+    fn completes_topic_and_group_arguments() {
         let lines = ["topic describe ", "topic delete a b", "topic copy a ", "consume "];
         for line in lines.into_iter().chain(["group reset g --topic "]) {
             assert_eq!(completed(line).names, Some(Names::Topics), "{line}");
@@ -156,20 +156,20 @@ mod tests {
     }
 
     #[test]
-    fn kubectl_gets_what_completes_the_plugin() {
+    fn completes_as_kubectl_plugin() {
         let typed = |program: &str| {
             let line = command_line([program, "topic", "--help"].map(OsString::from).into());
             Arguments::try_parse_from(line).map(|parsed| parsed.command)
         };
-        let asked = typed("/bin/kubectl_complete-barnabas").unwrap();
+        let command = typed("/bin/kubectl_complete-barnabas").unwrap();
         let words = ["topic", "--help"];
-        assert!(matches!(asked, arguments::Command::Complete { words: found } if found == words));
+        assert!(matches!(command, arguments::Command::Complete { words: found } if found == words));
         assert!(typed("/bin/kubectl-barnabas").is_err(), "the plugin itself shows the help");
     }
 
     #[test]
-    fn names_cannot_become_commands() {
+    fn drops_names_with_shell_metacharacters() {
         let names = ["orders", "o;reboot", "o$(reboot)", "o b", "p"].map(str::to_owned);
-        assert_eq!(fitting(names.into(), "o"), ["orders"]);
+        assert_eq!(filter_candidates(names.into(), "o"), ["orders"]);
     }
 }

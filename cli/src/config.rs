@@ -15,25 +15,25 @@ const DEFAULT: i8 = 5;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigCommand {
-    /// Shows the configs that differ from their defaults.
+    /// Show non-default configs.
     Describe {
         #[command(flatten)]
         resource: ResourceArguments,
-        /// Those with their default values, too.
+        /// Include default values.
         #[arg(long)]
         all: bool,
     },
-    /// Changes configs while the cluster runs.
+    /// Alter dynamic configs.
     Alter {
         #[command(flatten)]
         resource: ResourceArguments,
-        /// Sets a config; can be repeated.
+        /// Set a config (repeatable).
         #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
         set: Vec<(String, String)>,
-        /// Leaves a config to its default; can be repeated.
+        /// Reset a config to its default (repeatable).
         #[arg(long, value_name = "NAME")]
         unset: Vec<String>,
-        /// Only ask whether they can be changed.
+        /// Validate the changes without applying them.
         #[arg(long)]
         dry_run: bool,
     },
@@ -41,10 +41,10 @@ pub(crate) enum ConfigCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct ResourceArguments {
-    /// What has the configs.
+    /// Resource type.
     #[arg(value_enum)]
     kind: ResourceKind,
-    /// Its name; for a broker its id, or `default` for all brokers.
+    /// Topic name, group name, broker ID, or `default` for all brokers.
     name: String,
 }
 
@@ -73,7 +73,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
     }
 }
 
-/// The configs of something, or only those that differ from their defaults.
+/// Lists the configs of a resource. Defaults are included only if `all` is set.
 pub(crate) async fn describe(cluster: &Cluster, of: &Resource, all: bool) -> Result<Report> {
     let configs = cluster.configs(of).await?;
     let mut table = Table::new(&["name", "value", "source"]);
@@ -87,7 +87,7 @@ fn value(config: &DescribeConfigsResourceResult) -> Value {
     if config.is_sensitive { json!("[hidden]") } else { json!(config.value) }
 }
 
-/// Who has set it (`ConfigEntry.ConfigSource`).
+/// Returns the display name of the `ConfigEntry.ConfigSource`.
 fn source(config: &DescribeConfigsResourceResult) -> &'static str {
     match config.config_source {
         1 => "topic",

@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal};
 
 use clap::Args;
 
-use self::printer::{Form, Printer};
+use self::printer::{Printer, RecordFormat};
 use self::template::Template;
 use crate::cluster::{Cluster, Isolation, Partition};
 use crate::error::{Error, Result};
@@ -17,30 +17,30 @@ use crate::position::{Position, locate};
 
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
-    /// The topic.
+    /// Topic to consume from.
     topic: String,
-    /// Where to begin: start, end, an offset, -10 for the last 10 records of each partition, @-5m
-    /// or @2026-12-31T23:59:59Z for a time.
+    /// Start position: start, end, an offset, -10 (last 10 records of each partition), or a time
+    /// such as @-5m or @2026-12-31T23:59:59Z.
     #[arg(short, long, value_name = "POSITION", value_parser = Position::parse)]
     #[arg(allow_hyphen_values = true, default_value = "start")]
     offset: Position,
-    /// Only these partitions.
+    /// Comma-separated partitions to consume (default: all).
     #[arg(short, long = "partition", value_name = "NUMBER", value_delimiter = ',')]
     partitions: Vec<i32>,
-    /// Ends after so many records.
+    /// Exit after this many records.
     #[arg(short, long, value_name = "COUNT")]
     max: Option<u64>,
-    /// Ends where the topic ends now, instead of waiting for more.
+    /// Exit at the current end of the topic instead of waiting for new records.
     #[arg(short, long)]
     exit: bool,
-    /// How to print a record: %t topic, %p partition, %o offset, %T time in ms, %k key, %s value,
-    /// %h headers, %K and %S lengths; \n, \t and \x00 as usual.
+    /// Record format: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h
+    /// headers, %K key length, %S value length. Supports \n, \t and \x00 escapes.
     #[arg(short, long, value_name = "TEXT", value_parser = Template::parse)]
     format: Option<Template>,
-    /// Only records whose key or value contains this text.
+    /// Only print records whose key or value contains this text.
     #[arg(long, value_name = "TEXT")]
     grep: Option<String>,
-    /// Also records of transactions that are open or were aborted.
+    /// Include records from open and aborted transactions.
     #[arg(long)]
     uncommitted: bool,
 }
@@ -56,7 +56,7 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
     }
     let chosen = if consume.partitions.is_empty() { &all } else { &consume.partitions };
     let partitions: Vec<Partition> = chosen.iter().map(|index| (topic.clone(), *index)).collect();
-    let places = match consume.offset {
+    let ranges = match consume.offset {
         Position::BeforeEnd(count @ ..=tail::COUNTED_MAX) => {
             let chosen = (topic.as_str(), partitions.as_slice());
             Box::pin(tail::locate_last(cluster, &metadata, chosen, count, isolation)).await?
@@ -64,21 +64,21 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
         position => locate(cluster, &metadata, &partitions, position, isolation).await?,
     };
     let form = match (&consume.format, output) {
-        (Some(template), _) => Form::Template(template.clone()),
-        (None, Format::Json) => Form::Json,
-        (None, Format::Yaml) => Form::Yaml,
-        (None, Format::Table | Format::Name) => Form::Template(Template::value()),
+        (Some(template), _) => RecordFormat::Template(template.clone()),
+        (None, Format::Json) => RecordFormat::Json,
+        (None, Format::Yaml) => RecordFormat::Yaml,
+        (None, Format::Table | Format::Name) => RecordFormat::Template(Template::value()),
     };
     let mut printer = Printer {
         out: Box::new(io::BufWriter::new(io::stdout().lock())),
         is_terminal: io::stdout().is_terminal(),
         form,
         grep: consume.grep.clone(),
-        left: consume.max,
+        remaining: consume.max,
     };
     let mut reader = cluster.fetcher(topic, metadata, isolation);
-    for ((_, index), place) in places {
-        reader.add(index, place.at, consume.exit.then_some(place.end));
+    for ((_, index), range) in ranges {
+        reader.add(index, range.at, consume.exit.then_some(range.end));
     }
     if consume.max != Some(0) {
         reader.run(&mut printer).await?;

@@ -1,4 +1,4 @@
-//! Records as lines of JSON. What `consume` prints so, `produce` takes again.
+//! The JSON Lines record format, written by `consume` and read by `produce`.
 
 mod raw;
 
@@ -11,10 +11,10 @@ use serde_json::{Map, Value, json};
 
 use self::raw::Raw;
 
-/// Bytes that are no text have this behind the name of their member.
+/// Suffix of the member name for data that is not UTF-8.
 const BASE64: &str = "Base64";
-/// What a record takes beside key, value and headers, bytes.
-const LENGTHS: usize = 32;
+/// Estimated per-record overhead in bytes.
+const RECORD_OVERHEAD: usize = 32;
 const RECORD_MEMBERS: &[&str] = &[
     "key",
     "keyBase64",
@@ -30,13 +30,12 @@ const HEADER_MEMBERS: &[&str] = &["name", "nameBase64", "value", "valueBase64"];
 /// Optional members, and their misspellings in lower case without punctuation.
 const NEAR_MISSES: [(&str, &[&str]); 2] =
     [("key", &["key", "keys", "keybase64", "keyb64"]), ("headers", &["headers", "header"])];
-/// Characters of an unknown member's name that an error shows.
+/// Maximum length of an unknown member's name in an error, in characters.
 const NAME_SHOWN_MAX: usize = 40;
 const OBJECT: &str = "expected an object such as {\"key\": \"a\", \"value\": \"b\"}";
 const HEADERS: &str = "headers: expected a list such as [{\"name\": \"a\", \"value\": \"b\"}]";
-const NO_VALUE: &str =
-    "it has neither value nor valueBase64: write \"value\": null for a tombstone";
-const WHOLE_LINES: &str = "To send each line as the value of a record, leave out --json.";
+const NO_VALUE: &str = "neither value nor valueBase64 is set: use \"value\": null for a tombstone";
+const WHOLE_LINES: &str = "To produce each line as a record value, omit --json.";
 const FROM_KCAT: &str = "Convert the output of kcat -J with `jq -c '{key, value: .payload}'`.";
 
 type Members<'a> = BTreeMap<&'static str, Raw<'a>>;
@@ -47,9 +46,9 @@ pub(crate) struct Entry {
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    /// `None` for the time of sending.
+    /// Defaults to the send time.
     pub timestamp_ms: Option<i64>,
-    /// `None` if the options or the key select it.
+    /// If `None`, the flags or the key select the partition.
     pub partition: Option<i32>,
 }
 
@@ -58,20 +57,20 @@ pub(crate) struct Entry {
 pub(crate) struct Envelope<'a> {
     /// Key, value and headers.
     pub entry: Entry,
-    /// The member as it is written, unless it is missing or null.
+    /// Raw JSON text; `None` if missing or null.
     pub timestamp: Option<&'a str>,
-    /// The member as it is written, unless it is missing or null.
+    /// Raw JSON text; `None` if missing or null.
     pub partition: Option<&'a str>,
     /// Describes the first member that was ignored as unknown or redundant.
     pub ignored: Option<String>,
 }
 
 impl Entry {
-    /// Bytes that it takes, about.
+    /// Returns the approximate encoded size in bytes.
     pub(crate) fn size(&self) -> usize {
         let len = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
         let headers = self.headers.iter().map(|(name, value)| name.len() + len(value));
-        LENGTHS + len(&self.key) + len(&self.value) + headers.sum::<usize>()
+        RECORD_OVERHEAD + len(&self.key) + len(&self.value) + headers.sum::<usize>()
     }
 }
 
@@ -95,8 +94,8 @@ impl<'a> Envelope<'a> {
         let mut ignored = None;
         let members = known(all, RECORD_MEMBERS, &mut ignored).map_err(|reason| {
             let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
-            let step = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
-            format!("{reason}\n{WHOLE_LINES} {step}").trim_end().to_owned()
+            let hint = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
+            format!("{reason}\n{WHOLE_LINES} {hint}").trim_end().to_owned()
         })?;
         if !has(&members, "value") {
             return Err(NO_VALUE.to_owned());
@@ -118,8 +117,9 @@ impl<'a> Envelope<'a> {
     }
 }
 
-/// The members that are among `names`; the last of duplicates counts. An unknown or duplicate
-/// member is an error if it may hold the missing value, key or headers, and is `ignored` otherwise.
+/// Collects the members listed in `names`; the last duplicate wins. An unknown or duplicate member
+/// is an error if it may hold the missing value, key or headers. Otherwise it is reported in
+/// `ignored`.
 fn known<'a>(
     all: impl Iterator<Item = (Raw<'a>, Raw<'a>)>,
     names: &[&'static str],
@@ -137,8 +137,8 @@ fn known<'a>(
         } else {
             let shown: String = written.text().chars().take(NAME_SHOWN_MAX).collect();
             extra = extra.or_else(|| Some(format!("unknown member {shown}")));
-            if let Some(meant) = near_miss(&name).filter(|meant| names.contains(meant)) {
-                misspelled.insert(meant, shown);
+            if let Some(intended) = near_miss(&name).filter(|intended| names.contains(intended)) {
+                misspelled.insert(intended, shown);
             }
         }
     }
@@ -146,21 +146,23 @@ fn known<'a>(
     if present(&members, "value").or_else(|| present(&members, "valueBase64")).is_none() {
         return Err(format!("{extra} and no value: expected {}", names.join(", ")));
     }
-    if let Some((meant, shown)) = misspelled.into_iter().find(|(meant, _)| !has(&members, meant)) {
-        return Err(format!("unknown member {shown}: write {meant}, or add \"{meant}\": null"));
+    if let Some((intended, shown)) =
+        misspelled.into_iter().find(|(intended, _)| !has(&members, intended))
+    {
+        return Err(format!("unknown member {shown}: use {intended}, or add \"{intended}\": null"));
     }
     ignored.get_or_insert(extra);
     Ok(members)
 }
 
-/// The member that an unknown name probably means.
+/// Returns the correct spelling of a misspelled member name.
 fn near_miss(name: &str) -> Option<&'static str> {
     let mut plain = name.to_ascii_lowercase();
     plain.retain(char::is_alphanumeric);
     NEAR_MISSES.into_iter().find(|(_, forms)| forms.contains(&plain.as_str())).map(|(it, _)| it)
 }
 
-/// Whether the member `name` or its Base64 form is written, even as null.
+/// Whether the member `name` or its Base64 form is present, even as null.
 fn has(members: &Members<'_>, name: &str) -> bool {
     members.keys().any(|found| found.strip_suffix(BASE64).unwrap_or(found) == name)
 }
@@ -191,7 +193,7 @@ fn bytes(
         let text = value.string().and_then(Result::ok);
         if let Some(text) = text {
             if plain.is_some() && ignored.is_none() {
-                *ignored = Some(format!("{name} beside {encoded}"));
+                *ignored = Some(format!("{name}, which is overridden by {encoded}"));
             }
             return STANDARD.decode(text).map(Some).map_err(|error| format!("{encoded}: {error}"));
         }
@@ -206,7 +208,7 @@ fn bytes(
     Ok(Some(text.into_bytes()))
 }
 
-/// A record with where it is.
+/// Converts a record to JSON, including its topic, partition and offset.
 pub(crate) fn to_json(topic: &str, partition: i32, record: &Record<'_>) -> Value {
     let mut members = Map::new();
     members.insert("topic".to_owned(), json!(topic));
@@ -245,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_printed_can_be_produced_again() {
+    fn records_round_trip() {
         let headers: [(&[u8], Option<&[u8]>); 2] = [(b"a", Some(b"\xff")), (b"b", None)];
         let values: [Option<&[u8]>; 5] =
             [Some(b"{\"x\": 1}\r"), Some(b"\xff"), Some(b"null"), Some(b""), None];
@@ -298,7 +300,7 @@ mod tests {
             ("{}", "neither value nor valueBase64"),
             (r#"{"key": "a"}"#, "neither value nor valueBase64"),
             (r#"{"key": "a", "valueBase64": 5}"#, "valueBase64: expected a string"),
-            (r#"{"id": 1, "name": "Ann"}"#, "leave out --json"),
+            (r#"{"id": 1, "name": "Ann"}"#, "omit --json"),
             (r#"{"key": "a", "ts": 1, "payload": "b"}"#, "kcat -J"),
             (r#"{"key": "a", "Value": "b"}"#, "unknown member \"Value\""),
             (r#"{"key": "a", "value": null, "unit": "b"}"#, "unknown member \"unit\""),
@@ -317,7 +319,7 @@ mod tests {
             (r#"{"key": "a", "value": "b", "unit": 1}"#, "unknown member \"unit\""),
             (r#"{"keyBase64": "YQ==", "valueBase64": "Yg==", "Key": 1}"#, "unknown member \"Key\""),
             (r#"{"key": "a", "value": null, "value": "b"}"#, "duplicate member value"),
-            (r#"{"key": "a", "value": "c", "valueBase64": "Yg=="}"#, "value beside valueBase64"),
+            (r#"{"key": "a", "value": "c", "valueBase64": "Yg=="}"#, "overridden by valueBase64"),
             (r#"{"key": "a", "keyBase64": false, "value": "b"}"#, "keyBase64, which is not"),
             (r#"{"key":"a","value":"b","headers":[{"name":"c","value":1,"x":2}]}"#, "\"x\""),
         ];
@@ -338,9 +340,9 @@ mod tests {
             (r#"{"value": 1, "headers": [1]}"#, "headers: expected a list"),
             (r#"{"value": 1, "headers": [{"name": "a", "val": 1}]}"#, "headers: unknown member"),
             (r#"{"value": 1, "keyBase64": "?"}"#, "keyBase64"),
-            (r#"{"value": 1, "id": 2, "Key": "a"}"#, "\"Key\": write key"),
-            (r#"{"value": 1, "key_base64": "AA=="}"#, "write key"),
-            (r#"{"value": 1, "header": []}"#, "write headers"),
+            (r#"{"value": 1, "id": 2, "Key": "a"}"#, "\"Key\": use key"),
+            (r#"{"value": 1, "key_base64": "AA=="}"#, "use key"),
+            (r#"{"value": 1, "header": []}"#, "use headers"),
             (r#"{"value": "\ud800"}"#, "surrogate"),
         ];
         for (line, cause) in cases {

@@ -1,4 +1,4 @@
-//! Why a command does not do what it was asked for, and what to do about it.
+//! CLI errors, hints and exit codes.
 
 use std::io;
 
@@ -12,52 +12,51 @@ use crate::text::printable;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-/// What went wrong. Who is at fault decides about the exit code.
+/// A command failure. The variant determines the exit code.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
-    /// The command cannot be meant like this; whoever typed it is at fault.
+    /// Invalid arguments or client config.
     #[error("{0}")]
     Usage(String),
-    /// What was asked for does not exist.
+    /// The requested resource does not exist.
     #[error("{0}")]
     NotFound(String),
-    /// The cluster does not work as it should.
+    /// The cluster is unhealthy.
     #[error("{0}")]
     Unhealthy(String),
-    /// No connection: nothing was asked.
+    /// The connection failed before a request was sent.
     #[error("cannot connect to {address}: {reason}\n{advice}")]
     Unreachable { address: String, reason: String, advice: String },
-    /// A request without an answer: whether the broker acted on it is not known.
-    #[error("{address} did not answer: {reason}")]
-    Unanswered { address: String, reason: String },
-    /// The broker does not know the request.
+    /// No response was received. The broker may have processed the request.
+    #[error("no response from {address}: {reason}")]
+    NoResponse { address: String, reason: String },
+    /// The broker does not support the request.
     #[error("{0}")]
     Unsupported(String),
-    /// The cluster does not want to.
+    /// The broker returned an error code.
     #[error("{}", describe(.0))]
-    Refused(#[from] Rejection),
-    /// Anything else.
+    Rejected(#[from] Rejection),
+    /// Any other failure.
     #[error("{0}")]
     Failed(String),
-    /// Nobody reads what is printed, or the disk is full.
-    #[error("cannot write: {0}")]
+    /// Writing output failed, e.g. on a closed pipe or a full disk.
+    #[error("failed to write output: {0}")]
     Write(#[from] io::Error),
 }
 
 impl Error {
-    /// 0 is for what was done.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_) => 2,
             Self::NotFound(_) | Self::Unhealthy(_) => 3,
-            Self::Refused(refusal) if refusal.is_not_found() => 3,
+            Self::Rejected(rejection) if rejection.is_not_found() => 3,
             _ => 1,
         }
     }
 
-    /// Whether the same may succeed in a moment, as after an election.
+    /// Whether a retry may succeed, e.g. after a leader election.
     pub(crate) fn is_transient(&self) -> bool {
-        matches!(self, Self::Refused(rejection) if rejection.is_transient())
+        matches!(self, Self::Rejected(rejection) if rejection.is_transient())
     }
 }
 
@@ -77,16 +76,17 @@ impl From<ClientError> for Error {
                 if matches!(error.kind, PeerError::Disconnected | PeerError::Frame(_)) {
                     reason = format!("{reason}\n{}", advice_for(&error, Cause::Protocol));
                 }
-                Self::Unanswered { address: error.address, reason }
+                Self::NoResponse { address: error.address, reason }
             }
             ClientError::Unsupported { address, key } => Self::Unsupported(format!(
-                "{address} and this program have no version of {} in common: update the older one",
+                "{address} and this client support no common version of {}: upgrade whichever is \
+                 older",
                 key.name()
             )),
             ClientError::Rejected(rejection) => rejection.into(),
-            ClientError::UnknownPartition { ref topic, .. } => {
-                Self::NotFound(format!("{error}: `barnabas topic describe {topic}` shows them"))
-            }
+            ClientError::UnknownPartition { ref topic, .. } => Self::NotFound(format!(
+                "{error}: run `barnabas topic describe {topic}` to list partitions"
+            )),
             ClientError::UnknownBroker { .. } => Self::NotFound(error.to_string()),
             ClientError::NoBrokers | ClientError::InvalidResponse(_) => {
                 Self::Failed(error.to_string())
@@ -100,7 +100,7 @@ fn advice_for(error: &ConnectionError, fallback: Cause) -> String {
     error.source.as_deref().map_or(fallback, Cause::of).advice(error.security_protocol)
 }
 
-/// Formats a rejection with its next step. Text from the broker is escaped for the terminal.
+/// Formats a rejection with a hint. Text from the broker is escaped for the terminal.
 fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     let mut text = format!("{}: {code}", printable(resource));
     if !message.is_empty() {
@@ -112,30 +112,30 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     }
 }
 
-/// What helps against a refusal, where that is always the same.
+/// Returns the hint for an error code that has a standard fix.
 fn next_step(code: ErrorCode) -> Option<&'static str> {
     Some(match code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
-            "`barnabas topic list` shows the topics, `barnabas topic create` makes one."
+            "Use `barnabas topic list` to list topics, or `barnabas topic create` to create one."
         }
-        ErrorCode::TOPIC_ALREADY_EXISTS => "`barnabas topic alter` changes a topic.",
-        ErrorCode::GROUP_ID_NOT_FOUND => "`barnabas group list` shows the groups.",
+        ErrorCode::TOPIC_ALREADY_EXISTS => "Use `barnabas topic alter` to change it.",
+        ErrorCode::GROUP_ID_NOT_FOUND => "Use `barnabas group list` to list groups.",
         ErrorCode::OFFSET_OUT_OF_RANGE => {
-            "The partition has lost records at its end, which were read before: start again."
+            "The partition was truncated below the current position. Run the command again."
         }
         ErrorCode::NON_EMPTY_GROUP => "Stop the members of the group first.",
         ErrorCode::INVALID_REPLICATION_FACTOR => {
-            "A topic cannot have more replicas than there are brokers: lower --replicas."
+            "The replication factor cannot exceed the number of brokers: lower --replicas."
         }
         ErrorCode::TOPIC_AUTHORIZATION_FAILED
         | ErrorCode::GROUP_AUTHORIZATION_FAILED
         | ErrorCode::CLUSTER_AUTHORIZATION_FAILED => {
-            "An administrator can grant it: `barnabas acl create --help`."
+            "Ask an administrator for access. See `barnabas acl create --help`."
         }
         ErrorCode::SECURITY_DISABLED => {
-            "The brokers have no access control: set authorizer.class.name."
+            "The brokers have no authorizer: set authorizer.class.name."
         }
-        ErrorCode::RESOURCE_NOT_FOUND => "`barnabas user list` shows the users.",
+        ErrorCode::RESOURCE_NOT_FOUND => "Use `barnabas user list` to list users.",
         _ => return None,
     })
 }
@@ -144,26 +144,26 @@ fn next_step(code: ErrorCode) -> Option<&'static str> {
 mod tests {
     use super::*;
 
-    fn refused(code: ErrorCode) -> Error {
+    fn rejected(code: ErrorCode) -> Error {
         Rejection::check("orders", code, Some("why".to_owned())).unwrap_err().into()
     }
 
     #[test]
-    fn a_refusal_names_thing_code_reason_and_next_step() {
-        let text = refused(ErrorCode::TOPIC_ALREADY_EXISTS).to_string();
+    fn rejection_shows_resource_code_message_and_hint() {
+        let text = rejected(ErrorCode::TOPIC_ALREADY_EXISTS).to_string();
         assert_eq!(
             text,
-            "orders: TOPIC_ALREADY_EXISTS: why\n`barnabas topic alter` changes a topic."
+            "orders: TOPIC_ALREADY_EXISTS: why\nUse `barnabas topic alter` to change it."
         );
     }
 
     #[test]
-    fn exit_codes_distinguish_what_is_missing_from_what_failed() {
+    fn exit_codes_distinguish_not_found_from_failure() {
         assert_eq!(Error::Usage(String::new()).exit_code(), 2);
-        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).exit_code(), 3);
-        assert_eq!(refused(ErrorCode::POLICY_VIOLATION).exit_code(), 1);
-        assert!(refused(ErrorCode::NOT_COORDINATOR).is_transient());
-        assert!(!refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).is_transient());
+        assert_eq!(rejected(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).exit_code(), 3);
+        assert_eq!(rejected(ErrorCode::POLICY_VIOLATION).exit_code(), 1);
+        assert!(rejected(ErrorCode::NOT_COORDINATOR).is_transient());
+        assert!(!rejected(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).is_transient());
     }
 
     #[test]

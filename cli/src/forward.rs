@@ -1,5 +1,5 @@
-//! `barnabas forward`: a cluster on ports of this machine, for clients that cannot reach or
-//! authenticate with the brokers themselves.
+//! `barnabas forward`: a local proxy for clients that cannot reach or authenticate with the brokers
+//! directly.
 
 mod nodes;
 mod relay;
@@ -11,36 +11,38 @@ use clap::Args;
 use tokio::signal;
 
 use self::nodes::Nodes;
-use crate::connection::Reach;
+use crate::connection::Connector;
 use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::properties::address;
 
 #[derive(Debug, Args)]
 pub(crate) struct Forward {
-    /// The port that clients start from; 0 takes a free one.
+    /// Local bootstrap port; 0 selects a free port.
     #[arg(short, long, default_value_t = 9092)]
     port: u16,
 }
 
-/// Works until it is interrupted.
-pub(crate) async fn run(reach: Reach, forward: &Forward) -> Result<Report> {
+/// Runs the proxy until interrupted.
+pub(crate) async fn run(connector: Connector, forward: &Forward) -> Result<Report> {
     let bootstrap: Vec<(String, u16)> =
-        reach.bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
-    let shown = reach.bootstrap.join(",");
-    // A cluster that is not there could be this port itself, which would call itself for ever.
-    reach.cluster()?.metadata(Some(&[])).await?;
-    let nodes = Arc::new(Nodes::new(reach.dialer));
+        connector.bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
+    let shown = connector.bootstrap.join(",");
+    // Connect before listening: if the bootstrap address were this port, the proxy would loop.
+    connector.cluster()?.metadata(Some(&[])).await?;
+    let nodes = Arc::new(Nodes::new(connector.dialer));
     let port = nodes.listen(forward.port, bootstrap).map_err(|error| {
         let port = forward.port;
-        Error::Failed(format!("cannot listen on 127.0.0.1:{port}: {error}; choose another --port"))
+        Error::Failed(format!(
+            "failed to listen on 127.0.0.1:{port}: {error}; choose another --port"
+        ))
     })?;
-    // Before the end, for whoever waits for it.
+    // Print immediately: scripts wait for this line.
     let text = format!(
-        "{shown} is at 127.0.0.1:{port} until this ends, without TLS and login. Whoever uses this \
-         machine can connect with your rights.\n"
+        "{shown} is at 127.0.0.1:{port} until interrupted, without TLS or authentication. Any \
+         local user can connect with your permissions.\n"
     );
-    crate::text::say(&text)?;
+    crate::text::print_stdout(&text)?;
     signal::ctrl_c().await?;
     Ok(Report::default())
 }
@@ -54,21 +56,25 @@ mod tests {
 
     use super::*;
 
-    /// A network without anybody.
+    /// A dialer whose connections always fail.
     #[derive(Debug)]
-    struct Nobody;
+    struct FailingDialer;
 
-    impl Dialer for Nobody {
+    impl Dialer for FailingDialer {
         fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
             Box::pin(async { Err(io::ErrorKind::ConnectionRefused.into()) })
         }
     }
 
     #[tokio::test]
-    async fn only_a_cluster_that_is_there_is_forwarded() {
+    async fn fails_if_cluster_is_unreachable() {
         let protocol = barnabas_security::SecurityProtocol::Plaintext;
-        let reach = Reach { dialer: Arc::new(Nobody), bootstrap: vec!["b:1".to_owned()], protocol };
-        let error = run(reach, &Forward { port: 0 }).await.unwrap_err().to_string();
+        let connector = Connector {
+            dialer: Arc::new(FailingDialer),
+            bootstrap: vec!["b:1".to_owned()],
+            protocol,
+        };
+        let error = run(connector, &Forward { port: 0 }).await.unwrap_err().to_string();
         assert!(error.starts_with("cannot connect to b:1"), "{error}");
     }
 }

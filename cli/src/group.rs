@@ -17,7 +17,7 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use serde_json::json;
 
-use self::members::{Group, Reader};
+use self::members::{Group, GroupMember};
 use crate::changes::Changes;
 use crate::cluster::{Cluster, Isolation, LATEST, Partition, retry};
 use crate::error::{Error, Rejection, Result};
@@ -27,28 +27,28 @@ use crate::watch::Watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GroupCommand {
-    /// Lists the groups.
+    /// List groups.
     List {
         #[command(flatten)]
         watch: Watch,
     },
-    /// Shows how far groups are, how much is left to read, and who reads.
+    /// Show the offsets, lag and members of groups.
     Describe {
-        /// The groups.
+        /// Groups to describe.
         #[arg(value_name = "GROUP", required = true)]
         groups: Vec<String>,
         #[command(flatten)]
         watch: Watch,
     },
-    /// Lets a group without members go on elsewhere.
+    /// Reset the offsets of an empty group.
     #[command(visible_alias = "seek")]
     Reset(Reset),
-    /// Deletes groups without members, with their offsets.
+    /// Delete empty groups and their offsets.
     Delete {
-        /// The groups.
+        /// Groups to delete.
         #[arg(value_name = "GROUP", required = true)]
         groups: Vec<String>,
-        /// Only say what would be deleted.
+        /// Print the groups that would be deleted, without deleting them.
         #[arg(long)]
         dry_run: bool,
     },
@@ -56,17 +56,17 @@ pub(crate) enum GroupCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct Reset {
-    /// The group.
+    /// Group to reset.
     group: String,
-    /// Where: start, end, an offset, -10 for the last 10 records of each partition, @-5m or
-    /// @2026-12-31T23:59:59Z for a time.
+    /// New position: start, end, an offset, -10 (last 10 records of each partition), or a time such
+    /// as @-5m or @2026-12-31T23:59:59Z.
     #[arg(long, value_name = "POSITION", value_parser = Position::parse)]
     #[arg(allow_hyphen_values = true)]
     to: Position,
-    /// Only these topics; without it, all that the group has read. Can be repeated.
+    /// Topic to reset (repeatable). Defaults to all topics with committed offsets.
     #[arg(long = "topic", value_name = "TOPIC")]
     topics: Vec<String>,
-    /// Only show from where to where.
+    /// Print the current and new offsets without committing.
     #[arg(long)]
     dry_run: bool,
 }
@@ -89,22 +89,22 @@ pub(crate) async fn run(
 /// All groups by name, each with its coordinator.
 pub(crate) async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddress, ListedGroup)>> {
     let metadata = cluster.metadata(Some(&[])).await?;
-    let answers = metadata.brokers.values().map(|broker| coordinated_by(cluster, broker));
-    let answers = try_join_all(answers).await?;
+    let responses = metadata.brokers.values().map(|broker| coordinated_by(cluster, broker));
+    let responses = try_join_all(responses).await?;
     let mut all = BTreeMap::new();
-    for (broker, groups) in metadata.brokers.values().zip(answers) {
+    for (broker, groups) in metadata.brokers.values().zip(responses) {
         let named = groups.into_iter().map(|group| (group.group_id.clone(), group));
         all.extend(named.map(|(name, group)| (name, (broker.clone(), group))));
     }
     Ok(all)
 }
 
-/// A broker that has just started reads its groups first.
+/// Lists the groups that `broker` coordinates, retrying while it loads them.
 async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<ListedGroup>> {
     retry(|| async {
-        let answer = cluster.send(broker, ListGroupsRequest::default()).await?;
-        Rejection::check("the groups of a broker", answer.error_code, None)?;
-        Ok(answer.groups)
+        let response = cluster.send(broker, ListGroupsRequest::default()).await?;
+        Rejection::check("failed to list groups", response.error_code, None)?;
+        Ok(response.groups)
     })
     .await
 }
@@ -132,15 +132,15 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
         "host",
         "member",
     ]);
-    let mut sharing = Table::new(&["group", "member", "client", "host", "partitions"]);
+    let mut share_members = Table::new(&["group", "member", "client", "host", "partitions"]);
     let mut slow = BTreeSet::new();
     for name in names {
         let coordinator = cluster.coordinator(name).await?;
         let group = cluster.group(&coordinator, name).await?;
         let committed = cluster.progress(&coordinator, name, group.kind).await?;
-        let shared = group.sharing.iter().flat_map(|(_, partitions)| partitions);
+        let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
         let partitions: BTreeSet<&Partition> =
-            committed.keys().chain(group.readers.keys()).chain(shared).collect();
+            committed.keys().chain(group.owners.keys()).chain(shared).collect();
         let ends = ends(cluster, &partitions).await?;
         let unread = committed.iter().filter(|(it, at)| ends.get(*it).is_some_and(|end| end > *at));
         let unread = unread.map(|(partition, at)| (partition.clone(), *at)).collect();
@@ -153,7 +153,7 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
             total += lag.unwrap_or_default();
             let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
             all_ages.extend(at.map(|_| age));
-            let reader = group.readers.get(partition);
+            let reader = group.owners.get(partition);
             offsets.push([
                 json!(name),
                 json!(partition.0),
@@ -167,10 +167,10 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
                 json!(reader.map(|reader| &reader.member)),
             ]);
         }
-        for (Reader { client, host, member }, partitions) in &group.sharing {
+        for (GroupMember { client, host, member }, partitions) in &group.share_members {
             let partitions = partitions.iter().map(|(topic, index)| format!("{topic}-{index}"));
             let partitions: Vec<String> = partitions.collect();
-            sharing.push([
+            share_members.push([
                 json!(name),
                 json!(member),
                 json!(client),
@@ -182,17 +182,17 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
         let (lag, age) = (json!(total), json!(oldest(&all_ages)));
         groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
     }
-    Ok(Report::of("groups", groups).and("offsets", offsets).and("shareMembers", sharing))
+    Ok(Report::of("groups", groups).and("offsets", offsets).and("shareMembers", share_members))
 }
 
-/// The largest age of the partitions that a group has committed offsets of. While one is not known,
-/// nobody can say that everything has been read.
+/// Returns the maximum lag in seconds over a group's committed partitions. Zero is reported only if
+/// every partition's lag is known.
 fn oldest(ages: &[Option<i64>]) -> Option<i64> {
     let oldest = ages.iter().copied().max().flatten();
     oldest.filter(|age| *age > 0 || !ages.contains(&None))
 }
 
-/// Where the partitions end that still exist, and have a leader.
+/// Returns the end offsets of the partitions that exist and have a leader.
 pub(crate) async fn ends(
     cluster: &Cluster,
     partitions: &BTreeSet<&Partition>,
@@ -200,8 +200,8 @@ pub(crate) async fn ends(
     let metadata = cluster.metadata(Some(&topics(partitions.iter().copied()))).await?;
     let has_leader = |it: &&&Partition| metadata.leader(&it.0, it.1).is_ok();
     let present = partitions.iter().filter(has_leader);
-    let wanted = present.map(|partition| ((*partition).clone(), LATEST)).collect();
-    Ok(cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await?)
+    let requested = present.map(|partition| ((*partition).clone(), LATEST)).collect();
+    Ok(cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?)
 }
 
 fn topics<'a>(partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
@@ -214,13 +214,12 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
     let coordinator = cluster.coordinator(name).await?;
     match cluster.group(&coordinator, name).await {
         Ok(group) if group.kind == share::KIND => {
-            let text = format!(
-                "{name} is a share group: `kafka-share-groups.sh --reset-offsets` moves it"
-            );
+            let text =
+                format!("{name} is a share group: use `kafka-share-groups.sh --reset-offsets`");
             return Err(Error::Failed(text));
         }
-        Ok(group) => idle(name, &group)?,
-        // Its offsets can be there before its first member is.
+        Ok(group) => ensure_empty(name, &group)?,
+        // Offsets can be committed before the group exists.
         Err(error) if error.exit_code() == 3 && !reset.topics.is_empty() => {}
         Err(error) => return Err(error),
     }
@@ -228,7 +227,7 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
     let names =
         if reset.topics.is_empty() { topics(committed.keys()) } else { reset.topics.clone() };
     if names.is_empty() {
-        let text = format!("{name} has not read anything yet: add --topic");
+        let text = format!("{name} has no committed offsets: specify --topic");
         return Err(Error::NotFound(text));
     }
     let metadata = cluster.metadata(Some(&names)).await?;
@@ -236,9 +235,9 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
     for name in &names {
         partitions.extend(metadata.partitions(name)?);
     }
-    let places = locate(cluster, &metadata, &partitions, reset.to, Isolation::Uncommitted).await?;
+    let ranges = locate(cluster, &metadata, &partitions, reset.to, Isolation::Uncommitted).await?;
     let targets: BTreeMap<Partition, i64> =
-        places.into_iter().map(|(partition, place)| (partition, place.at)).collect();
+        ranges.into_iter().map(|(partition, range)| (partition, range.at)).collect();
     if !reset.dry_run {
         cluster.commit(&coordinator, name, &targets).await?;
     }
@@ -250,8 +249,8 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
     Ok(Report::of("offsets", table))
 }
 
-/// A group with members would go on from where they are.
-fn idle(name: &str, group: &Group) -> Result<()> {
+/// Fails if the group has members, which would keep consuming from their own positions.
+fn ensure_empty(name: &str, group: &Group) -> Result<()> {
     let text = match group.members {
         0 => return Ok(()),
         1 => format!("{name} has a member: stop it first"),
@@ -271,7 +270,7 @@ async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Re
 async fn delete_one(cluster: &Cluster, name: &str, dry_run: bool) -> Result<()> {
     let coordinator = cluster.coordinator(name).await?;
     if dry_run {
-        return idle(name, &cluster.group(&coordinator, name).await?);
+        return ensure_empty(name, &cluster.group(&coordinator, name).await?);
     }
     let request = DeleteGroupsRequest { groups_names: vec![name.to_owned()] };
     retry(|| async {
@@ -288,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_has_read_everything_only_if_that_is_known_of_all_partitions() {
+    fn lag_is_zero_only_if_known_for_all_partitions() {
         assert_eq!(oldest(&[Some(0), Some(7), None]), Some(7));
         assert_eq!(oldest(&[Some(0), Some(0)]), Some(0));
         assert_eq!(oldest(&[Some(0), None]), None);

@@ -1,7 +1,7 @@
-//! A KafkaCluster, found in Kubernetes: where its brokers are, and what a KafkaUser needs.
+//! Discovers a KafkaCluster's brokers and a KafkaUser's credentials in Kubernetes.
 //!
-//! From outside, brokers are reached through the API server, by their advertised names:
-//! the certificates are for these names, and no name has to be resolved.
+//! From outside Kubernetes, brokers are reached by port-forwarding under their advertised names.
+//! The names match the certificates and need no DNS resolution.
 
 mod namespace;
 mod pods;
@@ -36,70 +36,69 @@ use self::server::Server;
 use crate::error::{Error, Result};
 use crate::manifest::Home;
 use crate::properties::Properties;
-use crate::text::remark;
+use crate::text::print_note;
 
-/// The key of a KafkaUser's Secret with what a Java client needs.
+/// The key of the Java client properties in a KafkaUser Secret.
 const PROPERTIES: &str = "client.properties";
-/// Most names that an error lists to choose from.
+/// Maximum number of candidates listed in an error.
 const NAMES_MAX: usize = 20;
-/// One process has one Kubernetes. Another client would run the login program of the kubeconfig
-/// again.
+/// Shared per process: each new client would rerun the kubeconfig's credential plugin.
 static SERVER: OnceCell<Server> = OnceCell::const_new();
 
-/// Options for clusters in Kubernetes.
+/// Kubernetes connection flags.
 #[derive(Clone, Debug, Default, Args)]
-#[command(next_help_heading = "Connection in Kubernetes")]
+#[command(next_help_heading = "Kubernetes connection")]
 pub(crate) struct KubernetesArguments {
-    /// The KafkaCluster; by default the only one in the namespace.
+    /// KafkaCluster name. Optional if the namespace has only one.
     #[arg(short, long, global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     cluster: Option<String>,
-    /// The namespace; by default the one of the context.
+    /// Kubernetes namespace (default: the context's namespace).
     #[arg(short, long, global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     namespace: Option<String>,
-    /// The context of the kubeconfig; by default the current one.
+    /// Kubeconfig context to use (default: the current context).
     #[arg(long, global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     context: Option<String>,
-    /// The kubeconfig; by default the one of KUBECONFIG, or ~/.kube/config.
+    /// Path to the kubeconfig file (default: $KUBECONFIG or ~/.kube/config).
     #[arg(long, global = true, value_name = "FILE")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     kubeconfig: Option<PathBuf>,
-    /// The KafkaUser to connect as, by its Secret; by default the only one, if the cluster lets
-    /// nobody else in.
+    /// KafkaUser to authenticate as, using its Secret. If the cluster requires authentication and
+    /// has only one KafkaUser, that user is the default.
     #[arg(long = "user", global = true, value_name = "NAME")]
     #[arg(conflicts_with_all = ["bootstrap", "properties", "profile"])]
     kafka_user: Option<String>,
 }
 
-/// How to connect to the brokers of a KafkaCluster.
-pub(crate) struct Found {
+/// The transport, client properties and bootstrap addresses of a cluster.
+pub(crate) struct ResolvedConnection {
     pub dialer: Arc<dyn Dialer>,
     pub properties: Properties,
     pub bootstrap: Vec<String>,
 }
 
 impl KubernetesArguments {
-    /// Whether any of them is set.
-    pub(crate) fn are_given(&self) -> bool {
+    /// Whether any Kubernetes flag is set.
+    pub(crate) fn is_any_set(&self) -> bool {
         let all = [&self.cluster, &self.namespace, &self.context, &self.kafka_user];
         all.into_iter().any(Option::is_some) || self.kubeconfig.is_some()
     }
 
-    /// Whether a KafkaCluster or a KafkaUser is named.
-    pub(crate) fn name_a_resource(&self) -> bool {
+    /// Whether `--cluster` or `--user` is set.
+    pub(crate) fn has_cluster_or_user(&self) -> bool {
         self.cluster.is_some() || self.kafka_user.is_some()
     }
 
-    /// The KafkaCluster that is named, if one is.
+    /// Returns the KafkaCluster given by `--cluster`, if any.
     pub(crate) fn home(&self) -> Option<Home<'_>> {
         let cluster = self.cluster.as_deref()?;
         Some(Home { cluster, namespace: self.namespace.as_deref() })
     }
 
-    /// Looks a cluster up.
-    pub(crate) async fn find(&self) -> Result<Found> {
+    /// Resolves the connection to the selected KafkaCluster.
+    pub(crate) async fn find(&self) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;
         if let Some(user) = &self.kafka_user
             && let Some(found) = Box::pin(self.find_as_tenant(&namespace, user)).await?
@@ -113,9 +112,9 @@ impl KubernetesArguments {
             (None, Some(port)) => (Properties::default(), port),
             (None, None) => {
                 let user = only_user(&namespace, &name).await?;
-                // People may wonder why they see only some topics. Scripts do not.
+                // Explains to interactive users why some topics may be hidden.
                 if io::stderr().is_terminal() {
-                    remark(&format!("connecting as the KafkaUser {user}"));
+                    print_note(&format!("connecting as the KafkaUser {user}"));
                 }
                 login(&namespace, &user, &cluster).await?
             }
@@ -125,20 +124,24 @@ impl KubernetesArguments {
 
     /// Looks up the cluster of a KafkaUser in a tenant's namespace; `None` for other users. Only
     /// a port-forward needs permissions in the cluster's namespace.
-    async fn find_as_tenant(&self, namespace: &Namespace, user: &str) -> Result<Option<Found>> {
+    async fn find_as_tenant(
+        &self,
+        namespace: &Namespace,
+        user: &str,
+    ) -> Result<Option<ResolvedConnection>> {
         // Other users need no permission to read their KafkaUser.
         let Ok(resource) = namespace.get(KAFKA_USER, user).await else { return Ok(None) };
         let Some((name, home)) = shared_cluster(&resource.data, &namespace.name) else {
             return Ok(None);
         };
-        if !self.may_mean(name) {
-            let text = format!("the KafkaUser {user} is for the KafkaCluster {name}: leave out -c");
+        if !self.matches_cluster(name) {
+            let text = format!("KafkaUser {user} belongs to KafkaCluster {name}: omit -c");
             return Err(Error::Usage(text));
         }
-        let properties = of_user(namespace, user).await?;
+        let properties = user_properties(namespace, user).await?;
         let bootstrap = properties.bootstrap().unwrap_or_default();
         let service = bootstrap.iter().find(|address| is_service(address)).cloned();
-        let is_outside = !Box::pin(self.server()).await?.is_own;
+        let is_outside = !Box::pin(self.server()).await?.is_in_cluster;
         if let Some(service) = service.filter(|_| is_outside) {
             let home = Namespace { client: namespace.client.clone(), name: home.to_owned() };
             match home.get(KAFKA_CLUSTER, name).await {
@@ -159,38 +162,38 @@ impl KubernetesArguments {
                 }
             }
         }
-        Ok(Some(Found { dialer: Arc::new(TcpDialer), properties, bootstrap }))
+        Ok(Some(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap }))
     }
 
-    /// The route to a listener's port on the brokers of a cluster in `namespace`.
+    /// Resolves the connection to a listener port: direct inside Kubernetes, else port-forwarded.
     async fn brokers(
         &self,
         namespace: Namespace,
         cluster: &DynamicObject,
         properties: Properties,
         port: u16,
-    ) -> Result<Found> {
+    ) -> Result<ResolvedConnection> {
         let name = cluster.name_any();
         let Namespace { client, name: namespace } = namespace;
-        if Box::pin(self.server()).await?.is_own {
+        if Box::pin(self.server()).await?.is_in_cluster {
             let bootstrap = vec![format!("{name}-bootstrap.{namespace}.svc:{port}")];
-            return Ok(Found { dialer: Arc::new(TcpDialer), properties, bootstrap });
+            return Ok(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap });
         }
         let pods = broker_pods(&cluster.data);
         if pods.is_empty() {
             let text = format!(
-                "no broker of {name} serves: `kubectl describe kafkacluster {name} -n {namespace}` \
-                 says why"
+                "KafkaCluster {name} has no running brokers: see `kubectl describe kafkacluster \
+                 {name} -n {namespace}`"
             );
             return Err(Error::NotFound(text));
         }
         let host = |pod: String| format!("{pod}.{name}-brokers.{namespace}.svc:{port}");
         let bootstrap = pods.into_iter().map(host).collect();
-        Ok(Found { dialer: Arc::new(PodDialer::new(client)), properties, bootstrap })
+        Ok(ResolvedConnection { dialer: Arc::new(PodDialer::new(client)), properties, bootstrap })
     }
 
-    /// What a KafkaUser connects with, by default the one of these options, or the only one. Its
-    /// brokers have the addresses that they have in Kubernetes.
+    /// Returns the client properties of `user`, defaulting to `--user` and then to the only
+    /// KafkaUser. Broker addresses are not rewritten for port-forwarding.
     pub(crate) async fn settings(&self, user: Option<&str>) -> Result<Properties> {
         let namespace = self.namespace().await?;
         let user = match user.or(self.kafka_user.as_deref()) {
@@ -200,22 +203,22 @@ impl KubernetesArguments {
                 only_user(&namespace, &cluster.name_any()).await?
             }
         };
-        of_user(&namespace, &user).await
+        user_properties(&namespace, &user).await
     }
 
-    /// The same options for the KafkaCluster with this name.
+    /// Returns a copy that selects the KafkaCluster `name`.
     pub(crate) fn named(&self, name: &str) -> Self {
         Self { cluster: Some(name.to_owned()), ..self.clone() }
     }
 
-    /// The namespace that is meant.
+    /// Returns the selected namespace.
     pub(crate) async fn namespace(&self) -> Result<Namespace> {
         let client = Box::pin(self.server()).await?.client.clone();
         let name = self.namespace.as_deref().unwrap_or(client.default_namespace()).to_owned();
         Ok(Namespace { client, name })
     }
 
-    /// The KafkaCluster that is meant, in that namespace.
+    /// Fetches the selected KafkaCluster from `namespace`.
     pub(crate) async fn cluster_in(&self, namespace: &Namespace) -> Result<DynamicObject> {
         if let Some(name) = &self.cluster {
             return namespace.get(KAFKA_CLUSTER, name).await;
@@ -223,14 +226,15 @@ impl KubernetesArguments {
         let found = namespace.list(KAFKA_CLUSTER, None).await?;
         let name = &namespace.name;
         let none = format!(
-            "there is no KafkaCluster in the namespace {name}: choose another -n. A tenant \
-             connects to a shared cluster with --user, which needs `get` of that KafkaUser"
+            "no KafkaCluster found in namespace {name}: select another namespace with -n. \
+             Tenants connect to a shared cluster with --user, which requires `get` permission on \
+             the KafkaUser"
         );
-        only(found, "choose a KafkaCluster with -c", none)
+        only(found, "specify a KafkaCluster with -c", none)
     }
 
-    /// Whether something of this KafkaCluster is meant.
-    pub(crate) fn may_mean(&self, cluster: &str) -> bool {
+    /// Whether `--cluster` is unset or equals `cluster`.
+    pub(crate) fn matches_cluster(&self, cluster: &str) -> bool {
         self.cluster.as_deref().is_none_or(|meant| meant == cluster)
     }
 
@@ -244,21 +248,20 @@ async fn resolves(address: &str) -> bool {
     tokio::net::lookup_host(address).await.is_ok()
 }
 
-/// The name of the only KafkaUser that can connect to a cluster from here.
+/// Returns the name of the cluster's only KafkaUser with credentials in its Secret.
 async fn only_user(namespace: &Namespace, cluster: &str) -> Result<String> {
     let found = namespace.list_of(KAFKA_USER, cluster).await;
-    let mut found = found.map_err(|error| {
-        Error::Failed(format!("{error}\n--user names the KafkaUser to connect as."))
-    })?;
+    let mut found = found
+        .map_err(|error| Error::Failed(format!("{error}\nSpecify a KafkaUser with --user.")))?;
     found.retain(|user| has_credentials(&user.data));
     let none = format!(
-        "{cluster} lets only KafkaUsers in, and none of them has a password or a certificate: \
-         create one"
+        "{cluster} requires authentication: create a KafkaUser with a password or a certificate"
     );
-    Ok(only(found, "choose a KafkaUser with --user", none)?.name_any())
+    Ok(only(found, "specify a KafkaUser with --user", none)?.name_any())
 }
 
-/// The only one of them. Of several, people have to choose one.
+/// Returns the single object in `found`. Fails with `none` if there is none, or with `choose` and
+/// the candidates if there are several.
 fn only(mut found: Vec<DynamicObject>, choose: &str, none: String) -> Result<DynamicObject> {
     match (found.pop(), found.len()) {
         (Some(only), 0) => Ok(only),
@@ -267,19 +270,19 @@ fn only(mut found: Vec<DynamicObject>, choose: &str, none: String) -> Result<Dyn
             let names = found.iter().chain([&last]).take(NAMES_MAX).map(ResourceExt::name_any);
             let names = names.collect::<Vec<_>>().join(", ");
             let more = if others >= NAMES_MAX { " and others" } else { "" };
-            Err(Error::Usage(format!("{choose}: there are {names}{more}")))
+            Err(Error::Usage(format!("{choose}: found {names}{more}")))
         }
     }
 }
 
-/// What a KafkaUser connects with, and the port for that in Kubernetes. The addresses in its Secret
-/// may be those of a listener for others.
+/// Returns a KafkaUser's client properties and the matching listener port. The Secret's own
+/// addresses may belong to an external listener.
 async fn login(
     namespace: &Namespace,
     user: &str,
     cluster: &DynamicObject,
 ) -> Result<(Properties, u16)> {
-    let properties = of_user(namespace, user).await?;
+    let properties = user_properties(namespace, user).await?;
     let authentication = match properties.get("sasl.mechanism") {
         None => "tls".to_owned(),
         Some("OAUTHBEARER") => "service-account".to_owned(),
@@ -293,23 +296,23 @@ async fn login(
     Ok((properties, port))
 }
 
-/// What a KafkaUser connects with.
-async fn of_user(namespace: &Namespace, user: &str) -> Result<Properties> {
+/// Reads a KafkaUser's client properties from its Secret.
+async fn user_properties(namespace: &Namespace, user: &str) -> Result<Properties> {
     let what = format!("Secret {user} of the KafkaUser");
     let secret = namespace.api(SECRET).get(user).await.map_err(|error| failed(&what, &error))?;
-    let text = text_of(&secret.data, PROPERTIES);
+    let text = secret_text(&secret.data, PROPERTIES);
     let text = text.ok_or_else(|| Error::NotFound(format!("{what} has no {PROPERTIES}")))?;
     let properties = Properties::parse(&text);
     properties.map_err(|error| Error::Failed(format!("{what}: {error}")))
 }
 
-/// A text in a Secret.
-fn text_of(secret: &Value, key: &str) -> Option<String> {
+/// Decodes a Secret value as UTF-8.
+fn secret_text(secret: &Value, key: &str) -> Option<String> {
     let bytes = STANDARD.decode(secret["data"][key].as_str()?).ok()?;
     String::from_utf8(bytes).ok()
 }
 
-/// An error of the API server, in its own words.
+/// Converts a Kubernetes error, preserving the API server's message.
 fn failed(what: &str, error: &kube::Error) -> Error {
     match error {
         kube::Error::Api(status) if status.code == 404 => {
@@ -333,23 +336,23 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_secrets_are_in_base64() {
+    fn decodes_secret_values() {
         let secret = json!({"data": {"a": "Yj1jCg==", "binary": "/w==", "broken": "?"}});
-        assert_eq!(text_of(&secret, "a").as_deref(), Some("b=c\n"));
+        assert_eq!(secret_text(&secret, "a").as_deref(), Some("b=c\n"));
         for key in ["binary", "broken", "missing"] {
-            assert_eq!(text_of(&secret, key), None, "{key}");
+            assert_eq!(secret_text(&secret, key), None, "{key}");
         }
-        assert_eq!(text_of(&json!({}), "a"), None);
+        assert_eq!(secret_text(&json!({}), "a"), None);
     }
 
     #[test]
-    fn only_where_there_is_one_it_needs_no_name() {
+    fn name_is_optional_only_with_one_candidate() {
         assert_eq!(chosen(1).unwrap(), "u0");
         assert_eq!(chosen(0).unwrap_err().exit_code(), 3);
         let several = chosen(3).unwrap_err();
         assert_eq!(
             (several.exit_code(), several.to_string().as_str()),
-            (2, "choose: there are u0, u1, u2")
+            (2, "choose: found u0, u1, u2")
         );
         let many = chosen(NAMES_MAX + 1).unwrap_err().to_string();
         assert!(many.ends_with("u19 and others"), "{many}");

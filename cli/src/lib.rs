@@ -1,24 +1,22 @@
-//! The command line `barnabas`, which is `kubectl barnabas` as well when the file is called
-//! `kubectl-barnabas`. As `kubectl_complete-barnabas`, it completes that.
+//! The `barnabas` CLI. The same binary is a kubectl plugin when named `kubectl-barnabas`, and the
+//! plugin's completer when named `kubectl_complete-barnabas`.
 //!
-//! It asks brokers by Kafka's protocol alone, so it works with any Kafka since 3.0. Only `why`,
-//! `restart`, `drain` and `uncordon` need our operator, and ask Kubernetes. A process does one
-//! thing and ends: it starts in milliseconds, because it has one thread, reads no file that the
-//! command does not need, and connects when something is asked. Of the Kubernetes client only what
-//! reads and annotates resources, reads logs or forwards ports is linked: no watches, no schemas of
-//! our resources.
+//! The CLI talks to brokers only over the Kafka protocol, so it works with Kafka 3.0 and later.
+//! `why`, `restart`, `drain` and `uncordon` use the Kubernetes API and require the operator.
+//! Startup takes milliseconds: the runtime is single-threaded, and files and connections are opened
+//! on demand. The Kubernetes client is limited to reads, annotations, logs and port-forwards,
+//! without watches or CRD schemas.
 //!
-//! * `connection`, `properties`: which cluster, by the configs of Kafka's Java clients;
-//! * `settings`: the same for clients in other languages;
-//! * `kubernetes`: the same found in Kubernetes, and connections through its API server;
-//! * `cluster`: each request to the broker that can answer it, over the connections of
-//!   `barnabas-client`;
-//! * `manifest`: resources for the operator, in the place of changes by this program;
-//! * `strimzi`: the same out of resources of Strimzi;
-//! * `forward`: the cluster for other clients, on ports of this machine;
-//! * a module for each command: what it asks, and a report of the answers;
-//! * `output`, `text`, `yaml`: tables for people, JSON and YAML for scripts. Names and records are
-//!   hostile input for a terminal.
+//! * `connection`, `properties`: connection settings from Java client properties;
+//! * `settings`: converts those properties for other client libraries;
+//! * `kubernetes`: cluster discovery and port-forwarding;
+//! * `cluster`: CLI extensions to `barnabas-client`;
+//! * `manifest`: generates custom resources for `--yaml`;
+//! * `strimzi`: converts Strimzi resources;
+//! * `forward`: a local proxy for other clients;
+//! * one module per command, which sends requests and builds a report;
+//! * `output`, `text`, `yaml`: table, JSON and YAML output. Names and records are untrusted and are
+//!   escaped for the terminal.
 
 mod acl;
 mod advice;
@@ -64,15 +62,15 @@ use futures::FutureExt;
 use serde_json::json;
 
 use arguments::{Arguments, Command};
-use completion::{Names, command_line, complete, fitting, script};
+use completion::{Names, command_line, complete, filter_candidates, script};
 use error::{Error, Result};
 use output::{Report, Table};
 use topic::TopicCommand;
 
-/// Who completes a word does not wait long for names.
-const COMPLETION_MAX: Duration = Duration::from_secs(1);
+/// Timeout for fetching names during shell completion.
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Does what the command line says.
+/// Parses the process arguments and runs the command.
 #[must_use]
 pub fn main() -> ExitCode {
     let words = command_line(std::env::args_os().collect());
@@ -80,8 +78,8 @@ pub fn main() -> ExitCode {
         Ok(arguments) => run(&arguments),
         Err(error) => {
             match tips::for_unknown_option(&error) {
-                Some(message) => text::complain(&message),
-                // The help and the version are errors of clap, too. The stream may be closed.
+                Some(message) => text::print_error(&message),
+                // clap also returns help and version as errors. Ignore a closed stream.
                 None => drop(error.print()),
             }
             u8::try_from(error.exit_code()).unwrap_or(u8::MAX)
@@ -90,7 +88,7 @@ pub fn main() -> ExitCode {
     if code != 0
         && let Some(tip) = tips::for_count(&words)
     {
-        text::remark(&tip);
+        text::print_note(&tip);
     }
     code.into()
 }
@@ -100,37 +98,37 @@ fn run(arguments: &Arguments) -> u8 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let outcome = match runtime {
         Ok(runtime) => {
-            // As a trait object: each place in tokio that polls it would get its own copy of the
-            // code of all commands.
+            // Boxed so that the code of all commands is not duplicated at each of tokio's poll
+            // sites.
             let outcome = runtime.block_on(execute(arguments).boxed_local());
-            // The look-up of a host may still run, and nobody needs it any more.
+            // Do not wait for pending DNS lookups.
             runtime.shutdown_background();
             outcome
         }
         Err(error) => Err(error.into()),
     };
     let printed = outcome.and_then(|report| {
-        report.gaps.iter().for_each(|gap| text::remark(gap));
-        text::say(&report.render(arguments.output))?;
+        report.warnings.iter().for_each(|warning| text::print_note(warning));
+        text::print_stdout(&report.render(arguments.output))?;
         Ok(report.failures)
     });
     let failures = printed.unwrap_or_else(|error| vec![error]);
-    let (messages, code) = verdict(&failures);
+    let (messages, code) = summarize_failures(&failures);
     for message in messages {
-        text::complain(&message);
+        text::print_error(&message);
     }
     code
 }
 
-/// The messages of the failures, and the exit code. The first failure decides the code.
-fn verdict(failures: &[Error]) -> (Vec<String>, u8) {
-    let failures: Vec<&Error> = failures.iter().filter(|error| !is_closed(error)).collect();
+/// Returns the error messages and the exit code of the first failure.
+fn summarize_failures(failures: &[Error]) -> (Vec<String>, u8) {
+    let failures: Vec<&Error> = failures.iter().filter(|error| !is_broken_pipe(error)).collect();
     let code = failures.first().map_or(0, |first| first.exit_code());
     (failures.into_iter().map(Error::to_string).collect(), code)
 }
 
-/// Whoever read the output has had enough, as `head` has.
-fn is_closed(error: &Error) -> bool {
+/// Whether the reader closed the pipe, as `head` does.
+fn is_broken_pipe(error: &Error) -> bool {
     matches!(error, Error::Write(error) if error.kind() == ErrorKind::BrokenPipe)
 }
 
@@ -141,7 +139,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
             status::run(&arguments.connection, *status, arguments.output).await
         }
         Command::Top(command) => top::run(&arguments.connection, command, arguments.output).await,
-        Command::Report(gather) => report::run(&arguments.connection, gather).await,
+        Command::Report(command) => report::run(&arguments.connection, command).await,
         Command::Topic(TopicCommand::Create(create)) if create.yaml => {
             create.manifests(arguments.connection.home()?)
         }
@@ -154,9 +152,11 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Config(command) => config::run(&cluster().await?, command).await,
         Command::Acl(command) => acl::run(&cluster().await?, command).await,
         Command::User(command) => user::run(&arguments.connection, command).await,
-        Command::Bench(command) => bench::run(&arguments.connection.reach().await?, command).await,
+        Command::Bench(command) => {
+            bench::run(&arguments.connection.connector().await?, command).await
+        }
         Command::Forward(command) => {
-            forward::run(arguments.connection.reach().await?, command).await
+            forward::run(arguments.connection.connector().await?, command).await
         }
         Command::Why(command) => Box::pin(why::run(&arguments.connection, command)).await,
         Command::Restart(command) => Box::pin(nodes::restart(&arguments.connection, command)).await,
@@ -167,33 +167,36 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::ImportStrimzi(import) => {
             Box::pin(strimzi::run(&arguments.connection, import)).await
         }
-        Command::Completion { shell } => Ok(Report::default().saying(script(*shell).to_owned())),
+        Command::Completion { shell } => Ok(Report::default().with_text(script(*shell).to_owned())),
         Command::Version => Ok(version()),
         Command::Complete { words } => {
             let found = complete(Arguments::command(), words);
             let mut all = found.words;
             if let (Some(names), Some(last)) = (found.names, words.last()) {
-                let asked = names_of(words, names);
-                let known = tokio::time::timeout(COMPLETION_MAX, asked).await;
-                // Without names there is nothing to complete.
-                all.extend(fitting(known.unwrap_or(Ok(Vec::new())).unwrap_or_default(), last));
+                let lookup = names_of(words, names);
+                let known = tokio::time::timeout(COMPLETION_TIMEOUT, lookup).await;
+                // On error or timeout, offer no names.
+                all.extend(filter_candidates(
+                    known.unwrap_or(Ok(Vec::new())).unwrap_or_default(),
+                    last,
+                ));
             }
-            Ok(Report::default().saying(all.into_iter().map(|word| word + "\n").collect()))
+            Ok(Report::default().with_text(all.into_iter().map(|word| word + "\n").collect()))
         }
     }
 }
 
-/// People read the same as from `--version`.
+/// The default format matches `--version`.
 fn version() -> Report {
     let mut table = Table::new(&["version"]);
     table.push([json!(env!("CARGO_PKG_VERSION"))]);
     let text = concat!("barnabas ", env!("CARGO_PKG_VERSION"), "\n");
-    Report::of("version", table).saying(text.to_owned())
+    Report::of("version", table).with_text(text.to_owned())
 }
 
-/// The names in the cluster that an unfinished command line is about.
+/// Fetches topic or group names from the cluster selected by a partial command line.
 async fn names_of(words: &[String], names: Names) -> Result<Vec<String>> {
-    let cluster = connection::of_unfinished(Arguments::command(), words).cluster().await?;
+    let cluster = connection::from_partial(Arguments::command(), words).cluster().await?;
     match names {
         Names::Topics => Ok(cluster.metadata(None).await?.topics.into_keys().collect()),
         Names::Groups => Ok(group::all(&cluster).await?.into_keys().collect()),
@@ -206,23 +209,26 @@ mod tests {
     use crate::output::Format;
 
     #[test]
-    fn the_version_is_the_same_as_that_of_the_option() {
+    fn version_command_matches_flag() {
         let option = Arguments::command().render_version();
         assert_eq!(version().render(Format::Table), option);
         assert_eq!(option, format!("barnabas {}", version().render(Format::Name)));
     }
 
     #[test]
-    fn failures_are_reported_in_order_and_the_first_decides() {
+    fn first_failure_determines_exit_code() {
         let missing = Error::NotFound("a".to_owned());
         let failed = Error::Failed("b".to_owned());
         let expected = (vec!["a".to_owned(), "b".to_owned()], 3);
-        assert_eq!(verdict(&[missing, failed]), expected);
+        assert_eq!(summarize_failures(&[missing, failed]), expected);
     }
 
     #[test]
-    fn a_reader_who_has_had_enough_is_no_failure() {
-        assert_eq!(verdict(&[Error::Write(ErrorKind::BrokenPipe.into())]), (Vec::new(), 0));
-        assert_eq!(verdict(&[Error::Write(ErrorKind::StorageFull.into())]).1, 1);
+    fn broken_pipe_is_not_a_failure() {
+        assert_eq!(
+            summarize_failures(&[Error::Write(ErrorKind::BrokenPipe.into())]),
+            (Vec::new(), 0)
+        );
+        assert_eq!(summarize_failures(&[Error::Write(ErrorKind::StorageFull.into())]).1, 1);
     }
 }

@@ -1,4 +1,4 @@
-//! `barnabas`, and `kubectl barnabas` when the file is called `kubectl-barnabas`.
+//! Entry point of `barnabas` and the `kubectl-barnabas` plugin.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! `barnabas restart`, `drain` and `uncordon`: what the operator is to do with single nodes. It is
-//! asked by annotations, and chooses the moment.
+//! `barnabas restart`, `drain` and `uncordon`. These commands set annotations; the operator decides
+//! when to act on them.
 
 use std::time::Duration;
 
@@ -13,91 +13,90 @@ use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{KAFKA_CLUSTER, Namespace, Node, POD, condition, items, nodes};
 use crate::output::{Report, Table};
-use crate::text::remark;
+use crate::text::print_note;
 
-/// Has the node of a pod restarted.
+/// Pod annotation that requests a restart.
 const RESTART: &str = "kafka.barnabas.dev/restart";
-/// Has a broker of a KafkaCluster drained, with its id at the end.
+/// Prefix of the KafkaCluster annotation that requests a drain. The broker ID is appended.
 const DRAIN: &str = "kafka.barnabas.dev/drain-";
-const ASKED: Option<&str> = Some("true");
-/// The reason of `Stalled` when no other broker may take the replicas.
+const REQUESTED: Option<&str> = Some("true");
+/// The `Stalled` reason when no other broker can take the replicas.
 const IMPOSSIBLE: &str = "DrainImpossible";
-/// How long the operator may take to see that a drain is asked for.
-const SEEN_MAX: Duration = Duration::from_secs(30);
-/// Between two looks.
-const PAUSE: Duration = Duration::from_secs(1);
+/// How long the operator may take to observe a drain request.
+const DRAIN_START_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub(crate) struct Restart {
-    /// Ids of brokers or controllers.
+    /// IDs of the brokers or controllers to restart.
     #[arg(value_name = "BROKER", required_unless_present = "all", conflicts_with = "all")]
     brokers: Vec<i64>,
-    /// All nodes of the cluster.
+    /// Restart all nodes.
     #[arg(long)]
     all: bool,
     #[command(flatten)]
-    manner: Manner,
+    flags: OperationFlags,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Drain {
-    /// Id of the broker.
+    /// ID of the broker to drain.
     broker: i64,
     #[command(flatten)]
-    manner: Manner,
+    flags: OperationFlags,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Uncordon {
-    /// Id of the broker.
+    /// ID of the broker to uncordon.
     broker: i64,
-    /// Only ask whether it is allowed.
+    /// Validate the request without applying it.
     #[arg(long)]
     dry_run: bool,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-struct Manner {
-    /// Only ask whether it is allowed.
+struct OperationFlags {
+    /// Validate the request without applying it.
     #[arg(long)]
     dry_run: bool,
-    /// Waits until it is done, but not longer than this.
+    /// Wait up to this many seconds for completion.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, hide_default_value = true)]
     wait: u32,
 }
 
 /// A KafkaCluster in its namespace.
-struct Place {
+struct ClusterHandle {
     namespace: Namespace,
     cluster: DynamicObject,
 }
 
-/// What is waited for.
-enum Goal {
-    /// Other pods than those with these uids serve under these names.
+/// The condition that `--wait` waits for.
+enum WaitCondition {
+    /// Each pod, given by name and old UID, has been replaced and is ready.
     Restarted(Vec<(String, Option<String>)>),
     /// No partition is left on this broker.
     Drained(i64),
 }
 
 pub(crate) async fn restart(connection: &ConnectionArguments, restart: &Restart) -> Result<Report> {
-    let place = Place::find(connection).await?;
-    let known = nodes(&place.cluster.data);
+    let handle = ClusterHandle::find(connection).await?;
+    let known = nodes(&handle.cluster.data);
     let chosen: Vec<Node<'_>> = if restart.all {
         known
     } else {
         restart.brokers.iter().map(|id| node(&known, *id)).collect::<Result<_>>()?
     };
-    let is_dry_run = restart.manner.dry_run;
+    let is_dry_run = restart.flags.dry_run;
     let mut before = Vec::new();
     for node in &chosen {
-        let pod = place.namespace.get(POD, node.pod).await?;
+        let pod = handle.namespace.get(POD, node.pod).await?;
         before.push((node.pod.to_owned(), pod.uid()));
     }
     for node in &chosen {
-        place.namespace.annotate((POD, node.pod), (RESTART, ASKED), is_dry_run).await?;
+        handle.namespace.annotate((POD, node.pod), (RESTART, REQUESTED), is_dry_run).await?;
     }
-    let is_done = place.reach(&Goal::Restarted(before), restart.manner).await?;
+    let is_done = handle.wait_for(&WaitCondition::Restarted(before), restart.flags).await?;
     let result = match (is_dry_run, is_done) {
         (true, _) => "would be restarted",
         (_, true) => "restarted",
@@ -107,32 +106,35 @@ pub(crate) async fn restart(connection: &ConnectionArguments, restart: &Restart)
 }
 
 pub(crate) async fn drain(connection: &ConnectionArguments, drain: Drain) -> Result<Report> {
-    let place = Place::find(connection).await?;
-    let Drain { broker, manner } = drain;
-    if !node(&nodes(&place.cluster.data), broker)?.is_broker {
-        return Err(Error::Usage(format!("node {broker} is a controller, and has no replicas")));
+    let handle = ClusterHandle::find(connection).await?;
+    let Drain { broker, flags } = drain;
+    if !node(&nodes(&handle.cluster.data), broker)?.is_broker {
+        return Err(Error::Usage(format!(
+            "cannot drain node {broker}: it is a controller and has no replicas"
+        )));
     }
-    place.annotate(broker, ASKED, manner.dry_run).await?;
-    let result = match (manner.dry_run, place.reach(&Goal::Drained(broker), manner).await?) {
-        (true, _) => "would be drained",
-        (_, true) => "drained; `barnabas uncordon` lets it have replicas again",
-        _ => "gives its replicas to other brokers; `barnabas why` says how far it is",
-    };
+    handle.annotate(broker, REQUESTED, flags.dry_run).await?;
+    let result =
+        match (flags.dry_run, handle.wait_for(&WaitCondition::Drained(broker), flags).await?) {
+            (true, _) => "would be drained",
+            (_, true) => "drained; `barnabas uncordon` lets it have replicas again",
+            _ => "gives its replicas to other brokers; `barnabas why` says how far it is",
+        };
     Ok(report([broker], result))
 }
 
-/// The broker may be gone: its annotation would count for the next one with this id.
+/// Also accepts a removed broker, whose annotation would otherwise apply when the ID is reused.
 pub(crate) async fn uncordon(
     connection: &ConnectionArguments,
     uncordon: Uncordon,
 ) -> Result<Report> {
-    let place = Place::find(connection).await?;
+    let handle = ClusterHandle::find(connection).await?;
     let Uncordon { broker, dry_run } = uncordon;
-    if !place.cluster.annotations().contains_key(&format!("{DRAIN}{broker}")) {
-        let text = format!("broker {broker} of {} is not drained", place.cluster.name_any());
+    if !handle.cluster.annotations().contains_key(&format!("{DRAIN}{broker}")) {
+        let text = format!("broker {broker} of {} is not drained", handle.cluster.name_any());
         return Err(Error::NotFound(text));
     }
-    place.annotate(broker, None, dry_run).await?;
+    handle.annotate(broker, None, dry_run).await?;
     let result = if dry_run {
         "would get new replicas again"
     } else {
@@ -149,15 +151,15 @@ fn report(ids: impl IntoIterator<Item = i64>, result: &str) -> Report {
     Report::of("nodes", table)
 }
 
-/// The node with this id.
+/// Finds a node by ID.
 fn node<'a>(all: &[Node<'a>], id: i64) -> Result<Node<'a>> {
     all.iter().find(|node| node.id == id).copied().ok_or_else(|| {
         let known: Vec<String> = all.iter().map(|node| node.id.to_string()).collect();
-        Error::NotFound(format!("there is no node {id}: the ids are {}", known.join(", ")))
+        Error::NotFound(format!("node {id} not found: valid IDs are {}", known.join(", ")))
     })
 }
 
-impl Place {
+impl ClusterHandle {
     async fn find(connection: &ConnectionArguments) -> Result<Self> {
         let arguments = connection.kubernetes()?;
         let namespace = arguments.namespace().await?;
@@ -165,21 +167,20 @@ impl Place {
         Ok(Self { namespace, cluster })
     }
 
-    /// Asks for the drain of a broker, or for its end.
+    /// Sets or removes a broker's drain annotation.
     async fn annotate(&self, broker: i64, value: Option<&str>, is_dry_run: bool) -> Result<()> {
         let name = self.cluster.name_any();
         let annotation = format!("{DRAIN}{broker}");
         self.namespace.annotate((KAFKA_CLUSTER, &name), (&annotation, value), is_dry_run).await
     }
 
-    /// Waits as long as is asked for, and prints how far the operator is. Answers whether the goal
-    /// is known to be reached.
-    async fn reach(&self, goal: &Goal, manner: Manner) -> Result<bool> {
-        if manner.dry_run || manner.wait == 0 {
+    /// Waits for `goal`, printing the operator's progress. Returns false if no wait was requested.
+    async fn wait_for(&self, goal: &WaitCondition, flags: OperationFlags) -> Result<bool> {
+        if flags.dry_run || flags.wait == 0 {
             return Ok(false);
         }
-        let begun = Instant::now();
-        let deadline = begun + Duration::from_secs(manner.wait.into());
+        let started = Instant::now();
+        let deadline = started + Duration::from_secs(flags.wait.into());
         let name = self.cluster.name_any();
         let mut printed = String::new();
         loop {
@@ -187,37 +188,38 @@ impl Place {
             if self.is_reached(goal, &cluster).await? {
                 return Ok(true);
             }
-            if let Goal::Drained(broker) = goal
-                && let Some(why) = obstacle(&cluster, *broker, begun.elapsed() >= SEEN_MAX)
+            if let WaitCondition::Drained(broker) = goal
+                && let Some(why) =
+                    drain_blocker(&cluster, *broker, started.elapsed() >= DRAIN_START_TIMEOUT)
             {
                 return Err(Error::Failed(why.to_owned()));
             }
             let message = progress(&cluster);
             if message != printed {
-                remark(message);
+                print_note(message);
                 message.clone_into(&mut printed);
             }
             if Instant::now() >= deadline {
                 let text = format!(
-                    "not done after {} s; the operator goes on, and `barnabas why` says what it \
-                     waits for",
-                    manner.wait
+                    "timed out after {} s; the operation continues in the background: run \
+                     `barnabas why` for its status",
+                    flags.wait
                 );
                 return Err(Error::Failed(text));
             }
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn is_reached(&self, goal: &Goal, cluster: &Value) -> Result<bool> {
+    async fn is_reached(&self, goal: &WaitCondition, cluster: &Value) -> Result<bool> {
         let before = match goal {
-            Goal::Drained(broker) => return Ok(is_drained(cluster, *broker)),
-            Goal::Restarted(before) => before,
+            WaitCondition::Drained(broker) => return Ok(is_drained(cluster, *broker)),
+            WaitCondition::Restarted(before) => before,
         };
         for (name, uid) in before {
             match self.namespace.get(POD, name).await {
                 Ok(pod) if pod.uid() != *uid && is_ready(&pod.data) => {}
-                // It is between two pods.
+                // The pod is still being replaced.
                 Ok(_) | Err(Error::NotFound(_)) => return Ok(false),
                 Err(error) => return Err(error),
             }
@@ -226,26 +228,26 @@ impl Place {
     }
 }
 
-/// What the operator says about a cluster.
+/// Returns the message of the `Ready` condition.
 fn progress(cluster: &Value) -> &str {
     let ready = condition(cluster, "Ready");
     ready.and_then(|ready| ready["message"].as_str()).unwrap_or("waiting for the operator")
 }
 
-/// Whether the operator has seen that a broker has no partition any more.
+/// Whether the status reports no partitions left on `broker`.
 fn is_drained(cluster: &Value, broker: i64) -> bool {
     let mut nodes = items(&cluster["status"]["nodes"]);
     nodes.any(|node| node["id"] == broker && node["partitionsLeft"] == 0)
 }
 
-/// Why a drain does not go on before somebody does something. The cluster may be stalled for
-/// another reason while replicas move; `is_late` says that the operator should have begun by now.
-fn obstacle(cluster: &Value, broker: i64, is_late: bool) -> Option<&str> {
+/// Returns the `Stalled` message if the drain needs user action. Unrelated stalls are ignored while
+/// replicas move. `is_late` means that the drain should have started by now.
+fn drain_blocker(cluster: &Value, broker: i64, is_late: bool) -> Option<&str> {
     let stalled = condition(cluster, "Stalled").filter(|it| it["status"] == "True")?;
     let message = stalled["message"].as_str()?;
     let mut nodes = items(&cluster["status"]["nodes"]);
-    let has_begun = nodes.any(|node| node["id"] == broker && node["partitionsLeft"].is_number());
-    let is_stuck = if has_begun { stalled["reason"] == IMPOSSIBLE } else { is_late };
+    let has_started = nodes.any(|node| node["id"] == broker && node["partitionsLeft"].is_number());
+    let is_stuck = if has_started { stalled["reason"] == IMPOSSIBLE } else { is_late };
     is_stuck.then_some(message)
 }
 
@@ -258,26 +260,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_does_not_exist_is_not_found() {
+    fn unknown_node_is_not_found() {
         let all = [0, 1].map(|id| Node { id, pod: "p", state: "Running", is_broker: true });
         assert_eq!(node(&all, 1).unwrap().id, 1);
         let error = node(&all, 2).unwrap_err();
         assert_eq!(error.exit_code(), 3);
-        assert!(error.to_string().ends_with("the ids are 0, 1"), "{error}");
+        assert!(error.to_string().ends_with("valid IDs are 0, 1"), "{error}");
     }
 
     #[test]
-    fn a_broker_is_drained_when_the_operator_says_so() {
+    fn drained_when_no_partitions_are_left() {
         let drained = |left: Value| {
             let node = json!({"id": 2, "pod": "p-2", "partitionsLeft": left});
             is_drained(&json!({"status": {"nodes": [{"id": 1, "partitionsLeft": 0}, node]}}), 2)
         };
         assert!(drained(json!(0)));
-        assert!(!drained(json!(3)) && !drained(Value::Null), "it has not seen the annotation yet");
+        assert!(!drained(json!(3)) && !drained(Value::Null), "drain is in progress or not started");
     }
 
     #[test]
-    fn a_drain_that_cannot_go_on_is_not_waited_for() {
+    fn detects_blocked_drain() {
         let cluster = |left: Value, reason: &str| {
             let stalled = json!({
                 "type": "Stalled", "status": "True", "reason": reason, "message": "why",
@@ -286,17 +288,21 @@ mod tests {
             json!({"status": {"conditions": [stalled], "nodes": nodes}})
         };
         let stuck = cluster(json!(3), "DrainImpossible");
-        assert_eq!(obstacle(&stuck, 2, false), Some("why"));
+        assert_eq!(drain_blocker(&stuck, 2, false), Some("why"));
         let moves = cluster(json!(3), "BrokersHoldReplicas");
-        assert_eq!(obstacle(&moves, 2, true), None, "replicas move all the same");
+        assert_eq!(drain_blocker(&moves, 2, true), None, "replicas are still moving");
         let unseen = cluster(Value::Null, "NoBrokers");
-        assert_eq!(obstacle(&unseen, 2, false), None, "the operator may not have looked yet");
-        assert_eq!(obstacle(&unseen, 2, true), Some("why"));
-        assert_eq!(obstacle(&json!({}), 2, true), None);
+        assert_eq!(
+            drain_blocker(&unseen, 2, false),
+            None,
+            "the operator may not have reconciled yet"
+        );
+        assert_eq!(drain_blocker(&unseen, 2, true), Some("why"));
+        assert_eq!(drain_blocker(&json!({}), 2, true), None);
     }
 
     #[test]
-    fn a_pod_is_waited_for_until_it_is_ready() {
+    fn pod_readiness_follows_ready_condition() {
         let pod = |status: &str| {
             let conditions = json!([{"type": "Ready", "status": status}]);
             json!({"status": {"conditions": conditions}})

@@ -1,4 +1,4 @@
-//! What a command found, as tables for people, and as JSON or YAML for scripts. Pure.
+//! Renders command results as tables, JSON or YAML.
 
 use std::cmp::Reverse;
 use std::fmt::Write;
@@ -10,38 +10,38 @@ use crate::error::Error;
 use crate::text::{printable, printable_json};
 use crate::yaml;
 
-/// In which form results are printed.
+/// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// Columns, for people.
+    /// Human-readable table.
     #[default]
     Table,
-    /// JSON, for scripts.
+    /// JSON.
     Json,
     /// YAML, with the same content as JSON.
     Yaml,
-    /// Names alone, one a line.
+    /// Names only, one per line.
     Name,
 }
 
-/// Rows with the same columns. The first one is the name.
+/// A result table. `--output name` prints the first column.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
-    /// As members of JSON objects are called.
+    /// Column names, which are also the JSON keys.
     columns: &'static [&'static str],
     rows: Vec<Vec<Value>>,
 }
 
-/// All that a command prints.
+/// The output of a command.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
     tables: Vec<(&'static str, Table)>,
-    /// What people get in the place of tables.
+    /// Replaces the tables in the human-readable format.
     text: Option<String>,
-    /// What did not succeed, beside things that did.
+    /// Errors to print after any partial results.
     pub failures: Vec<Error>,
-    /// Why tables are missing. That is no failure.
-    pub gaps: Vec<String>,
+    /// Reasons for omitted tables. These do not affect the exit code.
+    pub warnings: Vec<String>,
 }
 
 impl Table {
@@ -55,8 +55,7 @@ impl Table {
         self.rows.push(row.into());
     }
 
-    /// Keeps so many rows: those with the largest numbers in this column, the largest first. Rows
-    /// with the same number stay in their order.
+    /// Sorts by a numeric column (descending, stable) and keeps the first `max` rows.
     pub(crate) fn keep_largest(&mut self, column: &str, max: usize) {
         let at = self.columns.iter().position(|name| *name == column);
         let number = |row: &Vec<Value>| row.get(at?)?.as_i64();
@@ -116,14 +115,14 @@ impl Report {
         Self { tables: vec![(name, table)], ..Self::default() }
     }
 
-    /// Nothing but a failure.
+    /// A report with only an error.
     pub(crate) fn failed(error: Error) -> Self {
         Self { failures: vec![error], ..Self::default() }
     }
 
-    /// Shows people a text in the place of tables.
+    /// Sets the text that replaces the tables in the human-readable format.
     #[must_use]
-    pub(crate) fn saying(mut self, text: String) -> Self {
+    pub(crate) fn with_text(mut self, text: String) -> Self {
         self.text = Some(text);
         self
     }
@@ -134,7 +133,7 @@ impl Report {
         self
     }
 
-    /// Adds tables, or why they are missing: empty ones would look like good news.
+    /// Adds the tables, or a warning if they are unavailable. Empty tables would look healthy.
     #[must_use]
     pub(crate) fn and_if_known<const N: usize>(
         mut self,
@@ -143,12 +142,12 @@ impl Report {
     ) -> Self {
         match tables {
             Ok(tables) => self.tables.extend(names.into_iter().zip(tables)),
-            Err(gap) => self.gaps.push(gap),
+            Err(warning) => self.warnings.push(warning),
         }
         self
     }
 
-    /// One table is a list, several are an object of lists.
+    /// Converts one table to an array, and several tables to an object of arrays.
     fn value(&self) -> Value {
         match &self.tables[..] {
             [(_, only)] => only.json(),
@@ -160,7 +159,7 @@ impl Report {
         }
     }
 
-    /// What is printed. A text without tables is the same in all formats.
+    /// Renders the report. A report without tables yields its text in every format.
     pub(crate) fn render(&self, format: Format) -> String {
         if self.tables.is_empty() {
             return self.text.clone().unwrap_or_default();
@@ -178,7 +177,7 @@ impl Report {
     }
 }
 
-/// `underReplicated` as `UNDER-REPLICATED`.
+/// Converts `underReplicated` to `UNDER-REPLICATED`.
 fn title(name: &str) -> String {
     let mut title = String::new();
     for character in name.chars() {
@@ -219,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn people_get_columns_without_control_characters() {
+    fn table_aligns_columns_and_escapes_control_characters() {
         let text = Report::of("topics", topics()).render(Format::Table);
         let expected = "NAME        PARTITIONS  IN-SYNC\n\
                         orders              12  1,2\n\
@@ -228,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_without_a_number_are_the_last_ones_to_be_kept() {
+    fn null_values_sort_last() {
         let mut table = Table::new(&["name", "lag"]);
         for (name, lag) in [("a", None), ("b", Some(2)), ("c", Some(9)), ("d", Some(2))] {
             table.push([json!(name), json!(lag)]);
@@ -242,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_get_names_or_json() {
+    fn renders_names_json_and_yaml() {
         let report = Report::of("topics", topics());
         assert_eq!(report.render(Format::Name), "orders\na\\u{1b}[2J\n");
         let parsed: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
@@ -256,10 +255,10 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_is_not_known_is_no_empty_one() {
+    fn unavailable_table_is_omitted_with_warning() {
         let report = Report::of("topics", topics()).and("more", Table::default());
-        let report = report.and_if_known(["groups"], Err("no answer".to_owned()));
+        let report = report.and_if_known(["groups"], Err("timed out".to_owned()));
         let parsed: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
-        assert_eq!((parsed.get("groups"), report.gaps), (None, vec!["no answer".to_owned()]));
+        assert_eq!((parsed.get("groups"), report.warnings), (None, vec!["timed out".to_owned()]));
     }
 }

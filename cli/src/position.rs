@@ -1,4 +1,4 @@
-//! A place in partitions, as people name it: the start, the end, an offset, a time.
+//! Parses position arguments and resolves them to offsets.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,37 +8,36 @@ use jiff::Timestamp;
 use crate::cluster::{Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
 
-/// Where to read from, or to let a group go on.
+/// A position to consume from, reset to or trim to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Position {
-    /// The first record that is left.
+    /// The log start offset.
     Start,
     /// After the last record.
     End,
     Offset(i64),
-    /// So many records before the end.
+    /// A number of records before the end.
     BeforeEnd(i64),
-    /// The first record since this time, ms since 1970.
+    /// The first record at or after this Unix timestamp, in ms.
     Time(i64),
-    /// The first record of the last so many ms.
+    /// The first record within this many ms before now.
     Last(i64),
 }
 
-/// A partition with the place in it.
+/// A position resolved to the offset `at` in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct OffsetRange {
     pub at: i64,
     /// The offset after the last record.
     pub end: i64,
 }
 
-const FORMS: &str = "expected start, end, an offset, -10 for the last 10 records, @-5m for the \
-                     last 5 minutes, or a time with its zone, as @2026-12-31T23:59:59Z";
-/// As seconds since 1970, these are the years from 2001 to 2286. As ms, they are in early 1970.
+const FORMS: &str = "expected start, end, an offset, -10 (last 10 records), @-5m (last 5 \
+     minutes), or a timestamp with a time zone such as @2026-12-31T23:59:59Z";
+/// Timestamps that are probably in seconds (years 2001 to 2286) rather than ms (early 1970).
 const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
 
 impl Position {
-    /// Reads what people write.
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
         let parsed = match text {
             "start" | "beginning" | "earliest" => Some(Self::Start),
@@ -52,14 +51,14 @@ impl Position {
             },
         };
         match parsed {
-            Some(Self::Time(number)) if LIKE_SECONDS.contains(&number) => {
-                Err(format!("this looks like seconds: expected milliseconds, as @{number}000"))
-            }
+            Some(Self::Time(number)) if LIKE_SECONDS.contains(&number) => Err(format!(
+                "timestamp looks like seconds: expected milliseconds, e.g. @{number}000"
+            )),
             parsed => parsed.ok_or_else(|| FORMS.to_owned()),
         }
     }
 
-    /// The timestamp to ask the brokers for, if there is any to ask for.
+    /// Returns the ListOffsets timestamp of a time-based position.
     fn timestamp(self, now_ms: i64) -> Option<i64> {
         match self {
             Self::Time(time_ms) => Some(time_ms),
@@ -68,8 +67,8 @@ impl Position {
         }
     }
 
-    /// The offset in a partition. `found` is where its time is; negative for none.
-    fn place(self, start: i64, end: i64, found: Option<i64>) -> i64 {
+    /// Resolves to an offset. `found` is the timestamp lookup's result, negative if none matched.
+    fn resolve(self, start: i64, end: i64, found: Option<i64>) -> i64 {
         match self {
             Self::Start => start,
             Self::End => end,
@@ -102,29 +101,29 @@ fn parse_time(text: &str) -> Option<Position> {
     time.ok().map(|time: Timestamp| Position::Time(time.as_millisecond()))
 }
 
-/// Finds a position in partitions.
+/// Resolves `position` to an offset in each partition.
 pub(crate) async fn locate(
     cluster: &Cluster,
     metadata: &Metadata,
     partitions: &[Partition],
     position: Position,
     isolation: Isolation,
-) -> Result<BTreeMap<Partition, Place>> {
-    let ask = async |timestamp: i64| {
-        let wanted = partitions.iter().map(|partition| (partition.clone(), timestamp)).collect();
-        cluster.offsets(metadata, &wanted, isolation).await
+) -> Result<BTreeMap<Partition, OffsetRange>> {
+    let list_offsets = async |timestamp: i64| {
+        let requested = partitions.iter().map(|partition| (partition.clone(), timestamp)).collect();
+        cluster.offsets(metadata, &requested, isolation).await
     };
-    let (starts, ends) = (ask(EARLIEST).await?, ask(LATEST).await?);
+    let (starts, ends) = (list_offsets(EARLIEST).await?, list_offsets(LATEST).await?);
     let found = match position.timestamp(Timestamp::now().as_millisecond()) {
-        Some(timestamp) => ask(timestamp).await?,
+        Some(timestamp) => list_offsets(timestamp).await?,
         None => BTreeMap::new(),
     };
-    let place = |(partition, end): (Partition, i64)| {
+    let resolve = |(partition, end): (Partition, i64)| {
         let start = starts.get(&partition).copied().unwrap_or_default().min(end);
-        let at = position.place(start, end, found.get(&partition).copied());
-        (partition, Place { at, end })
+        let at = position.resolve(start, end, found.get(&partition).copied());
+        (partition, OffsetRange { at, end })
     };
-    Ok(ends.into_iter().map(place).collect())
+    Ok(ends.into_iter().map(resolve).collect())
 }
 
 #[cfg(test)]
@@ -132,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_name_places_in_many_ways() {
+    fn parses_all_position_forms() {
         let parse = |text| Position::parse(text).ok();
         assert_eq!(parse("start"), Some(Position::Start));
         assert_eq!(parse("end"), Some(Position::End));
@@ -148,21 +147,21 @@ mod tests {
     }
 
     #[test]
-    fn seconds_are_not_taken_for_a_time_in_1970() {
-        assert!(Position::parse("@1766188800").unwrap_err().ends_with("as @1766188800000"));
+    fn rejects_timestamps_in_seconds() {
+        assert!(Position::parse("@1766188800").unwrap_err().ends_with("e.g. @1766188800000"));
         assert_eq!(Position::parse("@0"), Ok(Position::Time(0)));
     }
 
     #[test]
-    fn places_are_within_the_partition() {
-        let place = |position: Position, found| position.place(10, 100, found);
-        assert_eq!(place(Position::Start, None), 10);
-        assert_eq!(place(Position::Offset(5), None), 10);
-        assert_eq!(place(Position::Offset(500), None), 100);
-        assert_eq!(place(Position::BeforeEnd(7), None), 93);
-        assert_eq!(place(Position::BeforeEnd(1000), None), 10);
-        assert_eq!(place(Position::Time(1), Some(42)), 42);
-        assert_eq!(place(Position::Time(1), Some(-1)), 100);
+    fn clamps_offsets_to_the_log() {
+        let resolve = |position: Position, found| position.resolve(10, 100, found);
+        assert_eq!(resolve(Position::Start, None), 10);
+        assert_eq!(resolve(Position::Offset(5), None), 10);
+        assert_eq!(resolve(Position::Offset(500), None), 100);
+        assert_eq!(resolve(Position::BeforeEnd(7), None), 93);
+        assert_eq!(resolve(Position::BeforeEnd(1000), None), 10);
+        assert_eq!(resolve(Position::Time(1), Some(42)), 42);
+        assert_eq!(resolve(Position::Time(1), Some(-1)), 100);
         assert_eq!(Position::Last(5).timestamp(3), Some(0));
     }
 }

@@ -1,8 +1,8 @@
 //! `barnabas produce`.
 
 mod encoding;
+mod input_options;
 mod lines;
-mod rules;
 mod separator;
 
 use std::collections::BTreeMap;
@@ -17,8 +17,8 @@ use jiff::Timestamp;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 
+use self::input_options::{InputOptions, Partitions};
 use self::lines::Line;
-use self::rules::{Partitions, Rules};
 use self::separator::Separator;
 use crate::assignment;
 use crate::cluster::Cluster;
@@ -27,63 +27,63 @@ use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::text::records;
 
-/// Records are sent together up to so many bytes, or until no more are there at the moment. A
-/// larger one goes alone: brokers take 1 MiB by default, for a whole batch.
+/// Maximum batch size, below the broker's 1 MiB default. A larger record is sent alone, and a
+/// partial batch is sent as soon as no more input is ready.
 pub(crate) const BATCH_BYTES: usize = 512 << 10;
 /// `acks=all`.
-pub(crate) const ALL_IN_SYNC: i16 = -1;
-/// Options that conflict with `--json`. clap does not enforce `requires = "json"` beside them.
+pub(crate) const ACKS_ALL: i16 = -1;
+/// Flags that conflict with `--json`. clap does not enforce `requires = "json"` if one is set.
 const NOT_JSON: [&str; 3] = ["key", "key_separator", "file"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Produce {
-    /// The topic.
+    /// Topic to produce to.
     topic: String,
-    /// The key of each record.
+    /// Key for all records.
     #[arg(short, long)]
     key: Option<String>,
-    /// Splits each line into key and value at this text, which may contain \t or \x1f. Blank lines
-    /// are skipped.
+    /// Split each line into key and value at this separator. Supports escapes such as \t and \x1f.
+    /// Blank lines are skipped.
     #[arg(short = 'K', long, value_name = "TEXT", conflicts_with = "key")]
     #[arg(value_parser = Separator::parse)]
     key_separator: Option<Separator>,
-    /// A header of each record; can be repeated.
+    /// Header to add to every record (repeatable).
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
     headers: Vec<(String, String)>,
-    /// The partition; without it the key decides, as in Java clients.
+    /// Partition to produce to. By default, records are partitioned by key like the Java client.
     #[arg(short, long, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// Compresses the records: gzip, snappy, lz4 or zstd.
+    /// Compression codec: none, gzip, snappy, lz4 or zstd.
     #[arg(short = 'z', long, value_name = "CODEC", value_parser = codec, default_value = "none")]
     compression: Codec,
-    /// Lines are JSON, as `consume --output json` prints them. Each needs a value, which is null
-    /// for a tombstone. Blank lines are skipped.
+    /// Parse lines as JSON in the format of `consume --output json`. The value is required; use
+    /// null for a tombstone. Blank lines are skipped.
     #[arg(long, conflicts_with_all = ["key", "key_separator"])]
     json: bool,
-    /// Uses the timestamp of each JSON line instead of the current time. Retention counts from it.
+    /// Use each JSON line's timestamp instead of the current time. This affects retention.
     #[arg(long, requires = "json", conflicts_with_all = NOT_JSON)]
     keep_timestamps: bool,
-    /// Uses the partition of each JSON line instead of selecting one by the key.
+    /// Use each JSON line's partition instead of partitioning by key.
     #[arg(long, requires = "json", conflicts_with = "partition", conflicts_with_all = NOT_JSON)]
     keep_partitions: bool,
-    /// Keeps carriage returns at the end of a line as part of the value.
+    /// Keep trailing carriage returns as part of the value.
     #[arg(long, conflicts_with = "file")]
     keep_cr: bool,
-    /// Skips the first lines of the input: a CSV header, or lines that were sent before an error.
+    /// Skip this many input lines, e.g. to skip a CSV header or resume after an error.
     #[arg(long, value_name = "COUNT", conflicts_with = "file")]
     skip_lines: Option<u64>,
-    /// Sends this file as one record, instead of lines of the standard input.
+    /// Produce this file as a single record instead of reading stdin.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["json", "key_separator"])]
     file: Option<PathBuf>,
-    /// Only read the records, and count them.
+    /// Parse and count the records without producing them.
     #[arg(long)]
     dry_run: bool,
 }
 
 impl Produce {
     /// `count` is the topic's partition count.
-    fn rules(&self, count: i32) -> Rules {
+    fn input_options(&self, count: i32) -> InputOptions {
         let header = |(name, value): &(String, String)| {
             (name.clone().into_bytes(), Some(value.clone().into_bytes()))
         };
@@ -92,11 +92,11 @@ impl Produce {
             None if self.keep_partitions => Partitions::Kept(count),
             None => Partitions::ByKey,
         };
-        Rules {
+        InputOptions {
             key: self.key.clone().map(String::into_bytes),
             separator: self.key_separator.clone(),
             headers: self.headers.iter().map(header).collect(),
-            are_json: self.json,
+            is_json: self.json,
             keeps_cr: self.keep_cr,
             keeps_timestamps: self.keep_timestamps,
             partitions,
@@ -110,20 +110,20 @@ fn codec(name: &str) -> std::result::Result<Codec, String> {
     codec.ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
 }
 
-/// An amount of input.
+/// A record count and the input position reached.
 #[derive(Clone, Copy, Debug, Default)]
-struct Progress {
+struct InputProgress {
     records: u64,
     /// The line of the last record.
     last_line: u64,
 }
 
-impl Progress {
-    /// Adds to an error what was sent before it, and how to resume without duplicates.
-    /// `in_flight` is the last line of a batch that has failed.
+impl InputProgress {
+    /// Appends the number of records sent and how to resume without duplicates to an error.
+    /// `in_flight` is the last line of the failed batch.
     fn explain(self, error: &Error, in_flight: Option<u64>) -> Error {
         let Self { records: count, last_line } = self;
-        let mut text = format!("{error}\nSent before: {}.", records(count));
+        let mut text = format!("{error}\nSent {} before the error.", records(count));
         if count > 0 {
             text.push_str(&format!(
                 " To resume after line {last_line}, repeat the command with --skip-lines \
@@ -137,18 +137,18 @@ impl Progress {
     }
 }
 
-/// Records that go out together.
+/// Per-partition batches that are sent together.
 struct Batches {
     options: BatchOptions,
     by_partition: BTreeMap<i32, BatchBuilder>,
     bytes: usize,
-    content: Progress,
+    content: InputProgress,
 }
 
 impl Batches {
     fn new(codec: Codec) -> Self {
         let options = BatchOptions { codec, ..BatchOptions::default() };
-        Self { options, by_partition: BTreeMap::new(), bytes: 0, content: Progress::default() }
+        Self { options, by_partition: BTreeMap::new(), bytes: 0, content: InputProgress::default() }
     }
 
     fn add(&mut self, partition: i32, now_ms: i64, line: &Line) {
@@ -161,7 +161,7 @@ impl Batches {
             self.by_partition.entry(partition).or_insert_with(|| BatchBuilder::new(options));
         batch.append_with_headers(time_ms, entry.key.as_deref(), entry.value.as_deref(), &headers);
         self.bytes += entry.size();
-        self.content = Progress { records: self.content.records + 1, last_line: line.number };
+        self.content = InputProgress { records: self.content.records + 1, last_line: line.number };
     }
 }
 
@@ -173,12 +173,12 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
         metadata.leader(topic, partition)?;
     }
     let mut partitioner = Partitioner::new(partitions, machine::random());
-    let rules = produce.rules(partitions);
+    let input_options = produce.input_options(partitions);
     let mut input = match &produce.file {
-        Some(path) => lines::of_file(path, &rules)?,
-        None => lines::of_stdin(rules, !produce.dry_run),
+        Some(path) => lines::from_file(path, &input_options)?,
+        None => lines::from_stdin(input_options, !produce.dry_run),
     };
-    let mut sent = Progress::default();
+    let mut sent = InputProgress::default();
     let mut next = input.recv().await;
     while let Some(first) = next {
         let first = match first {
@@ -187,7 +187,7 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
             Err(error) => return Err(sent.explain(&error, None)),
         };
         let mut batches = Batches::new(produce.compression);
-        let left = fill(&mut batches, first, &mut input, |entry| {
+        let leftover = fill(&mut batches, first, &mut input, |entry| {
             let chosen = produce.partition.or(entry.partition);
             chosen.unwrap_or_else(|| partitioner.choose(entry.key.as_deref()))
         });
@@ -198,25 +198,25 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
             let in_flight = (!is_single || may_be_stored(&error)).then_some(content.last_line);
             return Err(sent.explain(&error, in_flight));
         }
-        sent = Progress { records: sent.records + content.records, ..content };
+        sent = InputProgress { records: sent.records + content.records, ..content };
         partitioner.next_batch();
-        next = if left.is_some() { left } else { input.recv().await };
+        next = if leftover.is_some() { leftover } else { input.recv().await };
     }
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(topic), json!(sent.records)]);
     let would = if produce.dry_run { "would be " } else { "" };
-    Ok(Report::of("topics", table).saying(format!("{} {would}sent\n", records(sent.records))))
+    Ok(Report::of("topics", table).with_text(format!("{} {would}sent\n", records(sent.records))))
 }
 
 /// Whether the leader may have appended a batch that failed with this error.
 fn may_be_stored(error: &Error) -> bool {
     match error {
-        Error::Refused(refusal) => refusal.may_be_appended(),
+        Error::Rejected(rejection) => rejection.may_be_appended(),
         _ => true,
     }
 }
 
-/// Takes what is there and fits, and returns what has to wait: the next record, or a mistake.
+/// Adds ready records until the size limit. Returns the record that did not fit, or an input error.
 fn fill(
     batches: &mut Batches,
     first: Line,
@@ -229,14 +229,14 @@ fn fill(
         batches.add(partition(&line.entry), now_ms, &line);
         match input.try_recv().ok()? {
             Ok(next) if batches.bytes + next.entry.size() <= BATCH_BYTES => line = next,
-            left => return Some(left),
+            leftover => return Some(leftover),
         }
     }
 }
 
 async fn send(cluster: &Cluster, topic: &str, batches: Batches) -> Result<()> {
     let stores = batches.by_partition.into_iter().map(|(partition, batch)| {
-        cluster.produce(topic, partition, batch.build().to_bytes(), ALL_IN_SYNC)
+        cluster.produce(topic, partition, batch.build().to_bytes(), ACKS_ALL)
     });
     try_join_all(stores).await?;
     Ok(())
@@ -270,39 +270,39 @@ mod tests {
     }
 
     #[test]
-    fn an_error_says_where_to_resume() {
+    fn error_includes_resume_position() {
         let error = Error::Failed("line 9: bad".to_owned());
-        let text = Progress::default().explain(&error, None).to_string();
-        assert_eq!(text, "line 9: bad\nSent before: 0 records.");
-        let sent = Progress { records: 5, last_line: 7 };
+        let text = InputProgress::default().explain(&error, None).to_string();
+        assert_eq!(text, "line 9: bad\nSent 0 records before the error.");
+        let sent = InputProgress { records: 5, last_line: 7 };
         assert!(sent.explain(&error, None).to_string().ends_with("--skip-lines 7."));
         assert!(sent.explain(&error, Some(12)).to_string().contains("up to line 12 may"));
     }
 
     #[test]
-    fn what_came_before_a_mistake_is_sent() {
+    fn sends_records_preceding_an_input_error() {
         let (sender, mut entries) = mpsc::channel(8);
         sender.try_send(Ok(entry("b"))).unwrap();
         sender.try_send(Err(Error::Failed("line 3".to_owned()))).unwrap();
         sender.try_send(Ok(entry("d"))).unwrap();
         let mut batches = Batches::new(Codec::None);
-        let left = fill(&mut batches, entry("a"), &mut entries, |_| 1);
-        assert_eq!(left.unwrap().unwrap_err().to_string(), "line 3");
+        let leftover = fill(&mut batches, entry("a"), &mut entries, |_| 1);
+        assert_eq!(leftover.unwrap().unwrap_err().to_string(), "line 3");
         assert_eq!((batches.content.records, batches.by_partition[&1].count()), (2, 2));
     }
 
     #[test]
-    fn a_batch_ends_before_it_is_too_large() {
+    fn batch_respects_size_limit() {
         let (sender, mut entries) = mpsc::channel(8);
         let large = entry(&"b".repeat(BATCH_BYTES));
         sender.try_send(Ok(large.clone())).unwrap();
         let mut batches = Batches::new(Codec::None);
-        let left = fill(&mut batches, entry("a"), &mut entries, |_| 0);
-        assert_eq!((batches.content.records, left.unwrap().unwrap()), (1, large));
+        let leftover = fill(&mut batches, entry("a"), &mut entries, |_| 0);
+        assert_eq!((batches.content.records, leftover.unwrap().unwrap()), (1, large));
     }
 
     #[test]
-    fn empty_records_fill_a_batch_too() {
+    fn empty_records_count_toward_batch_size() {
         let count = BATCH_BYTES / 10;
         let (sender, mut entries) = mpsc::channel(count);
         for _ in 0..count {

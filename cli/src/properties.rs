@@ -1,7 +1,7 @@
-//! How to connect, by the configs of Kafka's Java clients: what such a client is given works here.
+//! Connection settings in the Java client's properties format.
 
+mod charset;
 mod file;
-mod readings;
 mod stores;
 
 use std::collections::BTreeMap;
@@ -14,14 +14,13 @@ use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::{Login, LoginModule, Mechanism, Secret};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings, TrustStore};
 
-use self::readings::Readings;
+use self::charset::CharsetFallback;
 use crate::error::{Error, Result};
 
-/// The port of a broker that is named without one.
-const PORT: u16 = 9092;
+const DEFAULT_PORT: u16 = 9092;
 const JAAS_CONFIG: &str = "sasl.jaas.config";
 
-/// Client configs by name. They hold secrets: only `settings` shows them, to whoever asks for it.
+/// Client configs by name. They contain secrets, which only `settings` may print.
 #[derive(Clone, Default)]
 pub(crate) struct Properties {
     configs: BTreeMap<String, String>,
@@ -30,19 +29,19 @@ pub(crate) struct Properties {
 }
 
 impl Properties {
-    /// Takes the text of a file.
+    /// Parses the contents of a properties file.
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
         let properties = barnabas_properties::parse(text).map_err(|error| error.to_string())?;
         let mut configs: BTreeMap<String, String> =
             properties.into_iter().map(|one| (one.name, one.value)).collect();
-        // Java clients, for which `user config` prints it, need upper case.
+        // `user config` prints this value for Java clients, which require upper case.
         if let Some(mechanism) = configs.get_mut("sasl.mechanism") {
             mechanism.make_ascii_uppercase();
         }
         Ok(Self { configs, java_jaas_config: None })
     }
 
-    /// The same with another value for one config.
+    /// Sets a config.
     pub(crate) fn with(mut self, name: &str, value: String) -> Self {
         self.configs.insert(name.to_owned(), value);
         self
@@ -53,7 +52,7 @@ impl Properties {
         self.configs.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// A config that has a value.
+    /// Returns the trimmed value, or `None` if it is unset or blank.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.configs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
@@ -69,11 +68,11 @@ impl Properties {
         let name = self.get("security.protocol").unwrap_or("PLAINTEXT");
         SecurityProtocol::parse(name).ok_or_else(|| {
             let known = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
-            Error::Usage(format!("security.protocol is {name}: expected one of {known}"))
+            Error::Usage(format!("invalid security.protocol {name}: expected one of {known}"))
         })
     }
 
-    /// Opens connections as these configs want it, over those of another dialer.
+    /// Wraps `over` with the configured TLS and SASL layers.
     pub(crate) fn dialer(&self, over: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
         let protocol = self.protocol()?;
         let mut dialer = over;
@@ -91,12 +90,14 @@ impl Properties {
         let utf8 = SaslDialer::over(Arc::clone(&dialer), Some(&self.credentials()?));
         let as_java = self.java_jaas_config.clone();
         match as_java.and_then(|text| self.clone().with(JAAS_CONFIG, text).credentials().ok()) {
-            Some(java) => Ok(Arc::new(Readings::new(utf8, SaslDialer::over(dialer, Some(&java))))),
+            Some(java) => {
+                Ok(Arc::new(CharsetFallback::new(utf8, SaslDialer::over(dialer, Some(&java)))))
+            }
             None => Ok(utf8),
         }
     }
 
-    /// With the default of clients: the certificate has to be for the host.
+    /// Returns a TLS config. Hostname verification is on by default, as in the Java client.
     fn tls_config(&self, name: &str) -> Option<String> {
         let default = (name == "ssl.endpoint.identification.algorithm").then(|| "https".to_owned());
         self.configs.get(name).cloned().or(default)
@@ -108,19 +109,19 @@ impl Properties {
             Error::Usage(format!("sasl.mechanism is missing: set it to one of {known}"))
         })?;
         Mechanism::from_name(name).ok_or_else(|| {
-            Error::Usage(format!("sasl.mechanism is {name}: expected one of {known}"))
+            Error::Usage(format!("unsupported sasl.mechanism {name}: expected one of {known}"))
         })
     }
 
-    /// Who connects, where brokers ask by SASL.
+    /// Returns the SASL credentials.
     pub(crate) fn credentials(&self) -> Result<Credentials> {
         let mechanism = self.mechanism()?;
         if mechanism == Mechanism::OauthBearer {
             return self.token_file().map(Credentials::TokenFile);
         }
         let text = self.get(JAAS_CONFIG).ok_or_else(|| {
-            let text = "sasl.jaas.config is missing: set it with username and password, or name a \
-                        JAAS file in KAFKA_OPTS with -Djava.security.auth.login.config";
+            let text = "sasl.jaas.config is missing: set it with username and password, or \
+                 specify a JAAS file in KAFKA_OPTS with -Djava.security.auth.login.config";
             Error::Usage(text.to_owned())
         })?;
         let module = LoginModule::parse(text)
@@ -138,9 +139,9 @@ impl Properties {
         Ok(if is_token { Credentials::DelegationToken(login) } else { Credentials::Fixed(login) })
     }
 
-    /// Whether these configs are for a user. A certificate or a token counts for any user: the name
-    /// is inside it, not in the configs.
-    pub(crate) fn are_for(&self, user: &str) -> Result<bool> {
+    /// Whether these configs may authenticate as `user`. Certificates and tokens always match,
+    /// because their principal is not in the configs.
+    pub(crate) fn matches_user(&self, user: &str) -> Result<bool> {
         if !self.protocol()?.has_sasl() {
             return Ok(self.configs.keys().any(|name| name.starts_with("ssl.keystore.")));
         }
@@ -152,7 +153,7 @@ impl Properties {
         })
     }
 
-    /// The configs of a user with a password, at the brokers that these are for.
+    /// Combines the credentials in `login` with this connection's brokers and TLS settings.
     pub(crate) fn with_login(&self, login: Self) -> Result<Self> {
         let has_tls = self.protocol()?.has_tls();
         let protocol =
@@ -173,7 +174,7 @@ impl Properties {
         }
     }
 
-    /// Kafka's clients take tokens from a file, too.
+    /// Returns the token path from a `file://` endpoint URL, which the Java client also supports.
     fn token_file(&self) -> Result<PathBuf> {
         let url = self.get("sasl.oauthbearer.token.endpoint.url");
         let path = url.and_then(|url| url.strip_prefix("file://"));
@@ -185,8 +186,8 @@ impl Properties {
     }
 }
 
-/// The configs of a user with a password, who connects by TLS.
-pub(crate) fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -> Properties {
+/// Builds `SASL_SSL` properties for a username and password.
+pub(crate) fn from_password(mechanism: Mechanism, user: &str, password: &Secret) -> Properties {
     let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
     let class = match mechanism {
         Mechanism::Plain => "plain.PlainLoginModule",
@@ -205,15 +206,15 @@ pub(crate) fn of_password(mechanism: Mechanism, user: &str, password: &Secret) -
 
 /// Host and port of `host:port`, `[address]:port` or a host alone, with or without a scheme.
 pub(crate) fn address(given: &str) -> Result<(String, u16)> {
-    let malformed = || Error::Usage(format!("{given} is no address: expected HOST:PORT"));
+    let malformed = || Error::Usage(format!("invalid address {given}: expected HOST:PORT"));
     let text = without_scheme(given);
-    // An address of IPv6 without brackets has no port.
+    // An IPv6 address without brackets has no port.
     let is_bare = text.parse::<std::net::Ipv6Addr>().is_ok();
     let (host, port) = match text.rsplit_once(':') {
         Some((host, port)) if !is_bare && !text.ends_with(']') => {
             (host, port.parse().map_err(|_| malformed())?)
         }
-        _ => (text, PORT),
+        _ => (text, DEFAULT_PORT),
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
     if host.is_empty() || host.contains('/') { Err(malformed()) } else { Ok((host.into(), port)) }
@@ -238,28 +239,28 @@ mod tests {
 
     use super::*;
 
-    fn refusal(text: &str) -> String {
+    fn dialer_error(text: &str) -> String {
         let properties = Properties::parse(text).unwrap();
         properties.dialer(Arc::new(TcpDialer)).unwrap_err().to_string()
     }
 
     #[test]
-    fn what_is_missing_or_unknown_is_named_without_secrets() {
-        assert!(refusal("security.protocol=TLS").contains("PLAINTEXT, SSL, SASL_PLAINTEXT"));
+    fn reports_invalid_configs_without_leaking_secrets() {
+        assert!(dialer_error("security.protocol=TLS").contains("PLAINTEXT, SSL, SASL_PLAINTEXT"));
         let sasl = "security.protocol=SASL_PLAINTEXT\n";
-        assert!(refusal(sasl).contains("sasl.mechanism is missing"));
+        assert!(dialer_error(sasl).contains("sasl.mechanism is missing"));
         let gssapi = format!("{sasl}sasl.mechanism=GSSAPI");
-        assert!(refusal(&gssapi).contains("expected one of PLAIN, SCRAM-SHA-256"));
+        assert!(dialer_error(&gssapi).contains("expected one of PLAIN, SCRAM-SHA-256"));
         let plain = format!("{sasl}sasl.mechanism=PLAIN\n");
-        assert!(refusal(&plain).contains("sasl.jaas.config is missing"));
+        assert!(dialer_error(&plain).contains("sasl.jaas.config is missing"));
         let open = format!("{plain}sasl.jaas.config=a.B required username=\"a\" password=hunter 2");
-        let error = refusal(&open);
+        let error = dialer_error(&open);
         assert!(error.contains("semicolon") && !error.contains("hunter"), "{error}");
     }
 
     #[test]
-    fn a_login_is_taken_from_java_s_configs() {
-        let properties = of_password(Mechanism::Plain, "a\"b", &Secret::new("c\\d"));
+    fn parses_credentials_from_jaas_config() {
+        let properties = from_password(Mechanism::Plain, "a\"b", &Secret::new("c\\d"));
         let Credentials::Fixed(login) = properties.credentials().unwrap() else { panic!() };
         assert_eq!((login.user.as_str(), login.mechanism), ("a\"b", Mechanism::Plain));
         assert!(login.password.is("c\\d"));
@@ -287,7 +288,7 @@ mod tests {
 
     #[test]
     fn a_new_user_connects_to_the_same_brokers() {
-        let login = || of_password(Mechanism::Plain, "a", &Secret::new("b"));
+        let login = || from_password(Mechanism::Plain, "a", &Secret::new("b"));
         for (own, expected) in [
             ("PLAINTEXT", "SASL_PLAINTEXT"),
             ("SASL_PLAINTEXT", "SASL_PLAINTEXT"),
@@ -301,9 +302,9 @@ mod tests {
             let configs = Properties::parse(&text).unwrap().with_login(login()).unwrap();
             assert_eq!(configs.get("security.protocol"), Some(expected));
             assert_eq!(configs.get("bootstrap.servers"), Some("b:1"));
-            let authorities = configs.get("ssl.truststore.certificates");
-            assert_eq!(authorities.is_some(), expected == "SASL_SSL");
-            assert_eq!(configs.get("ssl.keystore.key"), None, "that of somebody else");
+            let ca_certificates = configs.get("ssl.truststore.certificates");
+            assert_eq!(ca_certificates.is_some(), expected == "SASL_SSL");
+            assert_eq!(configs.get("ssl.keystore.key"), None, "private key must not be copied");
             assert!(configs.logs_in_as("a", "b"));
         }
     }

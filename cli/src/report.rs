@@ -1,4 +1,4 @@
-//! `barnabas report`: an archive for somebody who helps with a cluster.
+//! `barnabas report`: collects a support bundle.
 
 mod archive;
 mod metrics;
@@ -22,35 +22,41 @@ use crate::kubernetes::{
     EVENT, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
 };
 use crate::output::{Format, Report};
-use crate::text::{printable_bytes, printable_json, remark};
+use crate::text::{print_note, printable_bytes, printable_json};
 use crate::{config, status, top, topic};
 
-/// Most pods whose logs and metrics are read.
+/// Maximum number of pods to collect logs and metrics from.
 const PODS_MAX: usize = 50;
-/// The containers of the operator's images. What others write is not known to be free of secrets.
+/// The containers to collect from. Sidecar logs might contain secrets.
 const CONTAINERS: [&str; 2] = ["broker", "operator"];
 const OPERATOR: &str = "app.kubernetes.io/name=barnabas-operator";
 
 #[derive(Debug, Args)]
-pub(crate) struct Gather {
-    /// The archive, which must not exist yet; by default barnabas-report-TIME.tar.gz.
+pub(crate) struct ReportArguments {
+    /// Output file, which must not exist (default: barnabas-report-TIME.tar.gz).
     #[arg(short = 'o', long, value_name = "FILE")]
     file: Option<PathBuf>,
 }
 
-pub(crate) async fn run(connection: &ConnectionArguments, gather: &Gather) -> Result<Report> {
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    arguments: &ReportArguments,
+) -> Result<Report> {
     let now = Timestamp::now().as_second();
-    let path = gather.file.clone().unwrap_or_else(|| default_name(now));
+    let path = arguments.file.clone().unwrap_or_else(|| default_name(now));
     if path.exists() {
-        return Err(Error::Usage(format!("{} exists already: choose another -o", path.display())));
+        return Err(Error::Usage(format!(
+            "{} already exists: specify another file with -o",
+            path.display()
+        )));
     }
     let mut archive = Archive::default();
     if let Some(kubernetes) = connection.in_kubernetes() {
-        Box::pin(of_kubernetes(kubernetes, &mut archive)).await?;
+        Box::pin(collect_kubernetes(kubernetes, &mut archive)).await?;
     }
-    let gathered = Box::pin(of_kafka(connection, &mut archive)).await;
+    let gathered = Box::pin(collect_kafka(connection, &mut archive)).await;
     match gathered {
-        // The cluster may be down, which is why somebody helps.
+        // A partial bundle is still useful when the brokers are down.
         Err(error) if !archive.is_empty() => archive.add("kafka", "", Err(error)),
         gathered => gathered?,
     }
@@ -58,10 +64,11 @@ pub(crate) async fn run(connection: &ConnectionArguments, gather: &Gather) -> Re
     archive.add("contents.txt", "this list", Ok(list.render(Format::Table)));
     let written = File::create_new(&path)
         .and_then(|mut file| file.write_all(&archive.compressed(now.unsigned_abs())?));
-    written.map_err(|error| Error::Failed(format!("cannot write {}: {error}", path.display())))?;
-    remark(&format!(
-        "{} is written. Look through it before you pass it on: it may name hosts, namespaces, \
-         topics, groups and users.",
+    written
+        .map_err(|error| Error::Failed(format!("failed to write {}: {error}", path.display())))?;
+    print_note(&format!(
+        "wrote {}. Review it before sharing: it may contain host, namespace, topic, group and \
+         user names.",
         path.display()
     ));
     Ok(list)
@@ -72,17 +79,17 @@ fn default_name(seconds: i64) -> PathBuf {
     format!("barnabas-report-{time}.tar.gz").into()
 }
 
-/// What any Kafka says.
-async fn of_kafka(connection: &ConnectionArguments, archive: &mut Archive) -> Result<()> {
+/// Collects the data available over the Kafka protocol.
+async fn collect_kafka(connection: &ConnectionArguments, archive: &mut Archive) -> Result<()> {
     let cluster = connection.cluster().await?;
     let metadata = cluster.metadata(None).await?;
     let json = |found: Result<Report>| {
         found.map(|report| {
-            report.gaps.iter().for_each(|gap| remark(gap));
+            report.warnings.iter().for_each(|warning| print_note(warning));
             report.render(Format::Json)
         })
     };
-    let brokers = json(status::of_kafka(&cluster, 0).await);
+    let brokers = json(status::kafka_status(&cluster, 0).await);
     archive.add("kafka/brokers.json", "brokers with what they lead", brokers);
     let topics: Vec<String> = metadata.topics.into_keys().collect();
     let topics = json(topic::describe(&cluster, &topics).await);
@@ -91,21 +98,26 @@ async fn of_kafka(connection: &ConnectionArguments, archive: &mut Archive) -> Re
     for id in metadata.brokers.keys() {
         let broker = Resource { kind: ResourceKind::Broker, name: id.to_string() };
         let configs = json(config::describe(&cluster, &broker, false).await);
-        let about = "configs that are set, without values that are sensitive";
-        archive.add(&format!("kafka/broker-{id}.json"), about, configs);
+        let description = "configs that are set, without values that are sensitive";
+        archive.add(&format!("kafka/broker-{id}.json"), description, configs);
     }
     Ok(())
 }
 
-/// What the operator and its resources say. No Secret is read.
-async fn of_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Archive) -> Result<()> {
+/// Collects resources, Events, logs and metrics. Never reads Secrets.
+async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Archive) -> Result<()> {
     let namespace = kubernetes.namespace().await?;
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let name = cluster.name_any();
-    let about = "the KafkaCluster";
-    archive.add("kubernetes/cluster.json", about, Ok(json(&[cluster], resources::own)));
+    let description = "the KafkaCluster";
+    archive.add(
+        "kubernetes/cluster.json",
+        description,
+        Ok(json(&[cluster], resources::custom_resource)),
+    );
     for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT] {
-        let found = namespace.list_of(kind, &name).await.map(|all| json(&all, resources::own));
+        let found =
+            namespace.list_of(kind, &name).await.map(|all| json(&all, resources::custom_resource));
         let file = format!("kubernetes/{}s.json", kind.name.to_lowercase());
         archive.add(&file, &format!("the {}s of the namespace", kind.name), found);
     }
@@ -116,39 +128,40 @@ async fn of_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Archive) 
     archive.add("kubernetes/events.json", "Events about these resources and pods", events);
     let brokers = namespace.list(POD, Some(&format!("kafka.barnabas.dev/cluster={name}"))).await;
     add_pods(&namespace, "brokers", brokers, archive).await;
-    let operators = namespace.list_everywhere(POD, OPERATOR).await;
+    let operators = namespace.list_all_namespaces(POD, OPERATOR).await;
     add_pods(&namespace, "operator", operators, archive).await;
     Ok(())
 }
 
 async fn add_pods(
     namespace: &Namespace,
-    whose: &str,
+    component: &str,
     found: Result<Vec<DynamicObject>>,
     archive: &mut Archive,
 ) {
-    let (file, about) = (format!("kubernetes/pods-{whose}.json"), format!("pods: {whose}"));
+    let (file, description) =
+        (format!("kubernetes/pods-{component}.json"), format!("pods: {component}"));
     let pods = match found {
         Ok(pods) => pods,
-        Err(error) => return archive.add(&file, &about, Err(error)),
+        Err(error) => return archive.add(&file, &description, Err(error)),
     };
-    archive.add(&file, &about, Ok(json(&pods, resources::pod)));
+    archive.add(&file, &description, Ok(json(&pods, resources::pod)));
     if pods.len() > PODS_MAX {
         let of = format!("the first {PODS_MAX} of {} pods", pods.len());
-        remark(&format!("only the logs and metrics of {of} are read"));
+        print_note(&format!("collecting logs and metrics from only {of}"));
     }
     for pod in pods.iter().take(PODS_MAX) {
         let name = pod.name_any();
         for (container, restarts) in resources::containers(pod, &CONTAINERS) {
-            // Clients may have put into a log what a terminal would obey.
+            // Logs may contain terminal escape sequences injected by clients.
             let log = async |previous: bool| {
                 let log = namespace.log(pod, container, previous).await;
                 log.map(|log| printable_bytes(log.as_bytes()))
             };
             archive.add(&format!("logs/{name}.log"), "last lines of its log", log(false).await);
             if restarts > 0 {
-                let about = "last lines before it was restarted";
-                archive.add(&format!("logs/{name}-before.log"), about, log(true).await);
+                let description = "last lines before it was restarted";
+                archive.add(&format!("logs/{name}-before.log"), description, log(true).await);
             }
             let metrics = metrics::read(namespace, pod, container).await;
             archive.add(&format!("metrics/{name}.txt"), "its metrics", metrics);
@@ -156,7 +169,7 @@ async fn add_pods(
     }
 }
 
-fn json(objects: &[DynamicObject], shown: fn(&DynamicObject) -> Value) -> String {
-    let all: Value = objects.iter().map(shown).collect();
+fn json(objects: &[DynamicObject], redact: fn(&DynamicObject) -> Value) -> String {
+    let all: Value = objects.iter().map(redact).collect();
     printable_json(&format!("{all:#}\n"))
 }

@@ -1,6 +1,6 @@
-//! How clients in many languages connect, out of the configs of a Java client.
+//! Converts Java client properties to configuration for other client libraries.
 //!
-//! Passwords and keys are in it: this is for whoever asks for them.
+//! The output contains passwords and keys, so it is printed only on request.
 
 use std::fmt::Write;
 
@@ -14,10 +14,10 @@ use crate::error::{Error, Result};
 use crate::properties::Properties;
 use crate::text::printable_json;
 
-/// Brokers that are still to be filled in.
+/// Placeholder for unknown bootstrap addresses.
 const BROKERS: &str = "HOST:PORT";
-/// Texts of many lines, which no file of properties for librdkafka can have: it takes the names of
-/// files. These are the names in the Secret of a KafkaUser.
+/// Inline PEM config, its file-based equivalent, and the file name in a KafkaUser Secret.
+/// librdkafka properties files cannot hold multi-line values.
 const FILES: [(&str, &str, &str); 3] = [
     ("ssl.ca.pem", "ssl.ca.location", "ca.crt"),
     ("ssl.certificate.pem", "ssl.certificate.location", "user.crt"),
@@ -26,84 +26,85 @@ const FILES: [(&str, &str, &str); 3] = [
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Client {
-    /// Java, Kafka's tools, and this program.
+    /// Properties for the Java client, the Kafka tools and this CLI.
     #[default]
     Java,
     /// kcat, and clients for Python, Go, .NET and others that use librdkafka.
     Librdkafka,
-    /// Spring Boot: lines of application.properties.
+    /// Spring Boot application.properties.
     Spring,
     /// KafkaJS for Node.js.
     Kafkajs,
     /// franz-go for Go.
     FranzGo,
-    /// Variables for a shell, with the names of librdkafka.
+    /// Shell environment variables, named after librdkafka configs.
     Env,
 }
 
-/// The settings as this client takes them.
+/// Renders `configs` in the format of `client`.
 pub(crate) fn settings(client: Client, configs: &Properties) -> Result<String> {
     match client {
         Client::Java => {
             Ok(configs.iter().map(|(name, value)| format!("{name}={}\n", java(value))).collect())
         }
         Client::Spring => configs.iter().map(spring).collect(),
-        Client::Librdkafka => Ok(librdkafka(&Access::of(configs)?)),
-        Client::Kafkajs => kafkajs(&Access::of(configs)?),
-        Client::FranzGo => franz_go(&Access::of(configs)?),
+        Client::Librdkafka => Ok(librdkafka(&ClientSettings::of(configs)?)),
+        Client::Kafkajs => kafkajs(&ClientSettings::of(configs)?),
+        Client::FranzGo => franz_go(&ClientSettings::of(configs)?),
         Client::Env => {
             let variable = |(name, value): (&str, String)| {
                 let name = name.to_ascii_uppercase().replace('.', "_");
                 format!("export KAFKA_{name}='{}'\n", value.replace('\'', r"'\''"))
             };
-            Ok(Access::of(configs)?.properties().into_iter().map(variable).collect())
+            Ok(ClientSettings::of(configs)?.properties().into_iter().map(variable).collect())
         }
     }
 }
 
-/// What clients need that are not written in Java.
-struct Access {
+/// Connection settings for non-Java clients.
+struct ClientSettings {
     brokers: Vec<String>,
     protocol: SecurityProtocol,
     login: Option<Credentials>,
     /// PEM.
-    authorities: Option<String>,
+    ca_certificates: Option<String>,
     /// Certificates and key, PEM.
     identity: Option<(String, String)>,
-    /// The path of a PEM file with `authorities`, if there is one.
+    /// The path of a PEM file with `ca_certificates`, if any.
     ca_file: Option<String>,
     /// The path of a PEM file with `identity`, if there is one.
     key_file: Option<String>,
 }
 
-impl Access {
+impl ClientSettings {
     fn of(configs: &Properties) -> Result<Self> {
         let protocol = configs.protocol()?;
-        let mut access = Self {
+        let mut settings = Self {
             brokers: configs.bootstrap().unwrap_or_default(),
             protocol,
             login: protocol.has_sasl().then(|| configs.credentials()).transpose()?,
-            authorities: None,
+            ca_certificates: None,
             identity: None,
             ca_file: None,
             key_file: None,
         };
         if protocol.has_tls() {
-            access.add_stores(configs)?;
+            settings.add_stores(configs)?;
         }
-        if matches!(access.login, Some(Credentials::DelegationToken(_))) {
-            let text = "settings with a delegation token are for Java clients only: use --for java";
+        if matches!(settings.login, Some(Credentials::DelegationToken(_))) {
+            let text = "delegation tokens are only supported for Java clients: use --for java";
             return Err(Error::Usage(text.to_owned()));
         }
-        let is_unfit = |value: &str| value.trim() != value || value.contains(char::is_control);
-        if let Some(Credentials::Fixed(login)) = &access.login
-            && (is_unfit(&login.user) || is_unfit(login.password.reveal()))
+        let is_unportable = |value: &str| value.trim() != value || value.contains(char::is_control);
+        if let Some(Credentials::Fixed(login)) = &settings.login
+            && (is_unportable(&login.user) || is_unportable(login.password.reveal()))
         {
-            let text = "name or password has blanks at an end, or control characters, which some \
-                        clients lose: `barnabas user password` makes another password";
+            let text = "username or password contains control characters or surrounding \
+                 whitespace, which some clients strip: run `barnabas user password` to generate a \
+                 new password";
             return Err(Error::Usage(text.to_owned()));
         }
-        Ok(access)
+        Ok(settings)
     }
 
     fn add_stores(&mut self, configs: &Properties) -> Result<()> {
@@ -124,12 +125,12 @@ impl Access {
                 "ssl.key.password is for Java clients only: decrypt the key, or use --for java";
             return Err(Error::Usage(text.to_owned()));
         }
-        self.authorities = configs.ca_certificates()?.map(|pem| pem + "\n");
+        self.ca_certificates = configs.ca_certificates()?.map(|pem| pem + "\n");
         self.ca_file = configs.ca_file()?;
         Ok(())
     }
 
-    /// By the names of librdkafka.
+    /// Returns the settings as librdkafka properties.
     fn properties(&self) -> Vec<(&'static str, String)> {
         let mut all = Vec::new();
         if !self.brokers.is_empty() {
@@ -143,7 +144,7 @@ impl Access {
             all.push(("sasl.username", login.user.clone()));
             all.push(("sasl.password", login.password.reveal().to_owned()));
         }
-        all.extend(self.authorities.clone().map(|pem| ("ssl.ca.pem", pem)));
+        all.extend(self.ca_certificates.clone().map(|pem| ("ssl.ca.pem", pem)));
         if let Some((chain, key)) = self.identity.clone() {
             all.extend([("ssl.certificate.pem", chain), ("ssl.key.pem", key)]);
         }
@@ -155,7 +156,7 @@ impl Access {
     }
 }
 
-/// A value as Java reads it from a file in any encoding.
+/// Escapes a value as ASCII for a Java properties file.
 fn java(value: &str) -> String {
     let mut escaped = String::with_capacity(value.len());
     for character in value.chars() {
@@ -176,7 +177,8 @@ fn java(value: &str) -> String {
 
 fn spring((name, value): (&str, &str)) -> Result<String> {
     if value.contains("${") {
-        let text = "has ${, which Spring replaces: take another password, or another client";
+        let text =
+            "contains ${, which Spring expands as a placeholder: use another password or client";
         return Err(Error::Usage(format!("{name} {text}")));
     }
     let name = match name {
@@ -186,12 +188,12 @@ fn spring((name, value): (&str, &str)) -> Result<String> {
     Ok(format!("spring.kafka.{name}={}\n", java(value)))
 }
 
-fn librdkafka(access: &Access) -> String {
+fn librdkafka(settings: &ClientSettings) -> String {
     let line = |(name, value): (&str, String)| {
         let Some((_, location, file)) = FILES.iter().find(|(text, ..)| *text == name) else {
             return format!("{name}={value}\n");
         };
-        let own = if name == "ssl.ca.pem" { &access.ca_file } else { &access.key_file };
+        let own = if name == "ssl.ca.pem" { &settings.ca_file } else { &settings.key_file };
         match own {
             Some(path) => format!("{location}={path}\n"),
             None => format!(
@@ -200,33 +202,33 @@ fn librdkafka(access: &Access) -> String {
             ),
         }
     };
-    access.properties().into_iter().map(line).collect()
+    settings.properties().into_iter().map(line).collect()
 }
 
-/// A text in quotes, for JavaScript and Go.
+/// Formats a JavaScript or Go string literal.
 fn quoted(text: &str) -> String {
     printable_json(&Value::from(text).to_string())
 }
 
 fn no_token(client: &str) -> Error {
-    let text = "asks a function of yours for tokens: no settings do that";
+    let text = "requires a token callback in application code: cannot generate settings";
     Error::Usage(format!("{client} {text}"))
 }
 
-fn kafkajs(access: &Access) -> Result<String> {
-    let mut config = json!({"brokers": access.brokers()});
-    if access.protocol.has_tls() {
+fn kafkajs(settings: &ClientSettings) -> Result<String> {
+    let mut config = json!({"brokers": settings.brokers()});
+    if settings.protocol.has_tls() {
         let mut tls = json!({});
-        if let Some(authorities) = &access.authorities {
-            tls["ca"] = json!([authorities]);
+        if let Some(ca_certificates) = &settings.ca_certificates {
+            tls["ca"] = json!([ca_certificates]);
         }
-        if let Some((chain, key)) = &access.identity {
+        if let Some((chain, key)) = &settings.identity {
             tls["cert"] = json!(chain);
             tls["key"] = json!(key);
         }
         config["ssl"] = tls;
     }
-    match &access.login {
+    match &settings.login {
         None => {}
         Some(
             Credentials::DelegationToken(_) | Credentials::TokenFile(_) | Credentials::Issued(_),
@@ -245,22 +247,22 @@ fn kafkajs(access: &Access) -> Result<String> {
     Ok(format!("const {{ Kafka }} = require(\"kafkajs\");\n\nconst kafka = new Kafka({config});\n"))
 }
 
-fn franz_go(access: &Access) -> Result<String> {
-    let brokers: Vec<String> = access.brokers().iter().map(|broker| quoted(broker)).collect();
+fn franz_go(settings: &ClientSettings) -> Result<String> {
+    let brokers: Vec<String> = settings.brokers().iter().map(|broker| quoted(broker)).collect();
     let module = "github.com/twmb/franz-go/pkg";
     let mut before =
         format!("// Imports: crypto/tls, crypto/x509, {module}/kgo, {module}/sasl/…\n");
     let mut options = format!("\tkgo.SeedBrokers({}),\n", brokers.join(", "));
-    if access.protocol.has_tls() {
+    if settings.protocol.has_tls() {
         before.push_str("config := &tls.Config{}\n");
         options.push_str("\tkgo.DialTLSConfig(config),\n");
     }
-    if let Some(authorities) = &access.authorities {
-        let pem = quoted(authorities);
+    if let Some(ca_certificates) = &settings.ca_certificates {
+        let pem = quoted(ca_certificates);
         before.push_str("config.RootCAs = x509.NewCertPool()\n");
         before.push_str(&format!("config.RootCAs.AppendCertsFromPEM([]byte({pem}))\n"));
     }
-    if let Some((chain, key)) = &access.identity {
+    if let Some((chain, key)) = &settings.identity {
         let (chain, key) = (quoted(chain), quoted(key));
         before.push_str(&format!(
             "identity, err := tls.X509KeyPair([]byte({chain}), []byte({key}))\n\
@@ -268,7 +270,7 @@ fn franz_go(access: &Access) -> Result<String> {
              config.Certificates = []tls.Certificate{{identity}}\n"
         ));
     }
-    match &access.login {
+    match &settings.login {
         None => {}
         Some(
             Credentials::DelegationToken(_) | Credentials::TokenFile(_) | Credentials::Issued(_),
@@ -295,20 +297,20 @@ mod tests {
     use barnabas_security::sasl::Secret;
 
     use super::*;
-    use crate::properties::of_password;
+    use crate::properties::from_password;
 
     const PASSWORD: &str = "a\\\"b'é$\u{1f511}";
 
     fn configs() -> Properties {
         let mechanism = Mechanism::Scram(ScramMechanism::Sha512);
-        of_password(mechanism, "alice", &Secret::new(PASSWORD))
+        from_password(mechanism, "alice", &Secret::new(PASSWORD))
             .with("bootstrap.servers", "a:1,b:2".to_owned())
             .with("ssl.truststore.type", "PEM".to_owned())
             .with("ssl.truststore.certificates", "BEGIN\nabc\nEND".to_owned())
     }
 
     #[test]
-    fn java_s_settings_are_a_file_for_this_program() {
+    fn java_properties_round_trip() {
         let text = settings(Client::Java, &configs()).unwrap();
         assert!(text.is_ascii(), "{text}");
         let read = Properties::parse(&text).unwrap();
@@ -320,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn each_client_gets_the_password_as_its_language_writes_it() {
+    fn escapes_password_for_each_client() {
         let text = |client| settings(client, &configs()).unwrap();
         let librdkafka = text(Client::Librdkafka);
         assert!(librdkafka.contains(&format!("\nsasl.password={PASSWORD}\n")), "{librdkafka}");
@@ -358,15 +360,15 @@ mod tests {
     }
 
     #[test]
-    fn what_a_client_cannot_have_is_refused() {
-        let refusal = |client, name: &str, value: &str| {
+    fn rejects_settings_unsupported_by_client() {
+        let error_for = |client, name: &str, value: &str| {
             settings(client, &configs().with(name, value.to_owned())).unwrap_err().to_string()
         };
-        let error = refusal(Client::Kafkajs, "ssl.keystore.location", "/a.jks");
+        let error = error_for(Client::Kafkajs, "ssl.keystore.location", "/a.jks");
         assert!(error.starts_with("ssl.keystore.location"), "{error}");
-        assert!(refusal(Client::Spring, "client.id", "${HOME}").contains("Spring"));
+        assert!(error_for(Client::Spring, "client.id", "${HOME}").contains("Spring"));
         let jaas = "a.B required username=\"a\" password=\"b \";";
-        let error = refusal(Client::Env, "sasl.jaas.config", jaas);
-        assert!(error.contains("blanks"), "{error}");
+        let error = error_for(Client::Env, "sasl.jaas.config", jaas);
+        assert!(error.contains("whitespace"), "{error}");
     }
 }

@@ -1,8 +1,8 @@
 //! `barnabas status`.
 
 mod disks;
-mod place;
 mod quorum;
+mod resource;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use futures::FutureExt;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::disks::{Free, disks};
+use self::disks::{FreeSpace, disks};
 use self::quorum::quorum;
 use crate::cluster::{Cluster, Metadata};
 use crate::connection::ConnectionArguments;
@@ -21,26 +21,24 @@ use crate::output::{Format, Report, Table};
 use crate::top;
 use crate::watch::Watch;
 
-/// Between two looks.
-const PAUSE: Duration = Duration::from_secs(1);
-/// How long a request for optional details may take. One that hangs must not hold back the rest of
-/// the status.
-const DETAILS_MAX: Duration = Duration::from_secs(3);
-/// Most groups that are shown.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Timeout for optional details, so that a hung request does not block the rest of the status.
+const DETAILS_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum number of groups shown.
 const GROUPS_MAX: usize = 3;
 
-/// What a broker has to do.
+/// Leader and replica counts of a broker.
 #[derive(Clone, Copy, Debug, Default)]
-struct Load {
+struct BrokerLoad {
     leads: usize,
     replicas: usize,
-    /// How many of the replicas are not in sync.
+    /// Number of out-of-sync replicas.
     behind: usize,
 }
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Status {
-    /// Waits until all is well, but not longer than this.
+    /// Wait up to this many seconds for the cluster to become healthy.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, hide_default_value = true)]
     #[arg(conflicts_with = "watch")]
     wait: u32,
@@ -54,60 +52,60 @@ pub(crate) async fn run(
     output: Format,
 ) -> Result<Report> {
     let cluster = connection.cluster().await?;
-    let source = || look(&cluster, connection, status.wait).boxed_local();
+    let source = || collect(&cluster, connection, status.wait).boxed_local();
     status.watch.repeat(output, &source).await
 }
 
-async fn look(cluster: &Cluster, connection: &ConnectionArguments, wait: u32) -> Result<Report> {
-    let report = of_kafka(cluster, wait).await?;
+async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32) -> Result<Report> {
+    let report = kafka_status(cluster, wait).await?;
     match connection.in_kubernetes() {
-        Some(kubernetes) => Ok(place::add_to(report, kubernetes).await),
+        Some(kubernetes) => Ok(resource::add_to(report, kubernetes).await),
         None => Ok(report),
     }
 }
 
-/// What any Kafka says. `wait` is how many seconds it has to become well before.
-pub(crate) async fn of_kafka(cluster: &Cluster, wait: u32) -> Result<Report> {
+/// Builds the status from the Kafka protocol, waiting up to `wait` seconds for a healthy cluster.
+pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report> {
     let deadline = Instant::now() + Duration::from_secs(wait.into());
     loop {
         let found = cluster.metadata(None).await;
         let faults = |metadata| report(metadata, &[]).failures;
-        let is_well = found.as_ref().is_ok_and(|metadata| faults(metadata).is_empty());
-        if is_well || Instant::now() >= deadline {
+        let is_healthy = found.as_ref().is_ok_and(|metadata| faults(metadata).is_empty());
+        if is_healthy || Instant::now() >= deadline {
             let metadata = found?;
             let behind = Box::pin(top::behind(cluster, GROUPS_MAX));
             let (disks, quorum, groups) = tokio::join!(
                 disks(cluster, &metadata),
                 quorum(cluster),
-                detail("which groups are behind", behind),
+                detail("consumer lag", behind),
             );
             let report = report(&metadata, &disks).and("quorum", quorum);
             return Ok(report.and_if_known(["groups"], groups.map(|groups| [groups])));
         }
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// What is good to know besides, or why it is missing.
+/// Runs an optional query with a timeout, and converts a failure to a warning.
 async fn detail<T>(
     what: &str,
-    asked: impl Future<Output = Result<T>>,
+    query: impl Future<Output = Result<T>>,
 ) -> std::result::Result<T, String> {
-    let late = || Error::Failed(format!("no answer within {} s", DETAILS_MAX.as_secs()));
-    let found = timeout(DETAILS_MAX, asked).await;
+    let late = || Error::Failed(format!("timed out after {} s", DETAILS_TIMEOUT.as_secs()));
+    let found = timeout(DETAILS_TIMEOUT, query).await;
     let found = found.unwrap_or_else(|_| Err(late()));
-    found.map_err(|error| format!("{what} is not known: {error}"))
+    found.map_err(|error| format!("failed to get {what}: {error}"))
 }
 
-/// A broker is down if the metadata has it only in lists of replicas.
-fn report(metadata: &Metadata, disks: &[(i32, Free)]) -> Report {
-    let mut loads: BTreeMap<i32, Load> =
-        metadata.brokers.keys().map(|id| (*id, Load::default())).collect();
-    let (mut partitions, mut behind, mut lost) = (0_usize, 0_usize, 0_usize);
+/// Builds the health report. A broker that appears only in replica lists is down.
+fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
+    let mut loads: BTreeMap<i32, BrokerLoad> =
+        metadata.brokers.keys().map(|id| (*id, BrokerLoad::default())).collect();
+    let (mut partitions, mut behind, mut offline) = (0_usize, 0_usize, 0_usize);
     for partition in metadata.topics.values().flat_map(|topic| &topic.partitions) {
         partitions += 1;
         behind += usize::from(partition.isr_nodes.len() < partition.replica_nodes.len());
-        lost += usize::from(!metadata.brokers.contains_key(&partition.leader_id));
+        offline += usize::from(!metadata.brokers.contains_key(&partition.leader_id));
         for id in &partition.replica_nodes {
             let load = loads.entry(*id).or_default();
             load.replicas += 1;
@@ -119,7 +117,7 @@ fn report(metadata: &Metadata, disks: &[(i32, Free)]) -> Report {
     let mut brokers = Table::new(columns);
     for (id, load) in &loads {
         let address = metadata.brokers.get(id).map(|at| format!("{}:{}", at.host, at.port));
-        let Load { leads, replicas, behind } = load;
+        let BrokerLoad { leads, replicas, behind } = load;
         let free = disks.iter().find(|(of, _)| of == id).map(|(_, free)| *free);
         brokers.push([
             json!(id),
@@ -127,17 +125,17 @@ fn report(metadata: &Metadata, disks: &[(i32, Free)]) -> Report {
             json!(leads),
             json!(replicas),
             json!(behind),
-            json!(free.map(Free::gib)),
-            json!(free.map(Free::percent)),
+            json!(free.map(FreeSpace::gib)),
+            json!(free.map(FreeSpace::percent)),
         ]);
     }
     let mut all = Table::new(&["topics", "partitions", "underReplicated", "withoutLeader"]);
     let topics = metadata.topics.len();
-    all.push([json!(topics), json!(partitions), json!(behind), json!(lost)]);
+    all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
     let mut report = Report::of("brokers", brokers).and("partitions", all);
     let faults = [
-        ("partitions without a leader", lost, "nobody can use them until their brokers are back"),
-        ("partitions that lack replicas", behind, "their brokers are down, or catch up"),
+        ("partitions without a leader", offline, "unavailable until their brokers recover"),
+        ("under-replicated partitions", behind, "brokers are down or catching up"),
     ];
     for (what, count, text) in faults.into_iter().filter(|(_, count, _)| *count > 0) {
         report.failures.push(Error::Unhealthy(format!("{what}: {count}: {text}")));
@@ -154,7 +152,7 @@ mod tests {
     use super::*;
     use crate::output::Format;
 
-    /// A partition on the brokers 1 and 2, of which only 1 is there.
+    /// A partition with replicas on brokers 1 (up) and 2 (down).
     fn partition(leader_id: i32, isr_nodes: &[i32]) -> MetadataResponsePartition {
         MetadataResponsePartition {
             leader_id,
@@ -172,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_is_down_is_shown_with_what_it_had() {
+    fn shows_offline_broker_with_its_replicas() {
         let report = reported(vec![partition(1, &[1]), partition(-1, &[2])]);
         let shown: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
         let down = json!({
@@ -187,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_without_faults_is_no_failure() {
+    fn healthy_cluster_has_no_failures() {
         assert!(reported(vec![partition(1, &[2, 1])]).failures.is_empty());
     }
 }

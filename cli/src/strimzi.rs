@@ -79,14 +79,14 @@ pub(crate) async fn run(
         conversion.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
-    let mut report = Report::default().saying(texts.join("---\n"));
-    report.gaps = conversion.notes.lines();
+    let mut report = Report::default().with_text(texts.join("---\n"));
+    report.warnings = conversion.notes.lines();
     report.failures = conversion.failures;
     Ok(report)
 }
 
 async fn read_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> {
-    if kubernetes.name_a_resource() {
+    if kubernetes.has_cluster_or_user() {
         let text = "this command reads a whole namespace: remove -c and --user";
         return Err(Error::Usage(text.to_owned()));
     }
@@ -94,7 +94,7 @@ async fn read_namespace(kubernetes: &KubernetesArguments) -> Result<Vec<Value>> 
 }
 
 fn read_files(connection: &ConnectionArguments, files: &[PathBuf]) -> Result<Vec<Value>> {
-    if connection.in_kubernetes().is_some_and(KubernetesArguments::are_given) {
+    if connection.in_kubernetes().is_some_and(KubernetesArguments::is_any_set) {
         let text = "with -f, this command does not contact Kubernetes: remove -c, -n, --context, \
              --kubeconfig and --user. Choose the target namespace with `kubectl apply -n`";
         return Err(Error::Usage(text.to_owned()));

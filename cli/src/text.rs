@@ -1,10 +1,10 @@
-//! Names and records as a terminal may have them: whoever wrote them may be hostile.
+//! Terminal output, and escaping of untrusted names and records.
 
 use std::fmt::{Display, Write as _};
 use std::io::{self, Write as _};
 use std::str::Chars;
 
-/// Control characters, and those that change the order or the lines of what is shown.
+/// Whether `character` is a control character, bidirectional control or line separator.
 fn is_dangerous(character: char) -> bool {
     character.is_control()
         || matches!(
@@ -17,13 +17,12 @@ fn is_dangerous(character: char) -> bool {
         )
 }
 
-/// A name or a message on one line, without anything that a terminal would obey.
+/// Escapes a name or message for display on one line.
 pub(crate) fn printable(text: &str) -> String {
     escaped(text, |_| false)
 }
 
-/// The bytes of a record for a terminal: lines and tabs stay, bytes that are no text are shown as
-/// numbers.
+/// Escapes record data for a terminal. Keeps newlines and tabs, and prints invalid UTF-8 as hex.
 pub(crate) fn printable_bytes(bytes: &[u8]) -> String {
     let mut shown = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
@@ -35,11 +34,11 @@ pub(crate) fn printable_bytes(bytes: &[u8]) -> String {
     shown
 }
 
-/// JSON that says the same without anything that a terminal would obey.
+/// Escapes control characters in JSON without changing its value.
 pub(crate) fn printable_json(json: &str) -> String {
     let mut shown = String::with_capacity(json.len());
     for character in json.chars() {
-        // Lines end between values; within them that is escaped already.
+        // Raw newlines only occur between values; inside strings they are already escaped.
         if is_dangerous(character) && character != '\n' {
             let _ = write!(shown, "\\u{:04x}", u32::from(character));
         } else {
@@ -49,7 +48,7 @@ pub(crate) fn printable_json(json: &str) -> String {
     shown
 }
 
-/// The byte of an escape in an option's value. `rest` starts after the backslash.
+/// Decodes an escape sequence in a flag value. `rest` starts after the backslash.
 pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
     match rest.next() {
         Some('n') => Ok(b'\n'),
@@ -62,28 +61,28 @@ pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
             let byte = u8::from_str_radix(&digits, 16).ok().filter(|_| is_byte);
             byte.ok_or("\\x needs two hexadecimal digits")
         }
-        _ => Err("after \\ expected n, r, t, x or \\"),
+        _ => Err("invalid escape: expected n, r, t, x or \\ after \\"),
     }
 }
 
-/// A number of records, in words.
+/// Formats a count as "1 record" or "N records".
 pub(crate) fn records<T: Copy + Display + PartialEq + From<u8>>(count: T) -> String {
     let noun = if count == T::from(1_u8) { "record" } else { "records" };
     format!("{count} {noun}")
 }
 
 /// Prints an error on the standard error stream.
-pub(crate) fn complain(message: &str) {
+pub(crate) fn print_error(message: &str) {
     print_labeled("error", message);
 }
 
 /// Prints a note on the standard error stream.
-pub(crate) fn remark(message: &str) {
+pub(crate) fn print_note(message: &str) {
     print_labeled("note", message);
 }
 
-/// The text that [`complain`] prints, for a caller that draws the screen itself.
-pub(crate) fn complaint(message: &str) -> String {
+/// Formats an error like [`print_error`], for callers that draw the screen themselves.
+pub(crate) fn format_error(message: &str) -> String {
     labeled("error", message)
 }
 
@@ -97,17 +96,17 @@ fn labeled(kind: &str, message: &str) -> String {
     format!("{kind}: {}", lines.join("\n"))
 }
 
-/// Prints a text at once.
-pub(crate) fn say(text: &str) -> io::Result<()> {
+/// Writes to stdout and flushes.
+pub(crate) fn print_stdout(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
     out.flush()
 }
 
-fn escaped(text: &str, stays: impl Fn(char) -> bool) -> String {
+fn escaped(text: &str, keep: impl Fn(char) -> bool) -> String {
     let mut shown = String::with_capacity(text.len());
     for character in text.chars() {
-        if is_dangerous(character) && !stays(character) {
+        if is_dangerous(character) && !keep(character) {
             shown.extend(character.escape_default());
         } else {
             shown.push(character);
@@ -121,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_that_a_terminal_obeys_gets_through() {
+    fn escapes_terminal_control_characters() {
         assert_eq!(printable("orders-é"), "orders-é");
         assert_eq!(printable("\u{1b}]0;title\u{7}"), "\\u{1b}]0;title\\u{7}");
         assert_eq!(printable("a\nb\u{9b}2J"), "a\\nb\\u{9b}2J");
@@ -129,12 +128,12 @@ mod tests {
     }
 
     #[test]
-    fn one_record_is_no_plural() {
+    fn pluralizes_record_count() {
         assert_eq!([0_u64, 1, 2].map(records), ["0 records", "1 record", "2 records"]);
     }
 
     #[test]
-    fn json_says_the_same_without_control_characters() {
+    fn escaping_preserves_json_value() {
         let value = serde_json::json!({"a": "\u{1b}[2J\u{9b}2J\u{7f}\u{202e}é\n"});
         let shown = printable_json(&format!("{value:#}\n"));
         assert!(shown.contains("\\u009b2J\\u007f\\u202eé\\n"), "{shown}");
@@ -142,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn records_keep_their_lines_and_show_what_is_no_text() {
+    fn keeps_newlines_and_escapes_invalid_utf8() {
         assert_eq!(printable_bytes(b"{\n\t1}"), "{\n\t1}");
         assert_eq!(printable_bytes(b"a\xff\x1b[2J\r"), "a\\xff\\u{1b}[2J\\r");
     }

@@ -1,13 +1,13 @@
-//! Tips for options that other Kafka tools have, and this one spells differently. Pure.
+//! Hints for flags that other Kafka tools spell differently.
 
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-const PROPERTIES: &str = "--properties PATH names the file with the configs of a client.";
-const CONFIG: &str = "--properties PATH names the file with the configs of a client. To set a \
-                      config of a topic or broker, use --set NAME=VALUE.";
-const MAX: &str = "`consume --max COUNT` stops after so many records.";
+const PROPERTIES: &str = "Use --properties PATH to specify a client config file.";
+const CONFIG: &str = "Use --properties PATH to specify a client config file, or --set NAME=VALUE \
+     to set a topic or broker config.";
+const MAX: &str = "Use `consume --max COUNT` to limit the number of records.";
 
 /// The message for an unknown option that another tool has. clap would suggest a similar name with
 /// another meaning, such as `--kubeconfig` for `--config`.
@@ -45,7 +45,7 @@ pub(crate) fn for_count(words: &[OsString]) -> Option<String> {
     };
     let options = [("-n", "a Kubernetes namespace"), ("-c", "a KafkaCluster")];
     let (option, meaning) = options.into_iter().find(|(option, _)| has_number(option))?;
-    Some(format!("{option} names {meaning}. {MAX}"))
+    Some(format!("{option} selects {meaning}. {MAX}"))
 }
 
 #[cfg(test)]
@@ -56,7 +56,7 @@ mod tests {
     use crate::arguments::Arguments;
 
     #[test]
-    fn options_of_other_tools_point_to_ours() {
+    fn suggests_equivalents_for_flags_of_other_tools() {
         let tip = |line: &str| {
             for_unknown_option(&Arguments::try_parse_from(line.split(' ')).unwrap_err())
         };
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_for_namespace_or_cluster_may_be_a_count() {
+    fn suggests_max_for_numeric_namespace_or_cluster() {
         let tip = |line: &str| for_count(&line.split(' ').map(OsString::from).collect::<Vec<_>>());
         for line in ["consume t -n 1", "consume t -c10", "-n kafka consume t -c 1"] {
             assert!(tip(line).unwrap().contains("--max"), "{line}");

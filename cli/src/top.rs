@@ -1,5 +1,4 @@
-//! `barnabas top`: which topics grow fastest, which groups are furthest behind, and which tenants
-//! are closest to their limits.
+//! `barnabas top`: ranks topics by throughput, groups by lag, and tenants by usage.
 
 mod tenants;
 mod topics;
@@ -23,10 +22,10 @@ use crate::group;
 use crate::output::{Format, Report, Table};
 use crate::watch::Watch;
 
-/// Groups that are asked for at the same time.
-const AT_ONCE: usize = 50;
-/// Most groups that are measured for whoever did not ask for groups: each is a request.
-const BESIDES_MAX: usize = 500;
+/// Maximum number of groups queried concurrently.
+const MAX_CONCURRENCY: usize = 50;
+/// `status` skips consumer lag above this many groups, because each group costs a request.
+const STATUS_GROUPS_MAX: usize = 500;
 
 /// Offsets by partition.
 type Offsets = BTreeMap<Partition, i64>;
@@ -35,36 +34,38 @@ type Listed = (PeerAddress, ListedGroup);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopCommand {
-    /// Topics, the one that gets most records first.
-    Topics(Look),
-    /// Groups, the one with most records to read first.
-    Groups(Look),
-    /// Namespaces that KafkaTenants let in, the one closest to a limit first.
+    /// List topics by produce rate, highest first.
+    Topics(Sampling),
+    /// List groups by lag, highest first.
+    Groups(Sampling),
+    /// List tenant namespaces by usage relative to their limits, highest first.
     Tenants(Tenants),
 }
 
 #[derive(Clone, Copy, Debug, Args)]
-pub(crate) struct Look {
-    /// For how many seconds it measures.
+pub(crate) struct Sampling {
+    /// Sampling interval in seconds.
     #[arg(long, default_value_t = 2)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=3600))]
     seconds: u32,
-    /// How many are shown.
+    /// Maximum number of rows.
     #[arg(short, long, value_name = "COUNT", default_value_t = 10)]
     max: usize,
     #[command(flatten)]
     watch: Watch,
 }
 
-impl Look {
-    /// Measures twice, and says how much time lies in between. That is more than the pause: to
-    /// measure takes time, too.
-    async fn twice<T>(self, measure: impl AsyncFn() -> Result<T>) -> Result<(T, T, Duration)> {
+impl Sampling {
+    /// Takes two samples and returns them with the elapsed time, which includes sampling time.
+    async fn sample_twice<T>(
+        self,
+        measure: impl AsyncFn() -> Result<T>,
+    ) -> Result<(T, T, Duration)> {
         let before = measure().await?;
-        let begun = Instant::now();
+        let started = Instant::now();
         sleep(Duration::from_secs(self.seconds.into())).await;
         let after = measure().await?;
-        Ok((before, after, begun.elapsed()))
+        Ok((before, after, started.elapsed()))
     }
 }
 
@@ -78,13 +79,13 @@ pub(crate) async fn run(
     output: Format,
 ) -> Result<Report> {
     match command {
-        TopCommand::Topics(look) => {
+        TopCommand::Topics(sampling) => {
             let cluster = connection.cluster().await?;
-            look.watch.repeat(output, &|| topics::run(&cluster, *look).boxed_local()).await
+            sampling.watch.repeat(output, &|| topics::run(&cluster, *sampling).boxed_local()).await
         }
-        TopCommand::Groups(look) => {
+        TopCommand::Groups(sampling) => {
             let cluster = connection.cluster().await?;
-            look.watch.repeat(output, &|| groups(&cluster, *look).boxed_local()).await
+            sampling.watch.repeat(output, &|| groups(&cluster, *sampling).boxed_local()).await
         }
         TopCommand::Tenants(tenants) => {
             let kubernetes = connection.kubernetes()?;
@@ -94,17 +95,16 @@ pub(crate) async fn run(
     }
 }
 
-/// All groups with what they have left to read.
+/// Reports the lag of all groups.
 pub(crate) async fn lags(cluster: &Cluster) -> Result<Report> {
-    groups(cluster, Look { seconds: 1, max: usize::MAX, watch: Watch::default() }).await
+    groups(cluster, Sampling { seconds: 1, max: usize::MAX, watch: Watch::default() }).await
 }
 
-/// The groups with most records to read, without those that have read all. Too many groups are not
-/// measured.
+/// Lists the groups with the highest nonzero lag. Fails above [`STATUS_GROUPS_MAX`] groups.
 pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
     let known = group::all(cluster).await?;
-    if known.len() > BESIDES_MAX {
-        let text = format!("there are {} groups: `barnabas top groups` measures them", known.len());
+    if known.len() > STATUS_GROUPS_MAX {
+        let text = format!("too many groups ({}): use `barnabas top groups`", known.len());
         return Err(Error::Failed(text));
     }
     let listed = named(&known);
@@ -113,13 +113,14 @@ pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
     let lags = listed.into_iter().filter_map(|(name, (_, group))| {
         Some((name, group.group_state.as_str(), lag(committed.get(name)?, &ends)))
     });
-    Ok(furthest(lags.collect(), max))
+    Ok(highest_lag(lags.collect(), max))
 }
 
-async fn groups(cluster: &Cluster, look: Look) -> Result<Report> {
+async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
     let known = group::all(cluster).await?;
     let listed = named(&known);
-    let (before, after, time) = look.twice(async || committed(cluster, &listed).await).await?;
+    let (before, after, time) =
+        sampling.sample_twice(async || committed(cluster, &listed).await).await?;
     let ends = ends_of(cluster, &after).await?;
     let mut table = Table::new(&["name", "state", "lag", "perSecond"]);
     for (name, (_, group)) in &known {
@@ -130,12 +131,12 @@ async fn groups(cluster: &Cluster, look: Look) -> Result<Report> {
         let (lag, read) = (json!(lag(after, &ends)), json!(per_second(read, time)));
         table.push([json!(name), json!(group.group_state), lag, read]);
     }
-    table.keep_largest("lag", look.max);
+    table.keep_largest("lag", sampling.max);
     Ok(Report::of("groups", table))
 }
 
-/// Groups with their state and what they have left to read.
-fn furthest(lags: Vec<(&str, &str, i64)>, max: usize) -> Table {
+/// Builds a table of the `max` groups with the highest nonzero lag.
+fn highest_lag(lags: Vec<(&str, &str, i64)>, max: usize) -> Table {
     let mut table = Table::new(&["group", "state", "lag"]);
     for (name, state, lag) in lags.into_iter().filter(|(_, _, lag)| *lag > 0) {
         table.push([json!(name), json!(state), json!(lag)]);
@@ -148,44 +149,44 @@ fn named(known: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
     known.iter().map(|(name, listed)| (name.as_str(), listed)).collect()
 }
 
-/// Where the partitions end that groups have committed offsets of.
+/// Returns the end offsets of all partitions with committed offsets.
 async fn ends_of(cluster: &Cluster, committed: &BTreeMap<&str, Offsets>) -> Result<Offsets> {
     let partitions: BTreeSet<&Partition> = committed.values().flat_map(BTreeMap::keys).collect();
     group::ends(cluster, &partitions).await
 }
 
-/// What groups have committed, by name, without those that the user may not describe.
+/// Returns the committed offsets of each group that the user may describe.
 async fn committed<'a>(
     cluster: &Cluster,
     groups: &[(&'a str, &Listed)],
 ) -> Result<BTreeMap<&'a str, Offsets>> {
     let mut found = BTreeMap::new();
-    for some in groups.chunks(AT_ONCE) {
-        let answers = some.iter().map(|(name, listed)| of_group(cluster, listed, name));
-        let names = some.iter().map(|(name, _)| *name);
-        let answers = names.zip(try_join_all(answers).await?);
-        found.extend(answers.filter_map(|(name, offsets)| Some((name, offsets?))));
+    for chunk in groups.chunks(MAX_CONCURRENCY) {
+        let responses = chunk.iter().map(|(name, listed)| group_offsets(cluster, listed, name));
+        let names = chunk.iter().map(|(name, _)| *name);
+        let responses = names.zip(try_join_all(responses).await?);
+        found.extend(responses.filter_map(|(name, offsets)| Some((name, offsets?))));
     }
     Ok(found)
 }
 
-/// A group that is gone meanwhile has nothing. What the user may not see is not known.
-async fn of_group(cluster: &Cluster, listed: &Listed, name: &str) -> Result<Option<Offsets>> {
+/// Returns a group's offsets: empty if the group was deleted, `None` if access is denied.
+async fn group_offsets(cluster: &Cluster, listed: &Listed, name: &str) -> Result<Option<Offsets>> {
     let (coordinator, group) = listed;
     match cluster.progress(coordinator, name, &group.group_type).await {
-        Err(Error::Refused(refusal)) if refusal.is_unauthorized() => Ok(None),
+        Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Ok(None),
         Err(error) if error.exit_code() == 3 => Ok(Some(Offsets::new())),
         found => found.map(Some),
     }
 }
 
-/// How many records lie between an earlier offset and this one; none, if there was none.
+/// Returns how far an offset advanced since `before`, or 0 without an earlier sample.
 fn progress(before: &Offsets, partition: &Partition, offset: i64) -> i64 {
     let before = before.get(partition).copied().unwrap_or(offset);
     offset.saturating_sub(before).max(0)
 }
 
-/// How many records are left to read, as far as the ends are known.
+/// Sums the lag of the partitions whose end offset is known.
 fn lag(committed: &Offsets, ends: &Offsets) -> i64 {
     let left = committed.iter().filter_map(|(partition, at)| Some(ends.get(partition)? - at));
     left.map(|left| left.max(0)).sum()
@@ -200,36 +201,36 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_rate_is_right_however_long_it_takes_to_measure() {
-        let look = Look { seconds: 2, max: 1, watch: Watch::default() };
-        let begun = Instant::now();
-        let found = look.twice(async || {
-            let written = begun.elapsed().as_millis() as i64;
+    async fn rate_accounts_for_sampling_time() {
+        let sampling = Sampling { seconds: 2, max: 1, watch: Watch::default() };
+        let started = Instant::now();
+        let found = sampling.sample_twice(async || {
+            let written = started.elapsed().as_millis() as i64;
             sleep(Duration::from_secs(3)).await;
             Ok(written)
         });
         let (before, after, time) = found.await.unwrap();
         let rate = per_second(after - before, time);
-        assert!((990..=1010).contains(&rate), "{rate} in place of 1000");
+        assert!((990..=1010).contains(&rate), "expected 1000, got {rate}");
     }
 
     #[test]
-    fn only_what_moved_forward_counts() {
+    fn progress_ignores_rewinds_and_new_partitions() {
         let before = offsets(&[(0, 10)]);
         let progress = |index, offset| progress(&before, &("orders".to_owned(), index), offset);
         assert_eq!([progress(0, 15), progress(0, 3), progress(1, 7)], [5, 0, 0]);
     }
 
     #[test]
-    fn groups_that_have_read_all_are_not_behind() {
+    fn omits_groups_without_lag() {
         let lags = [("a", 0), ("b", 2), ("c", 9), ("d", 5)];
         let lags = lags.map(|(name, lag)| (name, "Stable", lag)).into();
-        let shown = Report::of("groups", furthest(lags, 2)).render(Format::Name);
+        let shown = Report::of("groups", highest_lag(lags, 2)).render(Format::Name);
         assert_eq!(shown, "c\nd\n");
     }
 
     #[test]
-    fn what_is_left_is_known_of_partitions_with_an_end() {
+    fn lag_ignores_unknown_end_offsets() {
         assert_eq!(lag(&offsets(&[(0, 4), (1, 9), (2, 1)]), &offsets(&[(0, 10), (1, 8)])), 6);
     }
 }

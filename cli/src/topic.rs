@@ -18,8 +18,8 @@ use self::trim::Trim;
 use crate::assignment;
 use crate::changes::Changes;
 use crate::cluster::{
-    CHANGE_MS, Change, Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition, Resource,
-    ResourceKind,
+    Change, Cluster, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS, Partition,
+    Resource, ResourceKind,
 };
 use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
@@ -29,68 +29,68 @@ const SET_ON_TOPIC: i8 = 1;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopicCommand {
-    /// Lists the topics.
+    /// List topics.
     List {
-        /// Kafka's own topics, too.
+        /// Include internal topics.
         #[arg(long)]
         internal: bool,
     },
-    /// Shows partitions, replicas, offsets, and the configs that are set.
+    /// Show the partitions, replicas, offsets and config overrides of topics.
     Describe {
-        /// The topics.
+        /// Topics to describe.
         #[arg(value_name = "TOPIC", required = true)]
         topics: Vec<String>,
     },
-    /// Creates topics.
+    /// Create topics.
     Create(Create),
-    /// Deletes topics with all their records.
+    /// Delete topics and all their records.
     Delete {
-        /// The topics.
+        /// Topics to delete.
         #[arg(value_name = "TOPIC", required = true)]
         topics: Vec<String>,
-        /// Kafka's own topics, too: with them go the offsets of groups, or open transactions.
+        /// Allow deleting internal topics. This destroys group offsets or transaction state.
         #[arg(long)]
         internal: bool,
-        /// Only say what would be deleted.
+        /// Print the topics that would be deleted, without deleting them.
         #[arg(long)]
         dry_run: bool,
     },
-    /// Adds partitions, and changes configs.
+    /// Add partitions to a topic or change its configs.
     Alter(Alter),
-    /// Deletes the oldest records of a topic.
+    /// Delete the oldest records of a topic.
     Trim(Trim),
-    /// Copies the records that a topic has now into another one.
+    /// Copy a topic's current records to another topic.
     ///
-    /// Keys, headers, timestamps and partitions stay; offsets do not. Records of transactions that
-    /// are open or were aborted are left out. When this is interrupted, TO keeps what was copied
-    /// until then, and starting again does not go on from there: delete TO first.
+    /// Keys, headers, timestamps and partitions are preserved; offsets are not. Records from open
+    /// or aborted transactions are skipped. An interrupted copy leaves partial data in TO and
+    /// cannot be resumed: delete TO before retrying.
     Copy(CopyTopic),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Create {
-    /// The topics.
+    /// Topics to create.
     #[arg(value_name = "TOPIC", required = true)]
     topics: Vec<String>,
-    /// How many partitions; the brokers have a default.
+    /// Number of partitions (default: the broker's default).
     #[arg(short, long, default_value_t = -1, hide_default_value = true)]
     partitions: i32,
-    /// How many replicas of each partition; the brokers have a default.
+    /// Replication factor (default: the broker's default).
     #[arg(short, long, default_value_t = -1, hide_default_value = true)]
     replicas: i16,
-    /// Sets a config, as retention.ms=3600000; can be repeated.
+    /// Set a config, e.g. retention.ms=3600000 (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     set: Vec<(String, String)>,
-    /// Only ask whether they can be created.
+    /// Validate the request without creating the topics.
     #[arg(long)]
     dry_run: bool,
-    /// Creates nothing, but prints KafkaTopics to apply with kubectl. -c names the KafkaCluster.
+    /// Print KafkaTopic manifests instead of creating the topics. Requires -c.
     #[arg(long, conflicts_with = "dry_run")]
     pub yaml: bool,
 }
 
 impl Create {
-    /// One topic, with the defaults of the brokers if the number is negative.
+    /// Arguments for a single topic. A negative partition count selects the broker's default.
     pub(crate) fn one(topic: String, partitions: i32) -> Self {
         let (topics, set) = (vec![topic], Vec::new());
         Self { topics, partitions, replicas: -1, set, dry_run: false, yaml: false }
@@ -99,18 +99,18 @@ impl Create {
 
 #[derive(Debug, Args)]
 pub(crate) struct Alter {
-    /// The topic.
+    /// Topic to alter.
     topic: String,
-    /// How many partitions it is to have; never fewer than now.
+    /// New total number of partitions. Cannot be decreased.
     #[arg(short, long)]
     partitions: Option<i32>,
-    /// Sets a config, as retention.ms=3600000; can be repeated.
+    /// Set a config, e.g. retention.ms=3600000 (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     set: Vec<(String, String)>,
-    /// Leaves a config to its default; can be repeated.
+    /// Reset a config to its default (repeatable).
     #[arg(long, value_name = "NAME")]
     unset: Vec<String>,
-    /// Only ask whether it can be changed.
+    /// Validate the changes without applying them.
     #[arg(long)]
     dry_run: bool,
 }
@@ -161,8 +161,9 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         metadata.topic(name)?;
     }
     let offsets = async |timestamp: i64| {
-        let wanted = led(&metadata).map(|partition| (partition, timestamp)).collect();
-        cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await
+        let requested =
+            online_partitions(&metadata).map(|partition| (partition, timestamp)).collect();
+        cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await
     };
     let (starts, ends) = (offsets(EARLIEST).await?, offsets(LATEST).await?);
     let partitions = partitions(&metadata, &starts, &ends);
@@ -170,8 +171,8 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
     for name in names {
         let topic = Resource { kind: ResourceKind::Topic, name: name.clone() };
         let all = match cluster.configs(&topic).await {
-            // Whoever may read a topic need not be allowed to see its configs.
-            Err(Error::Refused(refusal)) if refusal.is_unauthorized() => Vec::new(),
+            // Read access does not imply the DescribeConfigs permission.
+            Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Vec::new(),
             found => found?,
         };
         for config in all.into_iter().filter(|config| config.config_source == SET_ON_TOPIC) {
@@ -182,11 +183,11 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
 }
 
 /// The partitions that have a leader.
-pub(crate) fn led(metadata: &Metadata) -> impl Iterator<Item = Partition> {
+pub(crate) fn online_partitions(metadata: &Metadata) -> impl Iterator<Item = Partition> {
     metadata.topics.iter().flat_map(move |(name, topic)| {
-        let led =
+        let online_partitions =
             topic.partitions.iter().filter(move |it| metadata.brokers.contains_key(&it.leader_id));
-        led.map(move |partition| (name.clone(), partition.partition_index))
+        online_partitions.map(move |partition| (name.clone(), partition.partition_index))
     })
 }
 
@@ -229,7 +230,7 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
     };
     let request = CreateTopicsRequest {
         topics: create.topics.iter().map(topic).collect(),
-        timeout_ms: CHANGE_MS,
+        timeout_ms: OPERATION_TIMEOUT_MS,
         validate_only: create.dry_run,
     };
     let mut changes = Changes::new("created", create.dry_run);
@@ -242,7 +243,7 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
         }
     }
     if !new.is_empty() {
-        // They were created, however long it takes until they can be used.
+        // Creation has succeeded even if this wait times out.
         let _ = cluster.await_topics(&new).await;
     }
     Ok(changes.report())
@@ -258,8 +259,8 @@ async fn delete(
     let is_guarded = |name: &&String| metadata.topic(name).is_ok_and(|topic| topic.is_internal);
     if !internal && let Some(name) = names.iter().find(is_guarded) {
         return Err(Error::Usage(format!(
-            "{name} is Kafka's own, with the state of groups or transactions: nothing was \
-             deleted. Add --internal to delete it all the same."
+            "{name} is an internal topic that holds group or transaction state: nothing was \
+             deleted. Use --internal to delete it anyway."
         )));
     }
     let mut changes = Changes::new("deleted", dry_run);
@@ -271,11 +272,11 @@ async fn delete(
     }
     let request = DeleteTopicsRequest {
         topic_names: names.to_vec(),
-        timeout_ms: CHANGE_MS,
+        timeout_ms: OPERATION_TIMEOUT_MS,
         ..DeleteTopicsRequest::default()
     };
     let controller = cluster.controller().await?;
-    // Later versions name topics in another way.
+    // Later versions replace `topic_names` with `topics`.
     for topic in cluster.send_in(&controller, 1, 5, request).await?.responses {
         let name = topic.name.unwrap_or_default();
         let deleted = Rejection::check(&name, topic.error_code, topic.error_message);
@@ -284,7 +285,7 @@ async fn delete(
     Ok(changes.report())
 }
 
-/// All of it is checked before any of it is changed.
+/// Validates all changes before applying any.
 async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
     let topic = Resource { kind: ResourceKind::Topic, name: alter.topic.clone() };
     let change = Change { set: alter.set.clone(), unset: alter.unset.clone() };
@@ -293,12 +294,12 @@ async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
         return Err(Error::Usage(text.to_owned()));
     }
     let passes: &[bool] = if alter.dry_run { &[true] } else { &[true, false] };
-    for is_check in passes {
+    for validate_only in passes {
         if !change.is_empty() {
-            cluster.change_configs(&topic, &change, *is_check).await?;
+            cluster.change_configs(&topic, &change, *validate_only).await?;
         }
         if let Some(count) = alter.partitions {
-            add_partitions(cluster, &alter.topic, count, *is_check).await?;
+            add_partitions(cluster, &alter.topic, count, *validate_only).await?;
         }
     }
     let mut changes = Changes::new("changed", alter.dry_run);
@@ -306,12 +307,17 @@ async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
     Ok(changes.report())
 }
 
-async fn add_partitions(cluster: &Cluster, name: &str, count: i32, is_check: bool) -> Result<()> {
+async fn add_partitions(
+    cluster: &Cluster,
+    name: &str,
+    count: i32,
+    validate_only: bool,
+) -> Result<()> {
     let topic = CreatePartitionsTopic { name: name.to_owned(), count, assignments: None };
     let request = CreatePartitionsRequest {
         topics: vec![topic],
-        timeout_ms: CHANGE_MS,
-        validate_only: is_check,
+        timeout_ms: OPERATION_TIMEOUT_MS,
+        validate_only,
     };
     for result in cluster.admin(request).await?.results {
         Rejection::check(name, result.error_code, result.error_message)?;

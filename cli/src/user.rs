@@ -1,4 +1,4 @@
-//! `barnabas user`: users with a password, which the brokers keep (SCRAM).
+//! `barnabas user`: manages SCRAM credentials.
 
 use std::io::{self, BufRead};
 use std::num::NonZeroU32;
@@ -20,43 +20,42 @@ use crate::connection::ConnectionArguments;
 use crate::error::{Error, Rejection, Result};
 use crate::manifest::{Home, document};
 use crate::output::{Report, Table};
-use crate::properties::{Properties, of_password};
+use crate::properties::{Properties, from_password};
 use crate::settings::{Client, settings};
-use crate::text::remark;
+use crate::text::print_note;
 
-/// What whoever connects without SASL has to know about a new password.
-const NO_SASL: &str = "this connection is to a listener without SASL, where nobody logs in: the \
-                       user needs a listener with SASL, so put its address into the settings";
+/// Printed when client settings are derived from a listener without SASL.
+const NO_SASL: &str = "connected to a listener without SASL: replace the address in these \
+     settings with the address of a SASL listener";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UserCommand {
-    /// Lists the users with a password.
+    /// List SCRAM users.
     List,
-    /// Creates a user, and prints what its clients need.
+    /// Create a user and print its client config.
     Create {
         #[command(flatten)]
         create: Password,
-        /// Creates nothing, but prints a KafkaUser for kubectl. -c names the KafkaCluster.
+        /// Print a KafkaUser manifest instead of creating the user. Requires -c.
         #[arg(long, conflicts_with_all = ["dry_run", "password_stdin", "client"])]
         yaml: bool,
     },
-    /// Prints what a client needs to connect, with its password: for a KafkaUser, or from the file
-    /// that these options name.
+    /// Print a client config, including credentials, from a KafkaUser or the properties file.
     Config {
-        /// The user; by default the one to connect as.
+        /// Username (default: the current user).
         user: Option<String>,
-        /// The clients to print settings for.
+        /// Client library to print the config for.
         #[arg(long = "for", value_name = "CLIENT", value_enum, default_value_t)]
         client: Client,
     },
-    /// Changes the password of a user, and prints what its clients need.
+    /// Change a user's password and print the new client config.
     Password(Password),
-    /// Deletes users. Their connections last until they log in again.
+    /// Delete users. Existing connections stay open until they re-authenticate.
     Delete {
-        /// The users.
+        /// Users to delete.
         #[arg(value_name = "USER", required = true)]
         users: Vec<String>,
-        /// Only say what would be deleted.
+        /// Print the users that would be deleted, without deleting them.
         #[arg(long)]
         dry_run: bool,
     },
@@ -64,18 +63,18 @@ pub(crate) enum UserCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct Password {
-    /// The user.
+    /// Username.
     user: String,
-    /// How the password is proved.
+    /// SCRAM mechanism.
     #[arg(long, value_enum, default_value_t)]
     mechanism: Scram,
-    /// Reads the password from the standard input, instead of making one and printing it.
+    /// Read the password from stdin instead of generating and printing one.
     #[arg(long, conflicts_with = "client")]
     password_stdin: bool,
-    /// The clients to print settings for.
+    /// Client library to print the config for.
     #[arg(long = "for", value_name = "CLIENT", value_enum, default_value_t)]
     client: Client,
-    /// Only say what would be changed.
+    /// Print the change without applying it.
     #[arg(long)]
     dry_run: bool,
 }
@@ -104,24 +103,25 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
         UserCommand::List => list(&cluster().await?).await,
         UserCommand::Config { user, client } => {
             let configs = connection.settings(user.as_deref()).await?;
-            Ok(Report::default().saying(settings(*client, &configs)?))
+            Ok(Report::default().with_text(settings(*client, &configs)?))
         }
         UserCommand::Create { create, yaml: true } => create.manifest(connection.home()?),
         UserCommand::Create { create, .. } => {
             let (cluster, configs) = connection.cluster_with_configs().await?;
             if !credentials(&cluster, &create.user).await?.is_empty() {
-                let text = "there is this user already: `barnabas user password` changes it";
+                let text =
+                    "user already exists: use `barnabas user password` to change the password";
                 return Err(Error::Failed(format!("{}: {text}", create.user)));
             }
-            set((&cluster, &configs), create, &[], "created").await
+            set_password((&cluster, &configs), create, &[], "created").await
         }
         UserCommand::Password(password) => {
             let (cluster, configs) = connection.cluster_with_configs().await?;
             let old = credentials(&cluster, &password.user).await?;
             if old.is_empty() {
-                return Err(absent(&password.user));
+                return Err(not_found(&password.user));
             }
-            set((&cluster, &configs), password, &old, "changed").await
+            set_password((&cluster, &configs), password, &old, "changed").await
         }
         UserCommand::Delete { users, dry_run } => {
             let cluster = cluster().await?;
@@ -135,24 +135,24 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
 }
 
 impl Password {
-    /// The KafkaUser to apply. The operator makes its password.
+    /// Renders a KafkaUser manifest. The operator generates the password.
     fn manifest(&self, home: Home<'_>) -> Result<Report> {
         let mechanism = ScramMechanism::from(self.mechanism).name().to_ascii_lowercase();
         let spec = json!({"authentication": {"type": mechanism}});
         let text = document(home, "KafkaUser", ("userName", &self.user), spec)?;
-        Ok(Report::default().saying(text))
+        Ok(Report::default().with_text(text))
     }
 }
 
-fn absent(user: &str) -> Error {
-    Error::NotFound(format!("there is no user {user}: `barnabas user list` shows them"))
+fn not_found(user: &str) -> Error {
+    Error::NotFound(format!("user {user} not found: use `barnabas user list` to list users"))
 }
 
 async fn list(cluster: &Cluster) -> Result<Report> {
-    let answer = cluster.admin(DescribeUserScramCredentialsRequest { users: None }).await?;
-    Rejection::check("the users", answer.error_code, answer.error_message)?;
+    let response = cluster.admin(DescribeUserScramCredentialsRequest { users: None }).await?;
+    Rejection::check("failed to list users", response.error_code, response.error_message)?;
     let mut table = Table::new(&["name", "mechanisms"]);
-    for user in answer.results {
+    for user in response.results {
         let mechanisms = user.credential_infos.iter();
         let mechanisms = mechanisms.filter_map(|info| ScramMechanism::from_id(info.mechanism));
         let mechanisms: Vec<&str> = mechanisms.map(ScramMechanism::name).collect();
@@ -161,82 +161,86 @@ async fn list(cluster: &Cluster) -> Result<Report> {
     Ok(Report::of("users", table))
 }
 
-/// What the brokers have of a user; nothing if there is none.
+/// Returns a user's SCRAM credentials; empty if the user does not exist.
 async fn credentials(cluster: &Cluster, user: &str) -> Result<Vec<CredentialInfo>> {
     let users = Some(vec![UserName { name: user.to_owned() }]);
-    let answer = cluster.admin(DescribeUserScramCredentialsRequest { users }).await?;
-    Rejection::check(user, answer.error_code, answer.error_message)?;
+    let response = cluster.admin(DescribeUserScramCredentialsRequest { users }).await?;
+    Rejection::check(user, response.error_code, response.error_message)?;
     let mut found = Vec::new();
-    for result in answer.results {
+    for result in response.results {
         match Rejection::check(user, result.error_code, result.error_message) {
             Ok(()) => found.extend(result.credential_infos),
-            Err(refusal) if refusal.is_not_found() => {}
-            Err(refusal) => return Err(refusal.into()),
+            Err(rejection) if rejection.is_not_found() => {}
+            Err(rejection) => return Err(rejection.into()),
         }
     }
     Ok(found)
 }
 
-/// Sets a password. The cluster comes with the configs of the connection to it.
-async fn set(
+/// Sets a password and deletes the user's credentials for other mechanisms.
+async fn set_password(
     (cluster, connection): (&Cluster, &Properties),
-    asked: &Password,
+    arguments: &Password,
     old: &[CredentialInfo],
     done: &'static str,
 ) -> Result<Report> {
-    let user = &asked.user;
-    let mut changes = Changes::new(done, asked.dry_run);
+    let user = &arguments.user;
+    let mut changes = Changes::new(done, arguments.dry_run);
     changes.note(user, Ok(()));
-    if asked.dry_run {
+    if arguments.dry_run {
         return Ok(changes.report());
     }
-    let password = if asked.password_stdin {
-        typed(&mut io::stdin().lock())?
+    let password = if arguments.password_stdin {
+        read_password(&mut io::stdin().lock())?
     } else {
         Secret::new(random_text(&machine::random::<[u8; 32]>()))
     };
-    let mechanism = ScramMechanism::from(asked.mechanism);
-    // Before anything is changed: not every client can have every name.
-    let login = of_password(Mechanism::Scram(mechanism), user, &password);
+    let mechanism = ScramMechanism::from(arguments.mechanism);
+    // Render first, so that a username that the client cannot use fails before any change.
+    let login = from_password(Mechanism::Scram(mechanism), user, &password);
     let configs = connection.with_login(login)?;
-    let text = if asked.password_stdin { None } else { Some(settings(asked.client, &configs)?) };
+    let text =
+        if arguments.password_stdin { None } else { Some(settings(arguments.client, &configs)?) };
     let upsertions = vec![credential(user, mechanism, &password)];
     let deletions = Vec::new();
     alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await?;
     let mut report = if let Some(text) = text {
         if !connection.protocol()?.has_sasl() {
-            remark(NO_SASL);
+            print_note(NO_SASL);
         }
         let mut table = Table::new(&["name", "mechanism", "password"]);
         table.push([json!(user), json!(mechanism.name()), json!(password.reveal())]);
-        Report::of("users", table).saying(text)
+        Report::of("users", table).with_text(text)
     } else {
-        // Whoever gave the password has it: logs and screens need not have it as well.
+        // Do not echo a user-supplied password to the terminal or logs.
         changes.report()
     };
-    for info in others(mechanism, old) {
-        if let Err(error) = forget(cluster, user, info.mechanism).await {
-            let text =
-                "the new password is set, but the old one is still good with another mechanism";
+    for info in other_credentials(mechanism, old) {
+        if let Err(error) = delete_credential(cluster, user, info.mechanism).await {
+            let text = "the new password is set, but the old password is still valid for another \
+                 mechanism";
             report.failures.push(Error::Failed(format!("{text}: {error}")));
         }
     }
     Ok(report)
 }
 
-/// The credentials with other mechanisms: the old password would still be good with them.
-fn others(than: ScramMechanism, old: &[CredentialInfo]) -> impl Iterator<Item = &CredentialInfo> {
-    old.iter().filter(move |info| info.mechanism != than.id())
+/// Returns the credentials for other mechanisms, which would still accept the old password.
+fn other_credentials(
+    mechanism: ScramMechanism,
+    old: &[CredentialInfo],
+) -> impl Iterator<Item = &CredentialInfo> {
+    old.iter().filter(move |info| info.mechanism != mechanism.id())
 }
 
 /// Deletes one credential.
-async fn forget(cluster: &Cluster, user: &str, mechanism: i8) -> Result<()> {
+async fn delete_credential(cluster: &Cluster, user: &str, mechanism: i8) -> Result<()> {
     let deletions = vec![ScramCredentialDeletion { name: user.to_owned(), mechanism }];
     let upsertions = Vec::new();
     alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await
 }
 
-/// Changes one credential: a request with more of the same user is refused.
+/// Alters one credential. Brokers reject a request that alters the same user twice.
 async fn alter(
     cluster: &Cluster,
     user: &str,
@@ -248,15 +252,15 @@ async fn alter(
     Ok(())
 }
 
-/// The brokers get a password only after so many steps that it cannot be read from what they keep.
+/// Salts and hashes a password. The plaintext is never sent to the brokers.
 fn credential(
     user: &str,
     mechanism: ScramMechanism,
     password: &Secret,
 ) -> ScramCredentialUpsertion {
     let salt = random_text(&machine::random::<[u8; 26]>()).into_bytes();
-    let steps = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
-    let salted = mechanism.salted_password(password.reveal(), &salt, steps);
+    let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
+    let salted = mechanism.salted_password(password.reveal(), &salt, iterations);
     ScramCredentialUpsertion {
         name: user.to_owned(),
         mechanism: mechanism.id(),
@@ -266,14 +270,14 @@ fn credential(
     }
 }
 
-/// The first line.
-fn typed(input: &mut impl BufRead) -> Result<Secret> {
+/// Reads a password from the first line of `input`.
+fn read_password(input: &mut impl BufRead) -> Result<Secret> {
     let mut line = String::new();
     let read = input.read_line(&mut line);
-    read.map_err(|error| Error::Usage(format!("the standard input: {error}")))?;
+    read.map_err(|error| Error::Usage(format!("failed to read stdin: {error}")))?;
     let password = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if password.is_empty() {
-        return Err(Error::Usage("the standard input has no password".to_owned()));
+        return Err(Error::Usage("no password provided on stdin".to_owned()));
     }
     Ok(Secret::new(password))
 }
@@ -281,13 +285,13 @@ fn typed(input: &mut impl BufRead) -> Result<Secret> {
 async fn delete(cluster: &Cluster, user: &str, dry_run: bool) -> Result<()> {
     let found = credentials(cluster, user).await?;
     if found.is_empty() {
-        return Err(absent(user));
+        return Err(not_found(user));
     }
     if dry_run {
         return Ok(());
     }
     for info in found {
-        forget(cluster, user, info.mechanism).await?;
+        delete_credential(cluster, user, info.mechanism).await?;
     }
     Ok(())
 }
@@ -298,16 +302,16 @@ mod tests {
 
     #[test]
     fn a_password_is_one_line() {
-        assert!(typed(&mut &b"a b \r\nmore"[..]).unwrap().is("a b "));
-        assert!(typed(&mut "\u{feff}a\r\n".as_bytes()).unwrap().is("a"));
-        assert_eq!(typed(&mut &b"\n"[..]).unwrap_err().exit_code(), 2);
+        assert!(read_password(&mut &b"a b \r\nmore"[..]).unwrap().is("a b "));
+        assert!(read_password(&mut "\u{feff}a\r\n".as_bytes()).unwrap().is("a"));
+        assert_eq!(read_password(&mut &b"\n"[..]).unwrap_err().exit_code(), 2);
     }
 
     #[test]
-    fn a_new_password_leaves_no_old_one() {
+    fn selects_credentials_of_other_mechanisms() {
         let old = [1, 2].map(|mechanism| CredentialInfo { mechanism, iterations: 4096 });
         let found: Vec<i8> =
-            others(ScramMechanism::Sha512, &old).map(|info| info.mechanism).collect();
+            other_credentials(ScramMechanism::Sha512, &old).map(|info| info.mechanism).collect();
         assert_eq!(found, [1]);
     }
 }

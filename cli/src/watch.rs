@@ -1,4 +1,4 @@
-//! `--watch`: the same report again and again, as it changes.
+//! `--watch`: refreshes a report periodically.
 
 use std::io::{self, IsTerminal};
 use std::time::Duration;
@@ -10,28 +10,26 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::error::Result;
 use crate::output::{Format, Report};
-use crate::text::{complain, complaint, say};
+use crate::text::{format_error, print_error, print_stdout};
 
-/// From one look to the next.
-const PERIOD: Duration = Duration::from_secs(2);
-/// The terminal's second screen, without a cursor. Long lines are cut.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+/// Enters the alternate screen, hides the cursor and disables line wrapping.
 const OPEN: &str = "\x1b[?1049h\x1b[?25l\x1b[?7l";
-/// Everything as it was before.
+/// Restores the terminal.
 const CLOSE: &str = "\x1b[?7h\x1b[?25h\x1b[?1049l";
 
-/// What is asked for a report at each look. As a trait object: otherwise each command would have
-/// its own copy of the code below.
+/// Produces the report for each refresh. A trait object avoids monomorphizing per command.
 pub(crate) type Source<'a> = dyn Fn() -> LocalBoxFuture<'a, Result<Report>> + 'a;
 
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub(crate) struct Watch {
-    /// Shows it again every 2 seconds, until Ctrl-C.
+    /// Refresh every 2 seconds until interrupted.
     #[arg(long)]
     watch: bool,
 }
 
 impl Watch {
-    /// Looks once for a report, or shows one after another until it is interrupted.
+    /// Returns a single report or, with `--watch`, prints reports until interrupted.
     pub(crate) async fn repeat(self, format: Format, source: &Source<'_>) -> Result<Report> {
         if !self.watch {
             return source().await;
@@ -45,30 +43,29 @@ impl Watch {
     }
 }
 
-/// Ends only by an error: that of the first look, or of the output.
+/// Refreshes forever. Fails only if the first report fails or output cannot be written.
 async fn follow(format: Format, source: &Source<'_>) -> Result<()> {
-    let mut begun = Instant::now();
+    let mut started = Instant::now();
     let mut report = source().await?;
     let mut screen = io::stdout().is_terminal().then(Screen::default);
     loop {
         let text = report.render(format);
         let failures = report.failures.iter().map(ToString::to_string);
-        let failures = failures.chain(report.gaps.iter().cloned());
+        let failures = failures.chain(report.warnings.iter().cloned());
         if let Some(screen) = &mut screen {
-            let failures: String = failures.map(|failure| complaint(&failure) + "\n").collect();
+            let failures: String = failures.map(|failure| format_error(&failure) + "\n").collect();
             screen.draw(text + &failures)?;
         } else {
-            say(&text)?;
-            failures.for_each(|failure| complain(&failure));
+            print_stdout(&text)?;
+            failures.for_each(|failure| print_error(&failure));
         }
-        sleep_until(begun + PERIOD).await;
-        begun = Instant::now();
+        sleep_until(started + REFRESH_INTERVAL).await;
+        started = Instant::now();
         report = source().await.unwrap_or_else(Report::failed);
     }
 }
 
-/// What a terminal shows. When it ends, the terminal is as before, and below that is what was seen
-/// last.
+/// The alternate screen. On drop, restores the terminal and prints the last frame.
 #[derive(Debug, Default)]
 struct Screen {
     shown: Option<String>,
@@ -79,21 +76,21 @@ impl Screen {
         let open = if self.shown.is_none() { OPEN } else { "" };
         let frame = frame(&text);
         self.shown = Some(text);
-        say(&format!("{open}{frame}"))
+        print_stdout(&format!("{open}{frame}"))
     }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
         if let Some(shown) = &self.shown {
-            // There may be nobody left to see it.
-            let _ = say(&format!("{CLOSE}{shown}"));
+            // The terminal may already be closed.
+            let _ = print_stdout(&format!("{CLOSE}{shown}"));
         }
     }
 }
 
-/// What draws lines over earlier ones, which would flicker if they were wiped first. A line that is
-/// too far down goes to the last row: nothing scrolls.
+/// Builds a frame that overwrites the previous one in place, to avoid flicker. Excess lines
+/// overwrite the last row instead of scrolling.
 fn frame(text: &str) -> String {
     let lines = (1..).zip(text.lines());
     let lines: String = lines.map(|(row, line)| format!("\x1b[{row};1H{line}\x1b[K")).collect();
@@ -112,13 +109,13 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_drawn_over_the_old_ones_and_the_rest_is_wiped() {
+    fn frame_overwrites_lines_and_clears_the_rest() {
         assert_eq!(frame("a\nb\n"), "\x1b[H\x1b[1;1Ha\x1b[K\x1b[2;1Hb\x1b[K\x1b[J");
         assert_eq!(frame(""), "\x1b[H\x1b[J");
     }
 
     #[tokio::test]
-    async fn a_fault_at_the_first_look_ends_it() {
+    async fn fails_if_first_report_fails() {
         let source = || missing().boxed_local();
         let error = Watch { watch: true }.repeat(Format::Table, &source).await.unwrap_err();
         assert_eq!(error.exit_code(), 3);

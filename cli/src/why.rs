@@ -1,5 +1,4 @@
-//! `barnabas why`: how a resource in Kubernetes stands, in the operator's words, and what is in its
-//! way.
+//! `barnabas why`: explains a custom resource's status and why it is not ready.
 
 use clap::Args;
 use jiff::Timestamp;
@@ -14,32 +13,32 @@ use crate::kubernetes::{
     KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, condition, items,
 };
 use crate::output::{Format, Report, Table};
-use crate::text::{printable, remark};
+use crate::text::{print_note, printable};
 
-/// The kinds of the operator, each with its short name in kubectl.
+/// The custom resource kinds and their kubectl short names.
 const KINDS: &[(Kind, &str)] =
     &[(KAFKA_CLUSTER, "kcl"), (KAFKA_TOPIC, "kto"), (KAFKA_USER, "kus"), (KAFKA_TENANT, "kte")];
-/// Most Events and partitions that are shown.
+/// Maximum number of Events and partitions shown.
 const SHOWN_MAX: usize = 10;
 
 #[derive(Debug, Args)]
 pub(crate) struct Why {
-    /// As kafkatopic/orders; by default the KafkaCluster of the connection.
+    /// Resource to explain, e.g. kafkatopic/orders (default: the selected KafkaCluster).
     #[arg(value_name = "KIND/NAME", value_parser = resource)]
     resource: Option<(Kind, String)>,
 }
 
-/// `kafkatopic/orders`, with the kind as kubectl takes it.
+/// Parses `KIND/NAME`. Accepts singular, plural and short kind names, like kubectl.
 fn resource(text: &str) -> std::result::Result<(Kind, String), String> {
-    let (kind, name) = text.split_once('/').ok_or("name it as kafkatopic/orders")?;
+    let (kind, name) = text.split_once('/').ok_or("expected KIND/NAME, e.g. kafkatopic/orders")?;
     let kind = kind.to_ascii_lowercase();
-    let is_meant = |(one, short): &&(Kind, &str)| {
+    let is_match = |(one, short): &&(Kind, &str)| {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
-    let known = "the kinds are kafkacluster, kafkatopic, kafkauser and kafkatenant";
-    let (kind, _) = KINDS.iter().find(is_meant).ok_or(known)?;
+    let known = "kind must be kafkacluster, kafkatopic, kafkauser or kafkatenant";
+    let (kind, _) = KINDS.iter().find(is_match).ok_or(known)?;
     if name.is_empty() || name.contains('/') {
-        return Err("name one resource as kafkatopic/orders".to_owned());
+        return Err("expected a single resource, e.g. kafkatopic/orders".to_owned());
     }
     Ok((*kind, name.to_owned()))
 }
@@ -52,18 +51,20 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
         None => (KAFKA_CLUSTER, arguments.cluster_in(&namespace).await?),
     };
     let name = object.name_any();
-    let mut partitions = blocked(&Metadata::default());
-    if kind == KAFKA_CLUSTER && lacks_replicas(&object.data) {
+    let mut partitions = unhealthy(&Metadata::default());
+    if kind == KAFKA_CLUSTER && has_unhealthy_partitions(&object.data) {
         let found = match connection.kafka_cluster(&name).await {
             Ok(cluster) => cluster.metadata(None).await.map_err(Into::into),
             Err(error) => Err(error),
         };
         match found {
-            Ok(metadata) => partitions = blocked(&metadata),
-            Err(error) => remark(&format!("which partitions lack replicas is not known: {error}")),
+            Ok(metadata) => partitions = unhealthy(&metadata),
+            Err(error) => {
+                print_note(&format!("failed to list under-replicated partitions: {error}"));
+            }
         }
     }
-    let events = last(namespace.events(kind, &name).await, SHOWN_MAX);
+    let events = recent_events(namespace.events(kind, &name).await, SHOWN_MAX);
     let details = [("nodes", nodes(&object.data)), ("partitions", partitions), ("events", events)];
     Ok(report(&format!("{} {name}", kind.name), &object, Timestamp::now(), details))
 }
@@ -82,7 +83,7 @@ fn report(
     }
     let add = |report: Report, (name, table): (&'static str, Table)| report.and(name, table);
     let shown = details.iter().cloned().fold(Report::default(), add).render(Format::Table);
-    let (mut text, is_ready) = words(title, object, now);
+    let (mut text, is_ready) = summarize(title, object, now);
     if !shown.is_empty() {
         text.push('\n');
         text.push_str(&shown);
@@ -91,11 +92,11 @@ fn report(
     if !is_ready {
         report.failures.push(Error::Unhealthy(format!("{title} is not ready")));
     }
-    report.saying(text)
+    report.with_text(text)
 }
 
-/// The status of a resource as sentences, and whether it is ready.
-fn words(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bool) {
+/// Returns a prose summary of a resource's status, and whether it is ready.
+fn summarize(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bool) {
     let status = &object.data["status"];
     let condition = |kind: &str| condition(&object.data, kind);
     let text = |it: &Value, field: &str| printable(it[field].as_str().unwrap_or_default());
@@ -103,57 +104,57 @@ fn words(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bool) 
     let ready = condition("Ready");
     let is_ready = ready.is_some_and(|ready| ready["status"] == "True");
     lines.push(match ready {
-        None => format!("No operator has looked at {title} yet: does one run for this namespace?"),
+        None => format!("{title} has not been reconciled: is an operator watching this namespace?"),
         Some(ready) => {
             let is = match ready["status"].as_str() {
                 Some("True") => "is ready",
                 Some("False") => "is not ready",
-                _ => "may or may not be ready",
+                _ => "has unknown readiness",
             };
             format!("{title} {is}: {}", text(ready, "message"))
         }
     });
     if let Some(stalled) = condition("Stalled") {
         let reason = text(stalled, "reason");
-        lines.push(format!("The operator cannot go on until somebody changes this ({reason})."));
+        lines.push(format!("Reconciliation is stalled and requires user action ({reason})."));
     }
-    if let Some(works) = condition("Reconciling") {
-        lines.push(format!("The operator is working on it ({}).", text(works, "reason")));
+    if let Some(reconciling) = condition("Reconciling") {
+        lines.push(format!("Reconciliation is in progress ({}).", text(reconciling, "reason")));
     }
     if let Some(warning) = condition("Warning").filter(|it| it["status"] == "True") {
         lines.push(format!("Warning ({}): {}", text(warning, "reason"), text(warning, "message")));
     }
     if object.metadata.deletion_timestamp.is_some() {
-        lines.push("It is being deleted.".to_owned());
+        lines.push("The resource is being deleted.".to_owned());
     }
     let seen = status["observedGeneration"].as_i64();
     if seen.is_some() && seen < object.metadata.generation {
-        lines.push("The operator has not seen its newest spec yet.".to_owned());
+        lines.push("The operator has not observed the latest spec yet.".to_owned());
     }
     lines.extend(certificate(status, now));
     (lines.join("\n") + "\n", is_ready)
 }
 
-/// How long the certificate is good for that the operator has made for a resource, if there is one.
+/// Describes the expiry of the resource's operator-issued certificate, if any.
 fn certificate(status: &Value, now: Timestamp) -> Option<String> {
     let days = days_left(&status["certificateExpires"], now)?;
-    Some(format!("Days left of its certificate: {days}."))
+    Some(format!("Days until certificate expiry: {days}."))
 }
 
-/// How many whole days are left until a time, if it is one.
-pub(crate) fn days_left(ends: &Value, now: Timestamp) -> Option<i64> {
-    let ends: Timestamp = ends.as_str()?.parse().ok()?;
-    Some(((ends.as_second() - now.as_second()) / 86_400).max(0))
+/// Returns the whole days until `expiry`, or `None` if it is not a timestamp.
+pub(crate) fn days_left(expiry: &Value, now: Timestamp) -> Option<i64> {
+    let expiry: Timestamp = expiry.as_str()?.parse().ok()?;
+    Some(((expiry.as_second() - now.as_second()) / 86_400).max(0))
 }
 
-/// Whether some partitions of a cluster are not as they should be.
-fn lacks_replicas(cluster: &Value) -> bool {
+/// Whether any partition is offline, under-replicated or below its minimum ISR.
+fn has_unhealthy_partitions(cluster: &Value) -> bool {
     let partitions = &cluster["status"]["partitions"];
     let counts = ["offline", "underReplicated", "underMinIsr"];
     counts.into_iter().any(|count| partitions[count].as_i64().is_some_and(|count| count > 0))
 }
 
-/// The nodes of a cluster that do not serve, are to be restarted or are drained.
+/// Lists the nodes that are not running, are pending a restart, or are being drained.
 fn nodes(cluster: &Value) -> Table {
     let mut table = Table::new(&["node", "pod", "state", "restart", "partitionsLeft"]);
     for node in items(&cluster["status"]["nodes"]) {
@@ -166,17 +167,17 @@ fn nodes(cluster: &Value) -> Table {
     table
 }
 
-/// The first partitions that lack a leader or replicas; those without a leader go first.
-fn blocked(metadata: &Metadata) -> Table {
+/// Lists up to [`SHOWN_MAX`] unhealthy partitions: offline first, then under-replicated.
+fn unhealthy(metadata: &Metadata) -> Table {
     let topics = metadata.topics.iter();
     let all = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)));
     let leads = |id: i32| metadata.brokers.contains_key(&id);
-    let mut blocked: Vec<_> = all
+    let mut unhealthy: Vec<_> = all
         .filter(|(_, it)| !leads(it.leader_id) || it.isr_nodes.len() < it.replica_nodes.len())
         .collect();
-    blocked.sort_by_key(|(_, it)| leads(it.leader_id));
+    unhealthy.sort_by_key(|(_, it)| leads(it.leader_id));
     let mut table = Table::new(&["topic", "partition", "leader", "replicas", "inSync"]);
-    for (topic, it) in blocked.into_iter().take(SHOWN_MAX) {
+    for (topic, it) in unhealthy.into_iter().take(SHOWN_MAX) {
         let leader = leads(it.leader_id).then_some(it.leader_id);
         table.push([
             json!(topic),
@@ -189,9 +190,9 @@ fn blocked(metadata: &Metadata) -> Table {
     table
 }
 
-/// The last Events, the newest first.
-pub(crate) fn last(events: Vec<Value>, max: usize) -> Table {
-    // Which field has the time depends on who has written the Event.
+/// Lists the most recent Events, newest first.
+pub(crate) fn recent_events(events: Vec<Value>, max: usize) -> Table {
+    // The timestamp field depends on the component that emitted the Event.
     let time = |event: &Value| {
         let times = [&event["series"]["lastObservedTime"], &event["lastTimestamp"]];
         let time = times.into_iter().find(|time| !time.is_null());
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_are_named_as_for_kubectl() {
+    fn parses_kubectl_resource_names() {
         for text in ["kafkatopic/orders", "KafkaTopics/orders", "kto/orders"] {
             let (kind, name) = resource(text).unwrap();
             assert_eq!((kind.name, name.as_str()), ("KafkaTopic", "orders"), "{text}");
@@ -237,21 +238,21 @@ mod tests {
     fn conditions_become_sentences() {
         let stalled = json!({"type": "Stalled", "status": "True", "reason": "PodRefused"});
         let now = Timestamp::UNIX_EPOCH;
-        let (text, is_ready) = words("KafkaCluster events", &object("False", &stalled), now);
-        let expected = "KafkaCluster events is not ready: so\\u{1b}\n\
-                        The operator cannot go on until somebody changes this (PodRefused).\n";
+        let (text, is_ready) = summarize("KafkaCluster events", &object("False", &stalled), now);
+        let expected = "KafkaCluster events is not ready: so\\u{1b}\nReconciliation is stalled \
+             and requires user action (PodRefused).\n";
         assert_eq!((text.as_str(), is_ready), (expected, false));
-        assert!(words("t", &object("True", &Value::Null), now).1);
+        assert!(summarize("t", &object("True", &Value::Null), now).1);
         let new = serde_json::from_value(json!({"metadata": {"name": "new"}})).unwrap();
-        assert!(words("t", &new, now).0.starts_with("No operator has looked at t yet"));
+        assert!(summarize("t", &new, now).0.starts_with("t has not been reconciled"));
     }
 
     #[test]
-    fn a_warning_is_printed_and_is_no_failure() {
+    fn warning_is_printed_without_failing() {
         let shown = |status: &str| {
             let warning =
                 json!({"type": "Warning", "status": status, "reason": "All", "message": "wide"});
-            words("t", &object("True", &warning), Timestamp::UNIX_EPOCH)
+            summarize("t", &object("True", &warning), Timestamp::UNIX_EPOCH)
         };
         let (text, is_ready) = shown("True");
         assert!(is_ready && text.ends_with("\nWarning (All): wide\n"), "{text}");
@@ -259,18 +260,18 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_counted_in_whole_days() {
+    fn certificate_expiry_is_in_whole_days() {
         let text_at = |now: &str| {
             let status = json!({"certificateExpires": "2026-03-01T00:00:00Z"});
             certificate(&status, now.parse().unwrap()).unwrap()
         };
-        assert_eq!(text_at("2026-02-01T12:00:00Z"), "Days left of its certificate: 27.");
-        assert_eq!(text_at("2026-03-09T00:00:00Z"), "Days left of its certificate: 0.");
+        assert_eq!(text_at("2026-02-01T12:00:00Z"), "Days until certificate expiry: 27.");
+        assert_eq!(text_at("2026-03-09T00:00:00Z"), "Days until certificate expiry: 0.");
         assert_eq!(certificate(&json!({}), Timestamp::UNIX_EPOCH), None);
     }
 
     #[test]
-    fn what_is_not_ready_is_a_failure() {
+    fn unready_resource_exits_with_3() {
         let failures = |ready: &str| {
             let details = ["nodes", "partitions", "events"].map(|it| (it, Table::new(&["name"])));
             let object = object(ready, &Value::Null);
@@ -301,7 +302,7 @@ mod tests {
             json!({"eventTime": "2026-01-01T00:00:00Z", "reason": "c",
                    "series": {"lastObservedTime": "2026-01-01T00:00:02Z"}}),
         ];
-        let shown = Report::of("events", last(events, SHOWN_MAX)).render(Format::Json);
+        let shown = Report::of("events", recent_events(events, SHOWN_MAX)).render(Format::Json);
         let shown: Value = serde_json::from_str(&shown).unwrap();
         let reasons = items(&shown).filter_map(|event| event["reason"].as_str());
         assert_eq!(reasons.collect::<String>(), "bca");

@@ -1,17 +1,17 @@
-//! Resources and operations of ACLs, as people write them. Pure.
+//! Parses and formats ACL resource patterns and operations.
 
 use std::fmt::{self, Display, Formatter};
 
-/// Stands for all values of a filter.
+/// The filter wildcard.
 pub(super) const ANY: i8 = 1;
 /// `PatternType`.
 const LITERAL: i8 = 3;
 const PREFIXED: i8 = 4;
-/// `ResourceType.CLUSTER`, of which there is one.
+/// `ResourceType.CLUSTER`.
 const CLUSTER: i8 = 4;
 const CLUSTER_NAME: &str = "kafka-cluster";
 
-/// Kinds of resources with their numbers in requests.
+/// Resource types and their protocol codes.
 const RESOURCES: [(&str, i8); 6] = [
     ("topic", 2),
     ("group", 3),
@@ -21,7 +21,7 @@ const RESOURCES: [(&str, i8); 6] = [
     ("user", 7),
 ];
 
-/// Operations with their numbers in requests.
+/// Operations and their protocol codes.
 pub(super) const OPERATIONS: [(&str, i8); 14] = [
     ("all", 2),
     ("read", 3),
@@ -39,7 +39,7 @@ pub(super) const OPERATIONS: [(&str, i8); 14] = [
     ("two-phase-commit", 15),
 ];
 
-/// What a rule is about: one resource, or all whose names begin alike.
+/// A literal or prefixed resource pattern.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
     pub resource_type: i8,
@@ -48,20 +48,20 @@ pub(crate) struct Pattern {
 }
 
 impl Pattern {
-    /// Reads `topic:orders`, `topic:orders-*` or `cluster`.
+    /// Parses `topic:orders`, `topic:orders-*` or `cluster`.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         if text == "cluster" {
             let name = CLUSTER_NAME.to_owned();
             return Ok(Self { resource_type: CLUSTER, name, pattern_type: LITERAL });
         }
         let (kind, name) = text.split_once(':').unwrap_or((text, ""));
-        let resource_type = number_of(&RESOURCES, kind)?;
+        let resource_type = code_of(&RESOURCES, kind)?;
         let (name, pattern_type) = match name.strip_suffix('*') {
             Some(prefix) if !prefix.is_empty() => (prefix, PREFIXED),
             _ => (name, LITERAL),
         };
         if name.is_empty() || resource_type == CLUSTER {
-            return Err("expected KIND:NAME, as topic:orders, or cluster".to_owned());
+            return Err("expected KIND:NAME (e.g. topic:orders) or cluster".to_owned());
         }
         Ok(Self { resource_type, name: name.to_owned(), pattern_type })
     }
@@ -78,22 +78,22 @@ impl Display for Pattern {
     }
 }
 
-/// The number of an operation.
+/// Parses an operation name into its protocol code.
 pub(super) fn operation(name: &str) -> Result<i8, String> {
-    number_of(&OPERATIONS, name)
+    code_of(&OPERATIONS, name)
 }
 
-fn number_of(known: &[(&str, i8)], name: &str) -> Result<i8, String> {
+fn code_of(known: &[(&str, i8)], name: &str) -> Result<i8, String> {
     let found = known.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
-    found.map(|(_, number)| *number).ok_or_else(|| {
+    found.map(|(_, code)| *code).ok_or_else(|| {
         let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
         format!("expected one of {}", names.join(", "))
     })
 }
 
-/// The name of a number.
-pub(super) fn name_of<'a>(known: &[(&'a str, i8)], number: i8) -> &'a str {
-    known.iter().find(|(_, known)| *known == number).map_or("unknown", |(name, _)| *name)
+/// Returns the name of a protocol code.
+pub(super) fn name_of<'a>(known: &[(&'a str, i8)], code: i8) -> &'a str {
+    known.iter().find(|(_, known)| *known == code).map_or("unknown", |(name, _)| *name)
 }
 
 #[cfg(test)]
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn resources_are_read_as_they_are_shown() {
+    fn patterns_round_trip() {
         for text in ["topic:orders", "topic:orders-*", "topic:*", "group:a:b", "cluster"] {
             assert_eq!(Pattern::parse(text).unwrap().to_string(), text);
         }
@@ -116,14 +116,14 @@ mod tests {
     }
 
     #[test]
-    fn the_numbers_are_those_that_brokers_know() {
-        for (name, number) in OPERATIONS {
-            let known = format!("{:?}", AclOperation::from_code(number).unwrap());
+    fn codes_match_the_broker() {
+        for (name, code) in OPERATIONS {
+            let known = format!("{:?}", AclOperation::from_code(code).unwrap());
             let plain = known.trim_start_matches("Only(").trim_end_matches(')').to_lowercase();
             assert_eq!(plain, name.replace('-', ""));
         }
-        for (name, number) in RESOURCES {
-            let known = format!("{:?}", ResourceType::from_code(number).unwrap());
+        for (name, code) in RESOURCES {
+            let known = format!("{:?}", ResourceType::from_code(code).unwrap());
             assert_eq!(known.to_lowercase(), name.replace('-', ""));
         }
         assert_eq!(PatternType::from_code(PREFIXED), Some(PatternType::Prefixed));

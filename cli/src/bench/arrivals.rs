@@ -1,4 +1,4 @@
-//! Counts records where they are read.
+//! The consumer side of a benchmark.
 
 use std::cell::RefCell;
 use std::io;
@@ -12,15 +12,15 @@ use super::tally::Tally;
 use super::writer::{due_us, since};
 use crate::error::{Error, Result};
 
-/// The consumer of a benchmark.
+/// Counts consumed records and measures their latency.
 pub(super) struct Arrivals<'a> {
     pub tally: &'a RefCell<Tally>,
-    pub begun: Instant,
-    /// Only records of the same benchmark as this one count; without it, all do.
-    pub like: Option<&'a [u8]>,
-    /// How many are enough.
+    pub started: Instant,
+    /// If set, only records with the same run ID as this value are counted.
+    pub template: Option<&'a [u8]>,
+    /// Record limit.
     pub records: u64,
-    /// When it is enough, µs since the beginning.
+    /// Time limit, in µs since the start.
     pub end_us: u64,
 }
 
@@ -34,20 +34,20 @@ impl Sink for Arrivals<'_> {
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        let now_us = since(self.begun);
+        let now_us = since(self.started);
         let value = record.value.unwrap_or_default();
         let size = value.len() + record.key.map_or(0, <[u8]>::len);
         let mut tally = self.tally.borrow_mut();
-        match self.like {
+        match self.template {
             None => tally.add(size, None),
-            Some(like) => {
-                if let Some(due_us) = due_us(value, like) {
+            Some(template) => {
+                if let Some(due_us) = due_us(value, template) {
                     tally.add(size, Some(now_us.saturating_sub(due_us)));
                 }
             }
         }
-        let is_enough = tally.records >= self.records || now_us >= self.end_us;
-        Ok(if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        let is_done = tally.records >= self.records || now_us >= self.end_us;
+        Ok(if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 
     async fn flush(&mut self) -> Result<()> {

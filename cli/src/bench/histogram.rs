@@ -1,12 +1,12 @@
-//! How often which value was seen, in little memory. Pure.
+//! A log-linear histogram.
 
-/// Each power of two has 2 to the power of this many buckets: a value is known to 1/64 of itself.
+/// Each power of two has `2^BITS` buckets, for a relative error of at most 1/64.
 const BITS: u32 = 6;
 
-/// Counts of values, in buckets that are as much wider as the values are larger.
+/// Counts values in buckets whose width is proportional to the value.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Histogram {
-    /// At most 3776, which is enough for all values.
+    /// At most 3776 buckets, which cover all of `u64`.
     buckets: Vec<u64>,
     count: u64,
     largest: u64,
@@ -23,26 +23,26 @@ impl Histogram {
         self.largest = self.largest.max(value);
     }
 
-    /// The value that so many thousandths of all values do not exceed; none without values.
+    /// Returns the quantile `thousandths / 1000`, or `None` if the histogram is empty.
     pub(super) fn quantile(&self, thousandths: u64) -> Option<u64> {
-        let wanted = (self.count * thousandths).div_ceil(1000).max(1);
+        let rank = (self.count * thousandths).div_ceil(1000).max(1);
         let mut seen = 0;
         let found = self.buckets.iter().position(|count| {
             seen += count;
-            seen >= wanted
+            seen >= rank
         });
         found.map(|index| upper(index).min(self.largest))
     }
 }
 
-/// The bucket of a value.
+/// Returns the bucket index of `value`.
 fn index(value: u64) -> usize {
     let shift = (u64::BITS - value.leading_zeros()).saturating_sub(BITS + 1);
     let first = u64::from(shift) << BITS;
     usize::try_from(first + (value >> shift)).unwrap_or(usize::MAX)
 }
 
-/// The largest value of a bucket.
+/// Returns the inclusive upper bound of a bucket.
 fn upper(index: usize) -> u64 {
     let shift = (index >> BITS).saturating_sub(1);
     let mantissa = u64::try_from(index - (shift << BITS)).unwrap_or(u64::MAX);
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_is_in_a_bucket_that_is_hardly_larger() {
+    fn relative_error_is_bounded() {
         let mut last = 0;
         for shift in 0..u64::BITS {
             for value in [1_u64 << shift, (1 << shift) + (1 << shift) / 3, u64::MAX >> shift] {
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_those_of_the_values() {
+    fn quantiles_approximate_exact_values() {
         let mut histogram = Histogram::default();
         assert_eq!(histogram.quantile(500), None);
         (1..=1000).for_each(|value| histogram.add(value * 10));

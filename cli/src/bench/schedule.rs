@@ -1,20 +1,19 @@
-//! When which record is to be sent. Pure; times are µs since the start.
+//! Paces the benchmark producer. Times are in µs since the start.
 
-/// What is still to be sent.
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
-    /// Records a second; none for as fast as possible.
+    /// Records per second; `None` is unlimited.
     pub rate: Option<u32>,
-    /// How many there are.
+    /// Record limit.
     pub records: u64,
-    /// When no more are sent.
+    /// Time limit.
     pub end_us: u64,
-    /// How many were taken.
+    /// Number of records scheduled so far.
     pub taken: u64,
 }
 
 impl Schedule {
-    /// Takes the next record, if it is due at `latest_us`, and says when it is due.
+    /// Claims the next record if it is due by `latest_us`, and returns its due time.
     pub(super) fn take(&mut self, now_us: u64, latest_us: u64) -> Option<u64> {
         let due_us = match self.rate {
             Some(rate) => self.taken.saturating_mul(1_000_000) / u64::from(rate),
@@ -34,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_come_at_their_rate_and_those_that_are_late_at_once() {
+    fn paces_records_and_catches_up_when_late() {
         let mut schedule = Schedule { rate: Some(1000), records: 4, end_us: 10_000, taken: 0 };
         assert_eq!(schedule.take(0, u64::MAX), Some(0));
         assert_eq!(schedule.take(500, 500), None);
@@ -45,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_ends_it_too() {
+    fn stops_at_time_limit() {
         let mut schedule = Schedule { rate: None, records: u64::MAX, end_us: 10, taken: 0 };
         assert_eq!([schedule.take(9, 9), schedule.take(10, 10)], [Some(9), None]);
     }

@@ -1,4 +1,4 @@
-//! What a benchmark has measured. Pure.
+//! Benchmark statistics.
 
 use std::time::Duration;
 
@@ -7,22 +7,22 @@ use serde_json::{Value, json};
 use super::histogram::Histogram;
 use crate::output::{Report, Table};
 
-/// Records that arrived somewhere.
+/// Totals of the produced or consumed records.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tally {
     pub records: u64,
     bytes: u64,
-    /// How long they took, µs.
-    waits: Histogram,
+    /// In µs.
+    latencies: Histogram,
 }
 
 impl Tally {
-    /// Counts a record, with the time that it took if that is known.
-    pub(super) fn add(&mut self, bytes: usize, wait_us: Option<u64>) {
+    /// Counts a record and its latency, if known.
+    pub(super) fn add(&mut self, bytes: usize, latency_us: Option<u64>) {
         self.records += 1;
         self.bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
-        if let Some(wait_us) = wait_us {
-            self.waits.add(wait_us);
+        if let Some(latency_us) = latency_us {
+            self.latencies.add(latency_us);
         }
     }
 
@@ -30,8 +30,8 @@ impl Tally {
         let seconds = elapsed.as_secs_f64().max(0.001);
         let rounded = |value: f64| json!((value * 100.0).round() / 100.0);
         let ms = |thousandths| -> Value {
-            let wait_us = self.waits.quantile(thousandths);
-            wait_us.map_or(Value::Null, |wait_us| rounded(wait_us as f64 / 1000.0))
+            let latency_us = self.latencies.quantile(thousandths);
+            latency_us.map_or(Value::Null, |latency_us| rounded(latency_us as f64 / 1000.0))
         };
         let mut table = Table::new(&[
             "name",
@@ -67,10 +67,10 @@ mod tests {
     use crate::output::Format;
 
     #[test]
-    fn rates_and_waits_are_reported() {
+    fn reports_throughput_and_latency() {
         let mut tally = Tally::default();
-        for wait_us in [1023, 1023, 1023, 5000] {
-            tally.add(1 << 20, Some(wait_us));
+        for latency_us in [1023, 1023, 1023, 5000] {
+            tally.add(1 << 20, Some(latency_us));
         }
         let text = tally.report("produce", Duration::from_secs(2)).render(Format::Json);
         let found: Value = serde_json::from_str(&text).unwrap();

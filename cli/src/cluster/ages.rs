@@ -1,4 +1,4 @@
-//! How old the first records are that nobody has read.
+//! Consumer lag in seconds: the age of the oldest unconsumed record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,68 +15,70 @@ use super::{Cluster, EARLIEST, Isolation, Partition};
 use crate::error::Result;
 
 /// How long a leader may take to return all ages.
-const AGES_MAX: Duration = Duration::from_secs(3);
-/// Later versions name topics by their ids.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
+/// Later versions identify topics by ID.
 const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
-/// Partitions in a request.
-const AT_ONCE: usize = 100;
-/// The default `batch.size` of Java producers. Brokers send a larger batch only for the first
-/// partition that has records, so the others are asked for again.
+const PARTITIONS_PER_REQUEST: usize = 100;
+/// The default `batch.size` of Java producers. Brokers exceed this limit only for the first
+/// non-empty partition, so the other partitions are fetched again.
 const PARTITION_MAX: i32 = 16 << 10;
 const RESPONSE_MAX: i32 = 2 << 20;
-/// How long a broker may wait for records, ms. Those in remote storage take a moment.
+/// The fetch's `max_wait_ms`, which allows for reads from remote storage.
 const WAIT_MS: i32 = 500;
-/// Largest batch after decompression, bytes.
+/// Maximum decompressed batch size in bytes.
 const BATCH_MAX: usize = 64 << 20;
 
 /// An offset or an age for each partition.
-type Numbers = BTreeMap<Partition, i64>;
+type PartitionValues = BTreeMap<Partition, i64>;
 
-/// What an answer shows about the first record of a partition.
+/// The result of searching a fetch response for a partition's first unconsumed record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum First {
-    /// Its age, s; 0 if there is none up to the end.
+enum FirstRecord {
+    /// The record's age in seconds, or 0 if there is no record below the high watermark.
     Age(i64),
-    /// It has this offset or a later one: up to there are markers of transactions, or nothing. The
-    /// offset that was asked for means that the answer had no room.
+    /// Fetch again from this offset: earlier offsets hold no data records. Equals the requested
+    /// offset if the batch did not fit in the response.
     From(i64),
 }
 
 impl Cluster {
-    /// The ages of the first records from these offsets on, s, as far as the leaders return them.
-    /// Those that are too slow are not waited for again: `slow` has their ids.
+    /// Returns the age in seconds of the first record at or after each offset, where available.
+    /// Leaders that time out are added to `slow` and skipped in later calls.
     pub(crate) async fn ages(
         &self,
-        unread: Numbers,
+        unread: PartitionValues,
         slow: &mut BTreeSet<i32>,
         now_ms: i64,
-    ) -> Numbers {
-        let mut ages = Numbers::new();
+    ) -> PartitionValues {
+        let mut ages = PartitionValues::new();
         if unread.is_empty() {
             return ages;
         }
-        let leaders = timeout(AGES_MAX, self.by_leader(unread)).await;
+        let leaders = timeout(LOOKUP_TIMEOUT, self.by_leader(unread)).await;
         let Ok(Ok(mut leaders)) = leaders else { return ages };
         leaders.retain(|leader, _| !slow.contains(&leader.id));
-        let answers = leaders.into_iter();
-        let answers = answers.map(|(leader, unread)| self.ages_at_leader(leader, unread, now_ms));
-        for (found, late) in join_all(answers).await {
+        let responses = leaders.into_iter();
+        let responses =
+            responses.map(|(leader, unread)| self.ages_at_leader(leader, unread, now_ms));
+        for (found, late) in join_all(responses).await {
             ages.extend(found);
             slow.extend(late);
         }
         ages
     }
 
-    /// The offsets by leader. Where retention has deleted records, the first one that is left
-    /// counts.
-    async fn by_leader(&self, mut unread: Numbers) -> Result<BTreeMap<PeerAddress, Numbers>> {
+    /// Groups the offsets by leader, clamping each to the log start offset.
+    async fn by_leader(
+        &self,
+        mut unread: PartitionValues,
+    ) -> Result<BTreeMap<PeerAddress, PartitionValues>> {
         let topics: BTreeSet<&String> = unread.keys().map(|(topic, _)| topic).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
         let metadata = self.metadata(Some(&topics)).await?;
         unread.retain(|(topic, index), _| metadata.leader(topic, *index).is_ok());
-        let wanted = unread.keys().map(|partition| (partition.clone(), EARLIEST)).collect();
-        let starts = self.offsets(&metadata, &wanted, Isolation::Uncommitted).await?;
-        let mut leaders: BTreeMap<PeerAddress, Numbers> = BTreeMap::new();
+        let requested = unread.keys().map(|partition| (partition.clone(), EARLIEST)).collect();
+        let starts = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
+        let mut leaders: BTreeMap<PeerAddress, PartitionValues> = BTreeMap::new();
         for (partition, from) in unread {
             let leader = metadata.leader(&partition.0, partition.1)?.clone();
             let from = starts.get(&partition).map_or(from, |start| from.max(*start));
@@ -85,34 +87,34 @@ impl Cluster {
         Ok(leaders)
     }
 
-    /// Asks a leader until it has returned all ages, or an answer makes no progress. Also returns
-    /// the leader's id if it did not answer in time.
+    /// Fetches from a leader until all ages are known or a response makes no progress. Also returns
+    /// the leader's ID if it timed out.
     async fn ages_at_leader(
         &self,
         leader: PeerAddress,
-        mut unread: Numbers,
+        mut unread: PartitionValues,
         now_ms: i64,
-    ) -> (Numbers, Option<i32>) {
-        let deadline = Instant::now() + AGES_MAX;
-        let mut ages = Numbers::new();
+    ) -> (PartitionValues, Option<i32>) {
+        let deadline = Instant::now() + LOOKUP_TIMEOUT;
+        let mut ages = PartitionValues::new();
         let mut has_advanced = true;
         while has_advanced && !unread.is_empty() {
-            // With a limit of its own, a request that is late does not hold up the next ones.
+            // The per-request timeout keeps a slow request from blocking later requests.
             let left = deadline.duration_since(Instant::now());
-            let answer = self.send_with_timeout(&leader, VERSIONS, request(&unread), left);
-            let Ok(Ok(answer)) = tokio::time::timeout_at(deadline, answer).await else {
+            let response = self.send_with_timeout(&leader, VERSIONS, request(&unread), left);
+            let Ok(Ok(response)) = tokio::time::timeout_at(deadline, response).await else {
                 return (ages, Some(leader.id));
             };
             has_advanced = false;
-            for topic in answer.responses {
+            for topic in response.responses {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);
                     let Some(from) = unread.remove(&partition) else { continue };
                     let first = first(&data, from, now_ms);
-                    has_advanced |= first != Some(First::From(from));
+                    has_advanced |= first != Some(FirstRecord::From(from));
                     match first {
-                        Some(First::Age(age)) => ages.insert(partition, age),
-                        Some(First::From(next)) => unread.insert(partition, next),
+                        Some(FirstRecord::Age(age)) => ages.insert(partition, age),
+                        Some(FirstRecord::From(next)) => unread.insert(partition, next),
                         None => None,
                     };
                 }
@@ -122,9 +124,9 @@ impl Cluster {
     }
 }
 
-fn request(unread: &Numbers) -> FetchRequest {
+fn request(unread: &PartitionValues) -> FetchRequest {
     let mut topics: BTreeMap<&str, Vec<FetchPartition>> = BTreeMap::new();
-    for ((topic, partition), from) in unread.iter().take(AT_ONCE) {
+    for ((topic, partition), from) in unread.iter().take(PARTITIONS_PER_REQUEST) {
         topics.entry(topic).or_default().push(FetchPartition {
             partition: *partition,
             fetch_offset: *from,
@@ -147,9 +149,9 @@ fn request(unread: &Numbers) -> FetchRequest {
     }
 }
 
-/// Looks for the first record from an offset on. None if the answer is a refusal, or the record has
-/// no time or cannot be read.
-fn first(data: &PartitionData, from: i64, now_ms: i64) -> Option<First> {
+/// Finds the first record at or after `from`. Returns `None` on a partition error, or if the record
+/// is corrupt or has no timestamp.
+fn first(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRecord> {
     if !data.error_code.is_none() {
         return None;
     }
@@ -164,13 +166,13 @@ fn first(data: &PartitionData, from: i64, now_ms: i64) -> Option<First> {
                 let record = record.ok()?;
                 if record.offset >= from {
                     let age_ms = now_ms.saturating_sub(record.timestamp).max(0);
-                    return (record.timestamp >= 0).then_some(First::Age(age_ms / 1000));
+                    return (record.timestamp >= 0).then_some(FirstRecord::Age(age_ms / 1000));
                 }
             }
         }
         next = next.max(batch.header.next_offset());
     }
-    Some(if next < data.high_watermark { First::From(next) } else { First::Age(0) })
+    Some(if next < data.high_watermark { FirstRecord::From(next) } else { FirstRecord::Age(0) })
 }
 
 #[cfg(test)]
@@ -191,17 +193,16 @@ mod tests {
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-    use super::super::tests::response;
+    use super::super::tests::metadata_response;
     use super::*;
 
-    /// The first offset that is left.
+    /// The log start offset.
     const START: i64 = 5;
     const END: i64 = 9;
     const NOW_MS: i64 = 100_000;
 
-    /// What a broker sends of a partition that ends at [`END`]: records with these timestamps from
-    /// [`START`] on.
-    fn sent(options: BatchOptions, timestamps: &[i64]) -> PartitionData {
+    /// Fetch data with high watermark [`END`] and one record per timestamp, from [`START`].
+    fn partition_data(options: BatchOptions, timestamps: &[i64]) -> PartitionData {
         let mut batch = BatchBuilder::new(BatchOptions { base_offset: START, ..options });
         for timestamp in timestamps {
             batch.append(*timestamp, None, Some(b"value"));
@@ -211,38 +212,38 @@ mod tests {
     }
 
     #[test]
-    fn the_record_at_the_offset_counts_and_not_its_batch() {
+    fn uses_record_timestamp_not_batch_timestamp() {
         for codec in [Codec::None, Codec::Gzip] {
             let options = BatchOptions { codec, ..BatchOptions::default() };
-            let data = sent(options, &[10_000, 70_500, 90_000]);
-            assert_eq!(first(&data, START + 1, NOW_MS), Some(First::Age(29)), "{codec:?}");
+            let data = partition_data(options, &[10_000, 70_500, 90_000]);
+            assert_eq!(first(&data, START + 1, NOW_MS), Some(FirstRecord::Age(29)), "{codec:?}");
         }
     }
 
     #[test]
-    fn a_clock_that_is_ahead_makes_no_negative_age() {
-        let data = sent(BatchOptions::default(), &[NOW_MS + 5_000]);
-        assert_eq!(first(&data, START, NOW_MS), Some(First::Age(0)));
+    fn future_timestamp_has_age_zero() {
+        let data = partition_data(BatchOptions::default(), &[NOW_MS + 5_000]);
+        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
-    fn markers_of_transactions_are_nothing_to_read() {
+    fn skips_transaction_markers() {
         let options = BatchOptions { control: true, ..BatchOptions::default() };
-        let mut data = sent(options, &[10_000]);
-        assert_eq!(first(&data, START, NOW_MS), Some(First::From(START + 1)));
+        let mut data = partition_data(options, &[10_000]);
+        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
         data.high_watermark = START + 1;
-        assert_eq!(first(&data, START, NOW_MS), Some(First::Age(0)));
+        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
-    fn refusals_and_records_without_a_time_have_no_age() {
+    fn errors_and_missing_timestamps_have_no_age() {
         let error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-        let refused = PartitionData { error_code, ..PartitionData::default() };
-        assert_eq!(first(&refused, START, NOW_MS), None);
-        assert_eq!(first(&sent(BatchOptions::default(), &[-1]), START, NOW_MS), None);
+        let rejected = PartitionData { error_code, ..PartitionData::default() };
+        assert_eq!(first(&rejected, START, NOW_MS), None);
+        assert_eq!(first(&partition_data(BatchOptions::default(), &[-1]), START, NOW_MS), None);
     }
 
-    /// The brokers 1 and 2, of which the second one does not answer a Fetch.
+    /// Mock brokers 1 and 2. Broker 2 never responds to Fetch.
     #[derive(Debug)]
     struct Brokers;
 
@@ -261,9 +262,11 @@ mod tests {
             let mut body = Decoder::new(frame.into());
             let header = RequestHeader::decode(&mut body).unwrap();
             let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-            let answer = match key {
+            let response = match key {
                 ApiKey::ApiVersions => encode_response(key, version, id, &versions()),
-                ApiKey::Metadata => encode_response(key, version, id, &response(&[1, 2, 1])),
+                ApiKey::Metadata => {
+                    encode_response(key, version, id, &metadata_response(&[1, 2, 1]))
+                }
                 ApiKey::ListOffsets => encode_response(key, version, id, &starts()),
                 _ if hangs => pending().await,
                 _ => {
@@ -271,7 +274,7 @@ mod tests {
                     encode_response(key, version, id, &fetched(&request))
                 }
             };
-            stream.write_all(&answer.unwrap().bytes).await.unwrap();
+            stream.write_all(&response.unwrap().bytes).await.unwrap();
         }
     }
 
@@ -292,16 +295,16 @@ mod tests {
         ListOffsetsResponse { topics: vec![topic], ..ListOffsetsResponse::default() }
     }
 
-    /// Only the batch of the first partition has room. Before [`START`], there is nothing.
+    /// Returns records for the first partition only. Offsets below [`START`] are out of range.
     fn fetched(request: &FetchRequest) -> FetchResponse {
-        let asked = request.topics[0].partitions.iter().enumerate();
-        let partitions = asked.map(|(place, asked)| {
-            let mut data = sent(BatchOptions::default(), &[NOW_MS - 8_000]);
-            data.partition_index = asked.partition;
-            if asked.fetch_offset < START {
+        let requested = request.topics[0].partitions.iter().enumerate();
+        let partitions = requested.map(|(index, requested)| {
+            let mut data = partition_data(BatchOptions::default(), &[NOW_MS - 8_000]);
+            data.partition_index = requested.partition;
+            if requested.fetch_offset < START {
                 data.error_code = ErrorCode::OFFSET_OUT_OF_RANGE;
             }
-            if place > 0 {
+            if index > 0 {
                 data.records = None;
             }
             data
@@ -313,14 +316,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_leader_that_hangs_is_waited_for_once_and_hides_no_other() {
+    async fn hung_leader_times_out_once_without_affecting_others() {
         let cluster = Cluster::plaintext(Arc::new(Brokers), &["b1:9092".to_owned()]).unwrap();
-        let unread: Numbers = (0..3).map(|index| (("t".to_owned(), index), 2)).collect();
-        let expected = Numbers::from([(("t".to_owned(), 0), 8), (("t".to_owned(), 2), 8)]);
+        let unread: PartitionValues = (0..3).map(|index| (("t".to_owned(), index), 2)).collect();
+        let expected = PartitionValues::from([(("t".to_owned(), 0), 8), (("t".to_owned(), 2), 8)]);
         let mut slow = BTreeSet::new();
         assert_eq!(cluster.ages(unread.clone(), &mut slow, NOW_MS).await, expected);
-        let begun = Instant::now();
+        let started = Instant::now();
         assert_eq!(cluster.ages(unread, &mut slow, NOW_MS).await, expected);
-        assert!(begun.elapsed() < AGES_MAX, "it was waited for again");
+        assert!(started.elapsed() < LOOKUP_TIMEOUT, "waited for the slow leader again");
     }
 }

@@ -13,30 +13,30 @@ use clap::ValueEnum;
 use super::Cluster;
 use crate::error::{Error, Rejection, Result};
 
-/// What can have configs.
+/// A config resource type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ResourceKind {
     /// A topic.
     Topic,
-    /// A broker, by its id; `default` stands for all brokers.
+    /// A broker ID, or `default` for the cluster-wide defaults.
     Broker,
     /// A consumer group.
     Group,
 }
 
-/// Something with configs.
+/// A config resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Resource {
     pub kind: ResourceKind,
     pub name: String,
 }
 
-/// What to change about configs.
+/// An incremental config update.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Change {
     /// New values by name.
     pub set: Vec<(String, String)>,
-    /// Configs that go back to their default.
+    /// Configs to reset to their defaults.
     pub unset: Vec<String>,
 }
 
@@ -58,11 +58,11 @@ impl Resource {
             return Ok(None);
         }
         let malformed =
-            |_| Error::Usage(format!("{} is no broker: expected its id, or `default`", self.name));
+            |_| Error::Usage(format!("invalid broker {}: expected an ID or `default`", self.name));
         self.name.parse().map(Some).map_err(malformed)
     }
 
-    /// The name in requests: none stands for all brokers.
+    /// The resource name in requests. An empty name selects the cluster-wide defaults.
     fn wire_name(&self) -> String {
         let is_default = self.kind == ResourceKind::Broker && self.name == "default";
         if is_default { String::new() } else { self.name.clone() }
@@ -92,7 +92,7 @@ impl Change {
 }
 
 impl Cluster {
-    /// All configs of something, those with default values included.
+    /// Returns all configs of a resource, including defaults.
     pub(crate) async fn configs(
         &self,
         of: &Resource,
@@ -107,9 +107,9 @@ impl Cluster {
             ..DescribeConfigsRequest::default()
         };
         of.validate_broker_id()?;
-        let answer = self.admin(request).await?;
+        let response = self.admin(request).await?;
         let mut configs = Vec::new();
-        for result in answer.results {
+        for result in response.results {
             Rejection::check(of, result.error_code, result.error_message)?;
             configs.extend(result.configs);
         }
@@ -117,7 +117,7 @@ impl Cluster {
         Ok(configs)
     }
 
-    /// Changes configs, or only checks whether they can be changed.
+    /// Alters configs, or only validates the change if `dry_run` is set.
     pub(crate) async fn change_configs(
         &self,
         of: &Resource,
@@ -132,8 +132,8 @@ impl Cluster {
         let request =
             IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: dry_run };
         of.validate_broker_id()?;
-        let answer = self.admin(request).await?;
-        for result in answer.responses {
+        let response = self.admin(request).await?;
+        for result in response.responses {
             Rejection::check(of, result.error_code, result.error_message)?;
         }
         Ok(())
@@ -148,7 +148,7 @@ mod tests {
     const DELETE: i8 = 1;
 
     #[test]
-    fn brokers_are_ids_or_all_of_them() {
+    fn broker_name_is_an_id_or_default() {
         let broker = |name: &str| Resource { kind: ResourceKind::Broker, name: name.to_owned() };
         assert_eq!(broker("2").validate_broker_id().unwrap(), Some(2));
         assert_eq!(broker("default").validate_broker_id().unwrap(), None);
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_sets_and_resets() {
+    fn change_maps_to_set_and_delete() {
         let set = vec![("a".to_owned(), "1".to_owned())];
         let operations = Change { set, unset: vec!["b".to_owned()] }.operations();
         let shown: Vec<_> = operations

@@ -1,4 +1,4 @@
-//! Prints records as they come.
+//! Prints consumed records.
 
 use std::io::{self, Write};
 use std::ops::ControlFlow;
@@ -13,31 +13,30 @@ use crate::error::{Error, Result};
 use crate::text::printable_json;
 use crate::yaml;
 
-/// The form of a record.
 #[derive(Clone, Debug)]
-pub(super) enum Form {
+pub(super) enum RecordFormat {
     Template(Template),
-    /// An object on a line.
+    /// One object per line.
     Json,
-    /// An item of a list.
+    /// One list item per record.
     Yaml,
 }
 
-/// Where records go, and which.
+/// Filters, formats and writes records.
 pub(super) struct Printer {
     pub out: Box<dyn Write>,
     pub is_terminal: bool,
-    pub form: Form,
-    /// What a record has to contain.
+    pub form: RecordFormat,
+    /// Text that the key or value must contain.
     pub grep: Option<String>,
-    /// How many more are wanted.
-    pub left: Option<u64>,
+    /// Number of records still to print; `None` is unlimited.
+    pub remaining: Option<u64>,
 }
 
 impl Sink for Printer {
     type Error = Error;
 
-    /// Prints a record, if it is wanted. Breaks after the last one.
+    /// Prints a record if it matches the filter. Breaks at the record limit.
     fn take(
         &mut self,
         topic: &str,
@@ -45,26 +44,30 @@ impl Sink for Printer {
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        let is_wanted = self.grep.as_ref().is_none_or(|text| contains(record, text));
-        if !is_wanted {
+        let is_match = self.grep.as_ref().is_none_or(|text| contains(record, text));
+        if !is_match {
             return Ok(ControlFlow::Continue(()));
         }
         match &self.form {
-            Form::Json => {
+            RecordFormat::Json => {
                 let json = envelope::to_json(topic, partition, record).to_string();
                 writeln!(self.out, "{}", printable_json(&json))?;
             }
-            Form::Yaml => {
+            RecordFormat::Yaml => {
                 let item = Value::Array(vec![envelope::to_json(topic, partition, record)]);
                 self.out.write_all(yaml::text(&item).as_bytes())?;
             }
-            Form::Template(template) => {
+            RecordFormat::Template(template) => {
                 let text = template.fill(topic, partition, record, self.is_terminal);
                 self.out.write_all(&text)?;
             }
         }
-        self.left = self.left.map(|left| left.saturating_sub(1));
-        Ok(if self.left == Some(0) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));
+        Ok(if self.remaining == Some(0) {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        })
     }
 
     async fn flush(&mut self) -> Result<()> {

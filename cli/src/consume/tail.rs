@@ -1,5 +1,5 @@
-//! Finds the last records of partitions. Offsets alone do not tell: transaction markers, aborted
-//! records and compaction leave offsets without a visible record.
+//! Finds the last N records of partitions. Subtracting from the end offset is not enough:
+//! transaction markers, aborted records and compaction leave gaps.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -10,14 +10,15 @@ use barnabas_records::{Codec, Record};
 
 use crate::cluster::{Cluster, Isolation, Metadata, Partition};
 use crate::error::{Error, Result};
-use crate::position::{Place, Position, locate};
+use crate::position::{OffsetRange, Position, locate};
 
-/// Most records per partition that are counted, which reads them twice. Larger counts are offsets.
+/// The largest N that is counted exactly, which reads the records twice. A larger N is subtracted
+/// from the end offset.
 pub(super) const COUNTED_MAX: i64 = 100_000;
 /// Factor by which the range of offsets grows in each round.
 const GROWTH: i64 = 4;
 
-/// A backward search in one partition. Pure.
+/// A backward search in one partition.
 #[derive(Debug)]
 struct Search {
     log_start: i64,
@@ -32,16 +33,16 @@ struct Search {
 /// The unfinished searches by partition.
 struct Searches(BTreeMap<i32, Search>);
 
-/// The places before the last `count` records of these partitions of `topic`.
+/// Returns the start offset of the last `count` records in each partition.
 pub(super) async fn locate_last(
     cluster: &Cluster,
     metadata: &Metadata,
     (topic, partitions): (&str, &[Partition]),
     count: i64,
     isolation: Isolation,
-) -> Result<BTreeMap<Partition, Place>> {
-    let mut places = locate(cluster, metadata, partitions, Position::Start, isolation).await?;
-    let all = places.iter().map(|((_, index), place)| (*index, Search::new(*place, count)));
+) -> Result<BTreeMap<Partition, OffsetRange>> {
+    let mut ranges = locate(cluster, metadata, partitions, Position::Start, isolation).await?;
+    let all = ranges.iter().map(|((_, index), range)| (*index, Search::new(*range, count)));
     let mut searches = Searches(all.collect());
     while !searches.0.is_empty() {
         let mut reader = cluster.fetcher(topic, metadata.clone(), isolation);
@@ -51,16 +52,16 @@ pub(super) async fn locate_last(
         reader.run(&mut searches).await?;
         searches.0.retain(|index, search| {
             let Some(offset) = search.finish_round() else { return true };
-            places.entry((topic.to_owned(), *index)).and_modify(|place| place.at = offset);
+            ranges.entry((topic.to_owned(), *index)).and_modify(|range| range.at = offset);
             false
         });
     }
-    Ok(places)
+    Ok(ranges)
 }
 
 impl Search {
     /// `log` is the whole partition.
-    fn new(log: Place, count: i64) -> Self {
+    fn new(log: OffsetRange, count: i64) -> Self {
         Self {
             log_start: log.at,
             window: log.end.saturating_sub(count).max(log.at)..log.end,
@@ -69,7 +70,7 @@ impl Search {
         }
     }
 
-    fn see(&mut self, offset: i64) {
+    fn observe(&mut self, offset: i64) {
         self.found.push_back(offset);
         if self.found.len() > self.missing {
             self.found.pop_front();
@@ -104,7 +105,7 @@ impl Sink for Searches {
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
         if let Some(search) = self.0.get_mut(&partition) {
-            search.see(record.offset);
+            search.observe(record.offset);
         }
         Ok(ControlFlow::Continue(()))
     }
@@ -118,13 +119,13 @@ impl Sink for Searches {
 mod tests {
     use super::*;
 
-    /// Where the last records start in a log of the offsets 10 to 999.
+    /// Returns the start of the last `count` records in a log with offsets 10 to 999.
     fn start(visible: &[i64], count: i64) -> i64 {
-        let mut search = Search::new(Place { at: 10, end: 1000 }, count);
+        let mut search = Search::new(OffsetRange { at: 10, end: 1000 }, count);
         loop {
             let window = search.window.clone();
             for offset in visible.iter().filter(|offset| window.contains(*offset)) {
-                search.see(*offset);
+                search.observe(*offset);
             }
             if let Some(offset) = search.finish_round() {
                 return offset;
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_without_a_record_do_not_count() {
+    fn skips_offset_gaps() {
         assert_eq!(start(&[997, 998, 999], 2), 998);
         assert_eq!(start(&[996, 997, 998], 1), 998, "a commit marker is last");
         assert_eq!(start(&[20, 21, 22, 500, 998], 4), 21, "compacted or aborted in between");

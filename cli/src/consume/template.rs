@@ -1,10 +1,10 @@
-//! How a record is printed, in the letters of kcat. Pure.
+//! kcat-compatible record format strings.
 
 use barnabas_records::Record;
 
 use crate::text::{printable_bytes, unescape};
 
-/// A text with places for parts of a record.
+/// A parsed format string.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Template(Vec<Piece>);
 
@@ -23,12 +23,11 @@ enum Piece {
 }
 
 impl Template {
-    /// The value on a line.
+    /// The default format: the value and a newline.
     pub(super) fn value() -> Self {
         Self(vec![Piece::Value, Piece::Bytes(b"\n".to_vec())])
     }
 
-    /// Reads what people write.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         let mut pieces = Vec::new();
         let mut bytes = Vec::new();
@@ -54,7 +53,7 @@ impl Template {
         Ok(Self(pieces))
     }
 
-    /// A record in this form. What it holds is made harmless for a terminal.
+    /// Formats a record, escaping its contents if the output is a terminal.
     pub(super) fn fill(
         &self,
         topic: &str,
@@ -63,7 +62,7 @@ impl Template {
         is_terminal: bool,
     ) -> Vec<u8> {
         let mut out = Vec::new();
-        let hostile = |out: &mut Vec<u8>, bytes: &[u8]| {
+        let write_untrusted = |out: &mut Vec<u8>, bytes: &[u8]| {
             if is_terminal {
                 out.extend(printable_bytes(bytes).bytes());
             } else {
@@ -73,15 +72,15 @@ impl Template {
         for piece in &self.0 {
             match piece {
                 Piece::Bytes(bytes) => out.extend(bytes),
-                Piece::Topic => hostile(&mut out, topic.as_bytes()),
+                Piece::Topic => write_untrusted(&mut out, topic.as_bytes()),
                 Piece::Partition => out.extend(partition.to_string().bytes()),
                 Piece::Offset => out.extend(record.offset.to_string().bytes()),
                 Piece::Timestamp => out.extend(record.timestamp.to_string().bytes()),
-                Piece::Key => hostile(&mut out, record.key.unwrap_or_default()),
+                Piece::Key => write_untrusted(&mut out, record.key.unwrap_or_default()),
                 Piece::KeyLength => out.extend(length(record.key).bytes()),
-                Piece::Value => hostile(&mut out, record.value.unwrap_or_default()),
+                Piece::Value => write_untrusted(&mut out, record.value.unwrap_or_default()),
                 Piece::ValueLength => out.extend(length(record.value).bytes()),
-                Piece::Headers => hostile(&mut out, &headers(record)),
+                Piece::Headers => write_untrusted(&mut out, &headers(record)),
             }
         }
         out
@@ -105,15 +104,15 @@ fn piece(letter: char) -> Option<Piece> {
 
 fn unknown(letter: Option<char>) -> String {
     let letter = letter.map(String::from).unwrap_or_default();
-    format!("%{letter} is unknown: expected one of %t %p %o %T %k %K %s %S %h %%")
+    format!("unknown placeholder %{letter}: expected one of %t %p %o %T %k %K %s %S %h %%")
 }
 
-/// -1 for null, as kcat has it.
+/// Formats a length. Null is -1, as in kcat.
 fn length(bytes: Option<&[u8]>) -> String {
     bytes.map_or_else(|| "-1".to_owned(), |bytes| bytes.len().to_string())
 }
 
-/// `name=value`, with commas between.
+/// Formats headers as comma-separated `name=value` pairs.
 fn headers(record: &Record<'_>) -> Vec<u8> {
     let header = |header: barnabas_records::RecordHeader<'_>| {
         [header.key, b"=", header.value.unwrap_or_default()].concat()
@@ -139,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn records_are_printed_as_kcat_does() {
+    fn formats_records_like_kcat() {
         let text = r"%t[%p]@%o %T %K:%k %S:%s %h 100%%\x00\n";
         assert_eq!(filled(text, false), b"t[3]@5 7 -1: 2:v\x1b a=1,b= 100%\0\n");
         assert_eq!(filled("%s", true), b"v\\u{1b}");
@@ -147,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn rejects_invalid_format_strings() {
         for wrong in ["%", "%y", "\\", "\\q", "\\x0", "\\xzz"] {
             assert!(Template::parse(wrong).is_err(), "{wrong}");
         }

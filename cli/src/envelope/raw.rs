@@ -1,5 +1,5 @@
-//! Splits JSON into its parts as they are written. A parsed `Value` would round numbers, sort
-//! members and drop duplicates.
+//! Splits JSON into raw source slices. A parsed `Value` would round numbers, sort members and drop
+//! duplicates.
 
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;

@@ -1,4 +1,4 @@
-//! A port of this machine for each broker that clients hear of.
+//! Opens a local port for each broker advertised to clients.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,23 +14,23 @@ use tokio::time::{sleep, timeout};
 use super::relay::relay;
 use crate::text;
 
-/// How long a connection to a broker may take, login included.
-const DIAL_MAX: Duration = Duration::from_secs(10);
-/// The pause after a connection could not be accepted: there are too many, for example.
-const PAUSE: Duration = Duration::from_millis(100);
+/// Includes authentication.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Delay after a failed accept, e.g. when there are too many connections.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Host and port of brokers, of which one is enough.
+/// Broker addresses, tried in order.
 type Targets = Vec<(String, u16)>;
 
-/// The brokers with their ports here.
+/// Maps brokers to local ports.
 pub(super) struct Nodes {
     dialer: Arc<dyn Dialer>,
-    known: Mutex<BTreeMap<i32, Known>>,
+    known: Mutex<BTreeMap<i32, ForwardedPort>>,
 }
 
-struct Known {
+struct ForwardedPort {
     local: u16,
-    /// Where the broker is now.
+    /// The broker's current address.
     target: Arc<Mutex<Targets>>,
 }
 
@@ -39,12 +39,12 @@ impl Nodes {
         Self { dialer, known: Mutex::default() }
     }
 
-    /// Forwards a port, on which only this machine can connect. Returns the port.
+    /// Forwards a loopback port to `targets`. Returns the bound port.
     pub(super) fn listen(self: &Arc<Self>, port: u16, targets: Targets) -> io::Result<u16> {
         self.forward(port, Arc::new(Mutex::new(targets)))
     }
 
-    /// The port of a broker. A new one is opened for a broker that was not heard of before.
+    /// Returns the local port of a broker, opening it on first use.
     fn local(self: &Arc<Self>, id: i32, host: &str, port: i32) -> Result<u16, String> {
         let port = u16::try_from(port).map_err(|error| error.to_string())?;
         let mut known = self.known.lock().unpoisoned();
@@ -55,8 +55,9 @@ impl Nodes {
         }
         let target = Arc::new(Mutex::new(target));
         let local = self.forward(0, Arc::clone(&target));
-        let local = local.map_err(|error| format!("no port for broker {id}: {error}"))?;
-        known.insert(id, Known { local, target });
+        let local =
+            local.map_err(|error| format!("failed to open a port for broker {id}: {error}"))?;
+        known.insert(id, ForwardedPort { local, target });
         Ok(local)
     }
 
@@ -70,12 +71,12 @@ impl Nodes {
     }
 
     async fn dial(&self, targets: &[(String, u16)]) -> Result<Box<dyn PeerStream>, String> {
-        let mut failure = "no address is known".to_owned();
+        let mut failure = "no broker address available".to_owned();
         for (host, port) in targets {
-            match timeout(DIAL_MAX, self.dialer.dial(host, *port)).await {
+            match timeout(CONNECT_TIMEOUT, self.dialer.dial(host, *port)).await {
                 Ok(Ok(stream)) => return Ok(stream),
                 Ok(Err(error)) => failure = format!("cannot connect to {host}:{port}: {error}"),
-                Err(_) => failure = format!("{host}:{port} does not answer"),
+                Err(_) => failure = format!("timed out connecting to {host}:{port}"),
             }
         }
         Err(failure)
@@ -85,7 +86,7 @@ impl Nodes {
 async fn accept(nodes: Arc<Nodes>, listener: TcpListener, target: Arc<Mutex<Targets>>) {
     loop {
         let Ok((client, _)) = listener.accept().await else {
-            sleep(PAUSE).await;
+            sleep(ACCEPT_BACKOFF).await;
             continue;
         };
         let (nodes, targets) = (Arc::clone(&nodes), target.lock().unpoisoned().clone());
@@ -96,7 +97,7 @@ async fn accept(nodes: Arc<Nodes>, listener: TcpListener, target: Arc<Mutex<Targ
                 Err(failure) => Err(failure),
             };
             if let Err(failure) = outcome {
-                text::complain(&failure);
+                text::print_error(&failure);
             }
         });
     }

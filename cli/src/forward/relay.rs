@@ -1,4 +1,4 @@
-//! One connection of a client, passed on to a broker.
+//! Relays one client connection to a broker.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,43 +11,43 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::rewrite::{Local, names_nodes, rewrite};
+use super::rewrite::{PortMapper, needs_rewrite, rewrite};
 
-/// Largest frame in either direction, bytes.
+/// Maximum frame size in either direction, in bytes.
 const FRAME_MAX: usize = 256 << 20;
-/// Requests whose answers name brokers, and that wait for them.
-const WAITING_MAX: usize = 1000;
+/// Maximum number of in-flight requests whose responses need rewriting.
+const MAX_IN_FLIGHT: usize = 1000;
 
-/// Requests by correlation id, with API and version.
-type Waiting = Mutex<BTreeMap<i32, (ApiKey, i16)>>;
+/// API key and version by correlation ID.
+type InFlight = Mutex<BTreeMap<i32, (ApiKey, i16)>>;
 
-/// Passes on requests and answers until one side hangs up. The failure is for the person at the
-/// terminal.
+/// Relays requests and responses until either side disconnects. Errors are user-facing messages.
 ///
-/// A broker that wants to hear again who the client is closes the connection in time; the client
-/// then opens another one.
+/// The relay does not re-authenticate: the broker closes an expired session and the client
+/// reconnects.
 pub(super) async fn relay(
     client: TcpStream,
     broker: Box<dyn PeerStream>,
-    local: Local<'_>,
+    local: PortMapper<'_>,
 ) -> Result<(), String> {
-    // Small requests must not wait for others.
+    // Send small frames without delay.
     let _ = client.set_nodelay(true);
     let (from_client, to_client) = tokio::io::split(client);
     let (from_broker, to_broker) = tokio::io::split(broker);
-    let waiting = Waiting::default();
+    let in_flight = InFlight::default();
     let requests = copy(from_client, to_broker, |frame| {
-        note(&waiting, &frame)?;
+        track(&in_flight, &frame)?;
         Ok(frame)
     });
-    let answers = copy(from_broker, to_client, |frame| answer(&waiting, local, frame));
+    let responses =
+        copy(from_broker, to_client, |frame| rewrite_response(&in_flight, local, frame));
     tokio::select! {
         ended = requests => ended,
-        ended = answers => ended,
+        ended = responses => ended,
     }
 }
 
-/// Copies frames, each as `change` returns it.
+/// Copies frames, transforming each with `change`.
 async fn copy(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
@@ -60,7 +60,7 @@ async fn copy(
                 return Ok(());
             }
         }
-        // Whoever hangs up has no more to say.
+        // A disconnect ends the relay normally.
         match from.read_buf(&mut input.room()).await {
             Ok(0) | Err(_) => return Ok(()),
             Ok(_) => {}
@@ -75,27 +75,31 @@ async fn write(to: &mut (impl AsyncWrite + Unpin), frame: &Bytes) -> io::Result<
     to.flush().await
 }
 
-/// Remembers a request whose answer has to be changed.
-fn note(waiting: &Waiting, request: &Bytes) -> Result<(), String> {
+/// Tracks a request whose response needs rewriting.
+fn track(in_flight: &InFlight, request: &Bytes) -> Result<(), String> {
     let Some(&[k0, k1, v0, v1, c0, c1, c2, c3]) = request.first_chunk() else {
         return Err("a client sent a request without a header".to_owned());
     };
     let key = ApiKey::try_from(i16::from_be_bytes([k0, k1])).ok();
-    let Some(key) = key.filter(|key| names_nodes(*key)) else { return Ok(()) };
+    let Some(key) = key.filter(|key| needs_rewrite(*key)) else { return Ok(()) };
     let version = i16::from_be_bytes([v0, v1]);
     let correlation_id = i32::from_be_bytes([c0, c1, c2, c3]);
-    let mut waiting = waiting.lock().unpoisoned();
-    if waiting.len() >= WAITING_MAX {
-        return Err("a client does not wait for answers".to_owned());
+    let mut in_flight = in_flight.lock().unpoisoned();
+    if in_flight.len() >= MAX_IN_FLIGHT {
+        return Err("a client has too many in-flight requests".to_owned());
     }
-    waiting.insert(correlation_id, (key, version));
+    in_flight.insert(correlation_id, (key, version));
     Ok(())
 }
 
-fn answer(waiting: &Waiting, local: Local<'_>, frame: Bytes) -> Result<Bytes, String> {
+fn rewrite_response(
+    in_flight: &InFlight,
+    local: PortMapper<'_>,
+    frame: Bytes,
+) -> Result<Bytes, String> {
     let id = frame.first_chunk::<4>().map(|bytes| i32::from_be_bytes(*bytes));
-    let asked = id.and_then(|id| waiting.lock().unpoisoned().remove(&id));
-    match asked {
+    let request = id.and_then(|id| in_flight.lock().unpoisoned().remove(&id));
+    match request {
         Some((key, version)) => rewrite(key, version, frame, local),
         None => Ok(frame),
     }
@@ -109,14 +113,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_requests_whose_answers_name_brokers_are_remembered() {
-        let waiting = Waiting::default();
+    fn tracks_only_requests_that_need_rewriting() {
+        let in_flight = InFlight::default();
         let metadata = encode_request(12, 0x1234_8765, None, &MetadataRequest::default()).unwrap();
-        note(&waiting, &metadata.bytes.slice(4..)).unwrap();
+        track(&in_flight, &metadata.bytes.slice(4..)).unwrap();
         let heartbeat = encode_request(4, 7, None, &HeartbeatRequest::default()).unwrap();
-        note(&waiting, &heartbeat.bytes.slice(4..)).unwrap();
-        let found: Vec<_> = waiting.lock().unwrap().clone().into_iter().collect();
+        track(&in_flight, &heartbeat.bytes.slice(4..)).unwrap();
+        let found: Vec<_> = in_flight.lock().unwrap().clone().into_iter().collect();
         assert_eq!(found, [(0x1234_8765, (ApiKey::Metadata, 12))]);
-        assert!(note(&waiting, &Bytes::from_static(b"short")).is_err());
+        assert!(track(&in_flight, &Bytes::from_static(b"short")).is_err());
     }
 }

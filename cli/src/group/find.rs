@@ -1,4 +1,4 @@
-//! Finds a group, whatever type it has: there is a request for each type.
+//! Describes a group of unknown type by trying each type's describe API.
 
 use barnabas_client::PeerAddress;
 use barnabas_wire::ErrorCode;
@@ -8,7 +8,7 @@ use crate::cluster::{Cluster, retry};
 use crate::error::{Error, Result};
 
 impl Cluster {
-    /// Asks the coordinator for a group.
+    /// Fetches a group's description from its coordinator.
     pub(crate) async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
         retry(|| async {
             let consumer = self.consumer_group(coordinator, name).await;
@@ -24,19 +24,19 @@ impl Cluster {
                 return share;
             }
             let streams = self.streams_group(coordinator, name).await;
-            // All brokers have classic groups: what they say of them is the best reason.
+            // Prefer the error for classic groups, which every broker supports.
             if is_missing(&streams) { classic } else { streams }
         })
         .await
     }
 }
 
-/// Whether there is no group of that type and name, or the broker has no such type: some brokers
-/// say so only when they are asked.
+/// Whether the group does not exist with this type, or the type is unsupported. Some brokers report
+/// an unsupported type only in the response.
 fn is_missing(found: &Result<Group>) -> bool {
     let none = [ErrorCode::GROUP_ID_NOT_FOUND, ErrorCode::UNSUPPORTED_VERSION];
     match found {
-        Err(Error::Refused(refusal)) => none.contains(&refusal.code),
+        Err(Error::Rejected(rejection)) => none.contains(&rejection.code),
         Err(Error::Unsupported(_)) => true,
         _ => false,
     }
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
     use crate::error::Rejection;
 
-    /// Brokers from the time when all groups were classic. There is only the group `old`.
+    /// Mock brokers that only support classic groups. The only group is `old`.
     #[derive(Debug)]
     struct OldBrokers;
 
@@ -77,18 +77,19 @@ mod tests {
             let is_known = frame.windows(3).any(|bytes| bytes == b"old");
             let header = RequestHeader::decode(&mut Decoder::new(frame.into())).unwrap();
             let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-            let answer = if key == ApiKey::ApiVersions {
+            let response = if key == ApiKey::ApiVersions {
                 let api_key = ApiKey::DescribeGroups as i16;
                 let api_keys = vec![ApiVersion { api_key, min_version: 0, max_version: 5 }];
-                let answer = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-                encode_response(key, version, id, &answer)
+                let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
+                encode_response(key, version, id, &response)
             } else {
                 let group_state = if is_known { "Empty" } else { "Dead" }.to_owned();
                 let groups = vec![DescribedGroup { group_state, ..DescribedGroup::default() }];
-                let answer = DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() };
-                encode_response(key, version, id, &answer)
+                let response =
+                    DescribeGroupsResponse { groups, ..DescribeGroupsResponse::default() };
+                encode_response(key, version, id, &response)
             };
-            stream.write_all(&answer.unwrap().bytes).await.unwrap();
+            stream.write_all(&response.unwrap().bytes).await.unwrap();
         }
     }
 
@@ -103,10 +104,10 @@ mod tests {
     }
 
     #[test]
-    fn a_lack_of_rights_is_an_answer() {
-        let refused = |code| Err(Rejection::check("g", code, None).unwrap_err().into());
-        assert!(is_missing(&refused(ErrorCode::UNSUPPORTED_VERSION)));
-        assert!(is_missing(&refused(ErrorCode::GROUP_ID_NOT_FOUND)));
-        assert!(!is_missing(&refused(ErrorCode::GROUP_AUTHORIZATION_FAILED)));
+    fn authorization_failure_is_not_a_missing_group() {
+        let rejected = |code| Err(Rejection::check("g", code, None).unwrap_err().into());
+        assert!(is_missing(&rejected(ErrorCode::UNSUPPORTED_VERSION)));
+        assert!(is_missing(&rejected(ErrorCode::GROUP_ID_NOT_FOUND)));
+        assert!(!is_missing(&rejected(ErrorCode::GROUP_AUTHORIZATION_FAILED)));
     }
 }

@@ -1,4 +1,4 @@
-//! Groups of consumers, by the classic protocol or that of KIP-848.
+//! Describes classic and consumer (KIP-848) groups.
 
 use std::collections::BTreeMap;
 
@@ -13,22 +13,21 @@ use bytes::Bytes;
 use crate::cluster::{Cluster, Partition};
 use crate::error::{Error, Rejection, Result};
 
-/// A group as its coordinator has it.
+/// A group description from the coordinator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Group {
-    /// Its type, as brokers list it.
+    /// The group type, as in ListGroups.
     pub kind: &'static str,
     pub state: String,
     pub members: usize,
-    /// Who reads which partition.
-    pub readers: BTreeMap<Partition, Reader>,
-    /// The members of a share group. Several may have the same partition.
-    pub sharing: Vec<(Reader, Vec<Partition>)>,
+    /// The member assigned to each partition.
+    pub owners: BTreeMap<Partition, GroupMember>,
+    /// Share group members and their assignments, which may overlap.
+    pub share_members: Vec<(GroupMember, Vec<Partition>)>,
 }
 
-/// A member of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Reader {
+pub(crate) struct GroupMember {
     pub client: String,
     pub host: String,
     pub member: String,
@@ -44,10 +43,10 @@ impl Cluster {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
         };
-        let answer = self.send(coordinator, request).await?;
-        let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
+        let response = self.send(coordinator, request).await?;
+        let group = response.groups.into_iter().next().ok_or_else(|| not_found(name))?;
         Rejection::check(name, group.error_code, group.error_message.clone())?;
-        Ok(of_consumers(group))
+        Ok(from_consumer_group(group))
     }
 
     pub(super) async fn classic_group(
@@ -57,49 +56,59 @@ impl Cluster {
     ) -> Result<Group> {
         let groups = vec![name.to_owned()];
         let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
-        let answer = self.send(coordinator, request).await?;
-        let group = answer.groups.into_iter().next().ok_or_else(|| absent(name))?;
+        let response = self.send(coordinator, request).await?;
+        let group = response.groups.into_iter().next().ok_or_else(|| not_found(name))?;
         Rejection::check(name, group.error_code, group.error_message.clone())?;
-        // So older brokers say that there is none.
-        if group.group_state == "Dead" { Err(absent(name)) } else { Ok(of_classic(group)) }
+        // Older brokers report an unknown group as Dead.
+        if group.group_state == "Dead" {
+            Err(not_found(name))
+        } else {
+            Ok(from_classic_group(group))
+        }
     }
 }
 
-/// There is no group of that name.
-pub(super) fn absent(name: &str) -> Error {
+/// Returns a `GROUP_ID_NOT_FOUND` error.
+pub(super) fn not_found(name: &str) -> Error {
     let code = ErrorCode::GROUP_ID_NOT_FOUND;
     Rejection { resource: name.to_owned(), code, message: String::new() }.into()
 }
 
-fn of_consumers(group: consumer::DescribedGroup) -> Group {
+fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
     let (state, members) = (group.group_state, group.members.len());
     let mut found = Group { kind: "consumer", state, members, ..Group::default() };
     for member in group.members {
-        let reader =
-            Reader { client: member.client_id, host: member.client_host, member: member.member_id };
+        let owner = GroupMember {
+            client: member.client_id,
+            host: member.client_host,
+            member: member.member_id,
+        };
         for topic in member.assignment.topic_partitions {
             let partitions = topic.partitions.into_iter();
             let partitions = partitions.map(|index| (topic.topic_name.clone(), index));
-            found.readers.extend(partitions.map(|partition| (partition, reader.clone())));
+            found.owners.extend(partitions.map(|partition| (partition, owner.clone())));
         }
     }
     found
 }
 
-fn of_classic(group: classic::DescribedGroup) -> Group {
+fn from_classic_group(group: classic::DescribedGroup) -> Group {
     let are_consumers = group.protocol_type == "consumer";
     let (state, members) = (group.group_state, group.members.len());
     let mut found = Group { kind: "classic", state, members, ..Group::default() };
     for member in group.members {
-        let reader =
-            Reader { client: member.client_id, host: member.client_host, member: member.member_id };
+        let owner = GroupMember {
+            client: member.client_id,
+            host: member.client_host,
+            member: member.member_id,
+        };
         let assigned = if are_consumers { assigned(member.member_assignment) } else { Vec::new() };
-        found.readers.extend(assigned.into_iter().map(|partition| (partition, reader.clone())));
+        found.owners.extend(assigned.into_iter().map(|partition| (partition, owner.clone())));
     }
     found
 }
 
-/// What a consumer was given. It wrote that itself: what cannot be read is left out.
+/// Decodes a member's assignment. Clients encode it, so malformed data is ignored.
 fn assigned(bytes: Bytes) -> Vec<Partition> {
     let mut decoder = Decoder::new(bytes);
     let Ok(version) = decoder.array().map(i16::from_be_bytes) else { return Vec::new() };
@@ -131,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn readers_are_found_in_what_consumers_were_given() {
+    fn decodes_owners_from_classic_assignments() {
         let partitions = vec![TopicPartition { topic: "t".to_owned(), partitions: vec![0, 2] }];
         let assignment =
             ConsumerProtocolAssignment { assigned_partitions: partitions, user_data: None };
@@ -144,11 +153,11 @@ mod tests {
             members: vec![member(encoder.into_bytes()), member(Bytes::from_static(b"\0"))],
             ..classic::DescribedGroup::default()
         };
-        let found = of_classic(group.clone());
+        let found = from_classic_group(group.clone());
         assert_eq!((found.state.as_str(), found.members), ("Stable", 2));
-        let read: Vec<&Partition> = found.readers.keys().collect();
+        let read: Vec<&Partition> = found.owners.keys().collect();
         assert_eq!(read, [&("t".to_owned(), 0), &("t".to_owned(), 2)]);
         let other = classic::DescribedGroup { protocol_type: "connect".to_owned(), ..group };
-        assert!(of_classic(other).readers.is_empty());
+        assert!(from_classic_group(other).owners.is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! The offsets that a group has committed.
+//! Fetches and commits group offsets.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::cluster::{Cluster, Partition, retry};
 use crate::error::{Rejection, Result};
 
 impl Cluster {
-    /// Where the group goes on, by partition.
+    /// Returns the committed offsets by partition.
     pub(crate) async fn committed(
         &self,
         coordinator: &PeerAddress,
@@ -24,12 +24,12 @@ impl Cluster {
         };
         let request = OffsetFetchRequest { groups: vec![of], ..OffsetFetchRequest::default() };
         retry(|| async {
-            // Later versions name topics by their ids.
-            let answer = self.send_in(coordinator, 8, 9, request.clone()).await?;
+            // Later versions identify topics by ID.
+            let response = self.send_in(coordinator, 8, 9, request.clone()).await?;
             let mut committed = BTreeMap::new();
-            for answer in answer.groups {
-                Rejection::check(group, answer.error_code, None)?;
-                for topic in answer.topics {
+            for response in response.groups {
+                Rejection::check(group, response.error_code, None)?;
+                for topic in response.topics {
                     for partition in topic.partitions {
                         let what = format!("{}-{}", topic.name, partition.partition_index);
                         Rejection::check(what, partition.error_code, None)?;
@@ -44,7 +44,7 @@ impl Cluster {
         .await
     }
 
-    /// Sets where a group without members goes on.
+    /// Commits offsets for an empty group.
     pub(crate) async fn commit(
         &self,
         coordinator: &PeerAddress,
@@ -56,7 +56,7 @@ impl Cluster {
             topics: topics(targets),
             ..OffsetCommitRequest::default()
         };
-        // Later versions name topics by their ids.
+        // Later versions identify topics by ID.
         for topic in self.send_in(coordinator, 2, 9, request).await?.topics {
             for partition in topic.partitions {
                 let what = format!("{}-{}", topic.name, partition.partition_index);

@@ -1,4 +1,4 @@
-//! Resources of a namespace, without their schemas: newer operators add fields.
+//! Untyped access to namespaced resources, which tolerates fields added by newer operators.
 
 use std::io;
 
@@ -13,23 +13,23 @@ use serde_json::{Value, json};
 use super::resource::belongs_to;
 use super::{failed, pods};
 use crate::error::Result;
-use crate::text::remark;
+use crate::text::print_note;
 
-pub(crate) const KAFKA_CLUSTER: Kind = ours("KafkaCluster", "kafkaclusters");
-pub(crate) const KAFKA_TOPIC: Kind = ours("KafkaTopic", "kafkatopics");
-pub(crate) const KAFKA_USER: Kind = ours("KafkaUser", "kafkausers");
-pub(crate) const KAFKA_TENANT: Kind = ours("KafkaTenant", "kafkatenants");
-pub(crate) const POD: Kind = of_kubernetes("Pod", "pods");
-pub(crate) const EVENT: Kind = of_kubernetes("Event", "events");
-pub(super) const SECRET: Kind = of_kubernetes("Secret", "secrets");
+pub(crate) const KAFKA_CLUSTER: Kind = custom_kind("KafkaCluster", "kafkaclusters");
+pub(crate) const KAFKA_TOPIC: Kind = custom_kind("KafkaTopic", "kafkatopics");
+pub(crate) const KAFKA_USER: Kind = custom_kind("KafkaUser", "kafkausers");
+pub(crate) const KAFKA_TENANT: Kind = custom_kind("KafkaTenant", "kafkatenants");
+pub(crate) const POD: Kind = core_kind("Pod", "pods");
+pub(crate) const EVENT: Kind = core_kind("Event", "events");
+pub(super) const SECRET: Kind = core_kind("Secret", "secrets");
 
-/// Most objects of a kind that are looked at.
+/// Maximum number of objects in a list.
 const OBJECTS_MAX: u32 = 5_000;
-/// How much of a log is read, from its end.
+/// Limits on the log tail, in lines and bytes.
 const LINES_MAX: i64 = 2_000;
 const LOG_MAX: i64 = 2 << 20;
 
-/// A kind of resource.
+/// A Kubernetes group, version and kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Kind {
     group: &'static str,
@@ -39,11 +39,11 @@ pub(crate) struct Kind {
 }
 
 /// A kind that the operator reconciles.
-const fn ours(name: &'static str, plural: &'static str) -> Kind {
+const fn custom_kind(name: &'static str, plural: &'static str) -> Kind {
     Kind { group: "kafka.barnabas.dev", version: "v1alpha1", name, plural }
 }
 
-const fn of_kubernetes(name: &'static str, plural: &'static str) -> Kind {
+const fn core_kind(name: &'static str, plural: &'static str) -> Kind {
     Kind { group: "", version: "v1", name, plural }
 }
 
@@ -63,7 +63,7 @@ impl Kind {
     }
 }
 
-/// A namespace of a Kubernetes.
+/// A Kubernetes client scoped to a namespace.
 pub(crate) struct Namespace {
     pub(super) client: Client,
     pub(super) name: String,
@@ -75,7 +75,7 @@ impl Namespace {
         found.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
     }
 
-    /// Sets an annotation, or removes it. A dry run only asks whether that is allowed.
+    /// Sets or removes an annotation, optionally as a server-side dry run.
     pub(crate) async fn annotate(
         &self,
         (kind, name): (Kind, &str),
@@ -89,52 +89,53 @@ impl Namespace {
         Ok(())
     }
 
-    /// The Events about an object. Whoever may read it need not be allowed to see them.
+    /// Lists an object's Events. A failure only prints a note, because RBAC may allow reading the
+    /// object but not its Events.
     pub(crate) async fn events(&self, kind: Kind, name: &str) -> Vec<Value> {
         let about = format!("involvedObject.kind={},involvedObject.name={name}", kind.name);
         match self.api(EVENT).list(&ListParams::default().fields(&about)).await {
-            Ok(listed) => listed.items.into_iter().map(|event| event.data).collect(),
+            Ok(list) => list.items.into_iter().map(|event| event.data).collect(),
             Err(error) => {
-                remark(&failed("the Events", &error).to_string());
+                print_note(&failed("failed to list Events", &error).to_string());
                 Vec::new()
             }
         }
     }
 
-    /// Its objects of a kind with these labels.
+    /// Lists up to [`OBJECTS_MAX`] objects that match a label selector.
     pub(crate) async fn list(
         &self,
         kind: Kind,
         labels: Option<&str>,
     ) -> Result<Vec<DynamicObject>> {
-        listed(&self.api(kind), kind, labels).await
+        list_limited(&self.api(kind), kind, labels).await
     }
 
-    /// All its objects of a kind, however many they are.
-    pub(crate) async fn list_whole(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
+    /// Lists all objects of a kind, without a limit.
+    pub(crate) async fn list_unlimited(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
         let (api, all) = (self.api(kind), ListParams::default());
         let found = Box::pin(api.list(&all)).await;
-        Ok(found.map_err(|error| failed(&format!("the {}s", kind.name), &error))?.items)
+        Ok(found.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?.items)
     }
 
-    /// Its objects of a kind that belong to this KafkaCluster in it.
+    /// Lists the objects that refer to the KafkaCluster `cluster` in this namespace.
     pub(crate) async fn list_of(&self, kind: Kind, cluster: &str) -> Result<Vec<DynamicObject>> {
         let mut found = self.list(kind, None).await?;
         found.retain(|it| belongs_to(&it.data, cluster, &self.name));
         Ok(found)
     }
 
-    /// Those with these labels in all namespaces.
-    pub(crate) async fn list_everywhere(
+    /// Lists the objects that match a label selector across all namespaces.
+    pub(crate) async fn list_all_namespaces(
         &self,
         kind: Kind,
         labels: &str,
     ) -> Result<Vec<DynamicObject>> {
         let api: Api<DynamicObject> = Api::all_with(self.client.clone(), &kind.resource());
-        listed(&api, kind, Some(labels)).await
+        list_limited(&api, kind, Some(labels)).await
     }
 
-    /// The last lines that a container wrote, or the one before it in the same pod.
+    /// Returns the log tail of a container, or of its `previous` instance.
     pub(crate) async fn log(
         &self,
         pod: &DynamicObject,
@@ -149,10 +150,10 @@ impl Namespace {
             ..LogParams::default()
         };
         let log = Box::pin(self.pods(pod).logs(&pod.name_any(), &part)).await;
-        log.map_err(|error| failed("the log", &error))
+        log.map_err(|error| failed("failed to read logs", &error))
     }
 
-    /// A connection to a port of a pod.
+    /// Opens a port-forward to a pod.
     pub(crate) async fn connect(
         &self,
         pod: &DynamicObject,
@@ -161,7 +162,7 @@ impl Namespace {
         pods::connect(&self.pods(pod), &pod.name_any(), port).await
     }
 
-    /// The pods of the namespace that a pod is in. The operator's has another one.
+    /// Returns the Pod API for the namespace of `pod`, which may differ for operator pods.
     fn pods(&self, pod: &DynamicObject) -> Api<Pod> {
         let namespace = pod.namespace().unwrap_or_else(|| self.name.clone());
         Api::namespaced(self.client.clone(), &namespace)
@@ -172,18 +173,18 @@ impl Namespace {
     }
 }
 
-async fn listed(
+async fn list_limited(
     api: &Api<DynamicObject>,
     kind: Kind,
     labels: Option<&str>,
 ) -> Result<Vec<DynamicObject>> {
-    let mut wanted = ListParams::default().limit(OBJECTS_MAX);
-    wanted.label_selector = labels.map(str::to_owned);
-    let found = Box::pin(api.list(&wanted)).await;
-    let found = found.map_err(|error| failed(&format!("the {}s", kind.name), &error))?;
+    let mut params = ListParams::default().limit(OBJECTS_MAX);
+    params.label_selector = labels.map(str::to_owned);
+    let found = Box::pin(api.list(&params)).await;
+    let found = found.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?;
     if found.metadata.continue_.is_some_and(|next| !next.is_empty()) {
         let name = kind.name;
-        remark(&format!("there are more than {OBJECTS_MAX} {name}s: the others are left out"));
+        print_note(&format!("list truncated to the first {OBJECTS_MAX} {name}s"));
     }
     Ok(found.items)
 }

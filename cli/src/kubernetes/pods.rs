@@ -10,7 +10,7 @@ use kube::{Api, Client};
 
 use super::tunnel::Tunnel;
 
-/// Connects to brokers by the names that they have in the cluster's DNS.
+/// Port-forwards to brokers, addressed by their in-cluster DNS names.
 pub(super) struct PodDialer {
     client: Client,
 }
@@ -32,7 +32,7 @@ impl Dialer for PodDialer {
         let host = host.to_owned();
         Box::pin(async move {
             let (pod, namespace) = pod(&host).ok_or_else(|| {
-                let text = format!("{host} is no pod: add a listener of the type internal");
+                let text = format!("{host} is not a pod address: add a listener of type internal");
                 io::Error::new(io::ErrorKind::InvalidInput, text)
             })?;
             connect(&Api::namespaced(self.client.clone(), namespace), pod, port).await
@@ -56,7 +56,7 @@ pub(super) async fn connect(
     Ok(Box::new(Tunnel::new(stream, Box::pin(failure))))
 }
 
-/// Pod and namespace of `POD.SERVICE.NAMESPACE.svc`, with or without the domain of the cluster.
+/// Parses the pod and namespace from `POD.SERVICE.NAMESPACE.svc[.DOMAIN]`.
 fn pod(host: &str) -> Option<(&str, &str)> {
     let mut labels = host.split('.');
     let (pod, _service, namespace) = (labels.next()?, labels.next()?, labels.next()?);
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pods_are_known_by_their_names() {
+    fn parses_pod_dns_names() {
         let found = Some(("events-brokers-0", "kafka"));
         assert_eq!(pod("events-brokers-0.events-brokers.kafka.svc"), found);
         assert_eq!(pod("events-brokers-0.events-brokers.kafka.svc.cluster.local"), found);

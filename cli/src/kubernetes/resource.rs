@@ -1,15 +1,15 @@
-//! What a KafkaCluster says about its brokers. Pure.
+//! Field accessors for untyped KafkaCluster and KafkaUser resources.
 //!
-//! Read are the few fields that count here, so that resources of newer operators are understood.
+//! Only the required fields are read, for compatibility with newer operators.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// The type of listeners for clients in Kubernetes, and of those without one.
+/// The default listener type, for clients inside Kubernetes.
 const INTERNAL: &str = "internal";
 
-/// The port of the first listener that everybody may use, without TLS.
+/// Returns the port of the first listener without TLS or authentication.
 pub(super) fn open_port(cluster: &Value) -> Option<u16> {
     let is_open = |listener: &&Value| {
         listener["authentication"].is_null() && listener["tls"].as_bool() != Some(true)
@@ -17,52 +17,54 @@ pub(super) fn open_port(cluster: &Value) -> Option<u16> {
     port(items(&cluster["spec"]["listeners"]).find(is_open)?)
 }
 
-/// The port of the first listener that asks for this. One of the type `internal` goes before all
-/// others, which advertise addresses outside of Kubernetes.
+/// Returns the port of the first listener with this authentication type. Prefers `internal`
+/// listeners, because the other types advertise external addresses.
 pub(super) fn port_for(cluster: &Value, authentication: &str) -> Option<u16> {
     let listeners = items(&cluster["spec"]["listeners"]);
-    let meant = listeners.filter(|listener| listener["authentication"]["type"] == authentication);
+    let matching =
+        listeners.filter(|listener| listener["authentication"]["type"] == authentication);
     let is_outside = |listener: &Value| listener["type"].as_str().unwrap_or(INTERNAL) != INTERNAL;
-    port(meant.min_by_key(|listener| is_outside(listener))?)
+    port(matching.min_by_key(|listener| is_outside(listener))?)
 }
 
 fn port(listener: &Value) -> Option<u16> {
     u16::try_from(listener["port"].as_u64()?).ok()
 }
 
-/// Whether a resource in this namespace is for the KafkaCluster with this name there.
+/// Whether a resource in `namespace` refers to the KafkaCluster `cluster` in the same namespace.
 pub(super) fn belongs_to(object: &Value, cluster: &str, namespace: &str) -> bool {
-    let of = &object["spec"]["clusterRef"];
-    of["name"] == cluster && of["namespace"].as_str().is_none_or(|named| named == namespace)
+    let cluster_ref = &object["spec"]["clusterRef"];
+    cluster_ref["name"] == cluster
+        && cluster_ref["namespace"].as_str().is_none_or(|named| named == namespace)
 }
 
 /// Name and namespace of a tenant's KafkaCluster; `None` if the cluster is in the resource's own
 /// `namespace`.
 pub(super) fn shared_cluster<'a>(object: &'a Value, namespace: &str) -> Option<(&'a str, &'a str)> {
-    let of = &object["spec"]["clusterRef"];
-    let home = of["namespace"].as_str().filter(|named| *named != namespace)?;
-    Some((of["name"].as_str()?, home))
+    let cluster_ref = &object["spec"]["clusterRef"];
+    let home = cluster_ref["namespace"].as_str().filter(|named| *named != namespace)?;
+    Some((cluster_ref["name"].as_str()?, home))
 }
 
-/// Whether an address is that of a Service, which only pods can resolve.
+/// Whether `address` is a Service DNS name, which only pods can resolve.
 pub(super) fn is_service(address: &str) -> bool {
     address.split(['.', ':']).nth(2) == Some("svc")
 }
 
-/// Whether the Secret of a KafkaUser has all that it takes to connect. Other users have a
-/// certificate that the operator does not know, or a token in a pod.
+/// Whether a KafkaUser's Secret holds its credentials. External certificates and ServiceAccount
+/// tokens are stored elsewhere.
 pub(super) fn has_credentials(user: &Value) -> bool {
     let kind = user["spec"]["authentication"]["type"].as_str();
     kind.is_some_and(|kind| !["tls-external", "service-account"].contains(&kind))
 }
 
-/// A node, as the status of its cluster shows it.
+/// An entry of a KafkaCluster's `status.nodes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Node<'a> {
     pub id: i64,
     pub pod: &'a str,
     pub state: &'a str,
-    /// Whether it is more than a controller.
+    /// False for a dedicated controller.
     pub is_broker: bool,
 }
 
@@ -72,7 +74,7 @@ impl Node<'_> {
     }
 }
 
-/// The pods of the brokers that serve.
+/// Returns the pod names of the serving brokers.
 pub(super) fn broker_pods(cluster: &Value) -> Vec<String> {
     let brokers = nodes(cluster).into_iter().filter(|node| node.is_broker && node.serves());
     brokers.map(|node| node.pod.to_owned()).collect()
@@ -91,24 +93,24 @@ pub(crate) fn nodes(cluster: &Value) -> Vec<Node<'_>> {
         .collect();
     let of_controllers =
         |pool: &&Value| pool["name"].as_str().is_some_and(|name| controllers.contains(name));
-    let no_brokers: BTreeSet<i64> = items(&status["nodePools"])
+    let controller_ids: BTreeSet<i64> = items(&status["nodePools"])
         .filter(of_controllers)
         .flat_map(|pool| items(&pool["nodeIds"]).filter_map(Value::as_i64))
         .collect();
     let nodes = items(&status["nodes"]).filter_map(|node| {
         let (id, pod) = (node["id"].as_i64()?, node["pod"].as_str()?);
         let state = node["state"].as_str().unwrap_or_default();
-        Some(Node { id, pod, state, is_broker: !no_brokers.contains(&id) })
+        Some(Node { id, pod, state, is_broker: !controller_ids.contains(&id) })
     });
     nodes.collect()
 }
 
-/// A condition of an object, if it has it.
+/// Finds a status condition by type.
 pub(crate) fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     items(&object["status"]["conditions"]).find(|it| it["type"] == kind)
 }
 
-/// The items of a list, if it is one.
+/// Iterates over an array. Yields nothing for other JSON types.
 pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
@@ -120,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn brokers_that_serve_are_asked() {
+    fn lists_pods_of_serving_brokers() {
         let node =
             |id: i32, state: &str| json!({"id": id, "pod": format!("p-{id}"), "state": state});
         let cluster = json!({
@@ -142,9 +144,9 @@ mod tests {
     }
 
     #[test]
-    fn users_are_of_one_cluster_and_have_what_it_takes() {
-        let user = |of: Value| json!({"spec": {"clusterRef": of}});
-        let belongs = |of| belongs_to(&user(of), "events", "kafka");
+    fn filters_users_by_cluster_and_credentials() {
+        let user = |cluster_ref: Value| json!({"spec": {"clusterRef": cluster_ref}});
+        let belongs = |cluster_ref| belongs_to(&user(cluster_ref), "events", "kafka");
         assert!(belongs(json!({"name": "events"})));
         assert!(belongs(json!({"name": "events", "namespace": "kafka"})));
         assert!(!belongs(json!({"name": "events", "namespace": "other"})));
@@ -156,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_s_user_names_the_cluster_and_its_secret_the_address() {
+    fn detects_shared_clusters_and_service_addresses() {
         let user = json!({"spec": {"clusterRef": {"name": "events", "namespace": "kafka"}}});
         assert_eq!(shared_cluster(&user, "shop"), Some(("events", "kafka")));
         assert_eq!(shared_cluster(&user, "kafka"), None);
@@ -178,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn users_connect_inside_of_kubernetes_where_they_can() {
+    fn prefers_internal_listeners() {
         let cluster = json!({"spec": {"listeners": [
             {"port": 9092},
             {"port": 9093, "authentication": {"type": "scram-sha-512"}, "type": "sni"},

@@ -1,4 +1,4 @@
-//! The API server that is meant, and the way to it.
+//! Loads the kubeconfig and creates the Kubernetes client.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -9,40 +9,44 @@ use kube::{Client, Config};
 use super::failed;
 use crate::error::{Error, Result};
 
-/// In every pod, the address of its own API server.
-const OWN_SERVER: &str = "KUBERNETES_SERVICE_HOST";
-/// In every pod, the name of its own API server, with or without the domain of the cluster.
-const OWN_NAME: &str = "kubernetes.default.svc";
+/// The environment variable that holds the API server address in every pod.
+const SERVICE_HOST_ENV: &str = "KUBERNETES_SERVICE_HOST";
+/// The in-cluster DNS name of the API server, without the cluster domain.
+const IN_CLUSTER_HOST: &str = "kubernetes.default.svc";
 
 /// An API server.
 #[derive(Clone)]
 pub(super) struct Server {
     pub client: Client,
-    /// Whether this program is in one of its pods, and reaches the others directly.
-    pub is_own: bool,
+    /// Whether the CLI runs in a pod of this Kubernetes cluster and can reach pods directly.
+    pub is_in_cluster: bool,
 }
 
 impl Server {
-    /// Finds it as kubectl does with `--kubeconfig` and `--context`.
+    /// Resolves `--kubeconfig` and `--context` like kubectl.
     pub(super) async fn find(kubeconfig: Option<&Path>, context: Option<String>) -> Result<Self> {
         let mut config = load(kubeconfig, context).await.map_err(|error| {
-            Error::Usage(format!("cannot tell which Kubernetes is meant: {error}"))
+            Error::Usage(format!("failed to load the Kubernetes config: {error}"))
         })?;
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let host = config.cluster_url.host().unwrap_or_default().trim_matches(['[', ']']);
         let host = host.to_ascii_lowercase();
         let no_proxy = variable("NO_PROXY").or_else(|| variable("no_proxy")).unwrap_or_default();
         let port = config.cluster_url.port_u16().unwrap_or(443);
-        // The address of a proxy is not shown: it may have a password.
-        if config.proxy_url.take().is_some() && !needs_no_proxy(&host, port, &no_proxy) {
+        // Do not print the proxy URL: it may contain a password.
+        if config.proxy_url.take().is_some() && !bypasses_proxy(&host, port, &no_proxy) {
             return Err(Error::Failed(format!(
-                "HTTPS_PROXY or the kubeconfig names a proxy, and this program cannot use one: add \
-                 {host} to NO_PROXY if it can be reached directly"
+                "a proxy is set in HTTPS_PROXY or the kubeconfig, but proxies are not supported: \
+                 add {host} to NO_PROXY if it is directly reachable"
             )));
         }
         let client = Client::try_from(config);
-        let client = client.map_err(|error| failed("the Kubernetes API", &error))?;
-        Ok(Self { client, is_own: is_own(&host, variable(OWN_SERVER).as_deref()) })
+        let client =
+            client.map_err(|error| failed("failed to create the Kubernetes client", &error))?;
+        Ok(Self {
+            client,
+            is_in_cluster: is_in_cluster(&host, variable(SERVICE_HOST_ENV).as_deref()),
+        })
     }
 }
 
@@ -59,31 +63,31 @@ async fn load(file: Option<&Path>, context: Option<String>) -> std::result::Resu
     config.map_err(|error| error.to_string())
 }
 
-/// A pod may have the kubeconfig of another Kubernetes, as that of a pipeline has.
-fn is_own(host: &str, own: Option<&str>) -> bool {
-    own.is_some_and(|own| host == own || host.starts_with(OWN_NAME))
+/// Whether `host` is this pod's API server. A CI pod, for example, may target another cluster.
+fn is_in_cluster(host: &str, own: Option<&str>) -> bool {
+    own.is_some_and(|own| host == own || host.starts_with(IN_CLUSTER_HOST))
 }
 
-/// As kubectl reads `NO_PROXY`: `*`, names with all names below them, addresses, and networks.
-fn needs_no_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
+/// Matches `NO_PROXY` like kubectl: `*`, domains with their subdomains, IP addresses and CIDRs.
+fn bypasses_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
     let address = host.parse::<IpAddr>().ok();
     let covers = |entry: &str| {
         if let Some((network, bits)) = entry.split_once('/') {
-            return address.is_some_and(|address| is_in(address, network, bits) == Some(true));
+            return address.is_some_and(|address| is_in_cidr(address, network, bits) == Some(true));
         }
         let name = entry.strip_suffix(&format!(":{port}")).filter(|_| entry != host);
         let name = name.unwrap_or(entry).trim_matches(['[', ']']);
         let domain = name.trim_start_matches("*.").trim_start_matches('.');
-        let is_below = address.is_none() && host.ends_with(&format!(".{domain}"));
-        entry == "*" || name == host || is_below
+        let is_subdomain = address.is_none() && host.ends_with(&format!(".{domain}"));
+        entry == "*" || name == host || is_subdomain
     };
     let no_proxy = no_proxy.to_ascii_lowercase();
     let is_local = host == "localhost" || address.is_some_and(|address| address.is_loopback());
     is_local || no_proxy.split(',').map(str::trim).filter(|it| !it.is_empty()).any(covers)
 }
 
-/// `None` if that is no network, or one of the other kind of addresses.
-fn is_in(address: IpAddr, network: &str, bits: &str) -> Option<bool> {
+/// Whether `address` is in a CIDR. Returns `None` if the CIDR is invalid or of another IP family.
+fn is_in_cidr(address: IpAddr, network: &str, bits: &str) -> Option<bool> {
     let same = match (address, network.parse().ok()?) {
         (IpAddr::V4(it), IpAddr::V4(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
         (IpAddr::V6(it), IpAddr::V6(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
@@ -97,14 +101,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_pods_of_its_own_kubernetes_are_reached_directly() {
+    fn detects_in_cluster_api_server() {
         let own = Some("10.96.0.1");
-        assert!(is_own("10.96.0.1", own) && is_own("kubernetes.default.svc.cluster.local", own));
-        assert!(!is_own("other.example.com", own) && !is_own("10.96.0.1", None));
+        assert!(
+            is_in_cluster("10.96.0.1", own)
+                && is_in_cluster("kubernetes.default.svc.cluster.local", own)
+        );
+        assert!(!is_in_cluster("other.example.com", own) && !is_in_cluster("10.96.0.1", None));
     }
 
     #[test]
-    fn a_proxy_is_not_for_this_machine_nor_for_what_is_excepted() {
+    fn loopback_and_no_proxy_hosts_bypass_the_proxy() {
         let direct = [
             ("127.0.0.1", ""),
             ("::1", ""),
@@ -119,7 +126,7 @@ mod tests {
             ("fd00::1", "[fd00::1]:6443"),
         ];
         for (host, no_proxy) in direct {
-            assert!(needs_no_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
+            assert!(bypasses_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
         }
         let by_proxy = [
             ("api.example.com", ""),
@@ -129,12 +136,12 @@ mod tests {
             ("192.168.49.2", "49.2,192.168.0.0/24,192.168.0.0/x"),
         ];
         for (host, no_proxy) in by_proxy {
-            assert!(!needs_no_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
+            assert!(!bypasses_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
         }
     }
 
     #[tokio::test]
-    async fn a_kubeconfig_can_be_named() {
+    async fn loads_explicit_kubeconfig() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let kubeconfig = serde_json::json!({
             "clusters": [{"name": "a", "cluster": {"server": "https://127.0.0.1:1"}}],

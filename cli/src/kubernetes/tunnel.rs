@@ -1,4 +1,4 @@
-//! A connection through the API server, which reports on a channel of its own why it fails.
+//! A port-forward stream combined with its error channel.
 
 use std::io;
 use std::pin::Pin;
@@ -9,7 +9,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Fuse};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// Fails with the words of the kubelet, where the stream alone would only end.
+/// Surfaces the kubelet's error message instead of a bare EOF.
 pub(super) struct Tunnel<S> {
     stream: S,
     failure: Fuse<BoxFuture<'static, Option<String>>>,
@@ -31,7 +31,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Tunnel<S> {
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
-        // What the pod has sent comes before the failure.
+        // Deliver pending data before the error.
         if buffer.filled().len() == before
             && let Poll::Ready(Some(text)) = self.failure.poll_unpin(context)
         {
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_reason_of_a_failure_follows_what_was_sent() {
+    async fn delivers_data_before_error() {
         for failure in [None, Some("connection refused".to_owned())] {
             let (near, mut far) = duplex(8);
             far.write_all(b"hello").await.unwrap();

@@ -1,5 +1,4 @@
-//! Recognizes text files that cannot be split at LF. Input may be binary, so each test needs
-//! strong evidence. Pure.
+//! Detects text that cannot be split at LF. The heuristics are strict because input may be binary.
 
 /// Bytes at the start of the input that are examined.
 const SAMPLE_BYTES: usize = 8 << 10;

@@ -12,15 +12,15 @@ use std::path::Path;
 use tokio::sync::mpsc::{self, Receiver};
 
 use super::encoding::{has_cr_line_ends, is_utf16};
-use super::rules::Rules;
+use super::input_options::InputOptions;
 use crate::envelope::Entry;
 use crate::error::{Error, Result};
-use crate::text::remark;
+use crate::text::print_note;
 
-/// Longest line and largest file, bytes: no broker takes more by default than the 60th part of it.
+/// Maximum line or file size in bytes, about 60 times the broker's default message size limit.
 const LINE_MAX: usize = 64 << 20;
-/// Lines that wait to be sent.
-const QUEUE: usize = 256;
+/// Maximum number of lines queued for sending.
+const QUEUE_CAPACITY: usize = 256;
 const UTF16: &str = "the input is UTF-16: convert it with `iconv -f UTF-16 -t UTF-8`, or send \
                      binary data with --file or --json";
 const CR_LINE_ENDS: &str = "lines end with CR alone: convert the input with `tr '\\r' '\\n'`, or \
@@ -29,30 +29,31 @@ const CR_LINE_ENDS: &str = "lines end with CR alone: convert the input with `tr 
 /// A record and its line in the input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Line {
-    /// From 1.
+    /// One-based.
     pub number: u64,
     pub entry: Entry,
 }
 
-/// The content of a file as the only record.
-pub(super) fn of_file(path: &Path, rules: &Rules) -> Result<Receiver<Result<Line>>> {
+/// Reads a whole file as a single record.
+pub(super) fn from_file(path: &Path, options: &InputOptions) -> Result<Receiver<Result<Line>>> {
     let (sender, lines) = mpsc::channel(1);
     // The channel is empty.
-    let _ = sender.try_send(Ok(Line { number: 1, entry: rules.record(content(path, LINE_MAX)?) }));
+    let _ =
+        sender.try_send(Ok(Line { number: 1, entry: options.record(content(path, LINE_MAX)?) }));
     Ok(lines)
 }
 
-/// The records of the standard input, up to the first error. A thread reads them, because reading
-/// blocks. With `checks_first`, a regular file yields no record unless all its lines are valid.
-pub(super) fn of_stdin(rules: Rules, checks_first: bool) -> Receiver<Result<Line>> {
-    let (sender, lines) = mpsc::channel(QUEUE);
+/// Reads records from stdin on a blocking thread, up to the first error. With `checks_first`, a
+/// regular file yields no record unless all its lines are valid.
+pub(super) fn from_stdin(options: InputOptions, checks_first: bool) -> Receiver<Result<Line>> {
+    let (sender, lines) = mpsc::channel(QUEUE_CAPACITY);
     std::thread::spawn(move || {
         let send_all = || {
             if checks_first && let Some(file) = regular_stdin() {
-                check(&file, &rules)?;
+                check(&file, &options)?;
             }
             let take = |line: Line| sender.blocking_send(Ok(line)).is_ok();
-            read(io::stdin().lock(), &rules, take, remark)
+            read(io::stdin().lock(), &options, take, print_note)
         };
         if let Err(reason) = send_all() {
             // The receiver is gone if sending has failed already.
@@ -69,9 +70,9 @@ fn regular_stdin() -> Option<File> {
 }
 
 /// Validates the rest of a file, and restores its position.
-fn check(mut file: &File, rules: &Rules) -> std::result::Result<(), String> {
+fn check(mut file: &File, options: &InputOptions) -> std::result::Result<(), String> {
     let start = file.stream_position().map_err(|error| unreadable(&error))?;
-    read(BufReader::new(file), rules, |_| true, |_| {})?;
+    read(BufReader::new(file), options, |_| true, |_| {})?;
     file.seek(SeekFrom::Start(start)).map_err(|error| unreadable(&error))?;
     Ok(())
 }
@@ -79,7 +80,7 @@ fn check(mut file: &File, rules: &Rules) -> std::result::Result<(), String> {
 /// Passes records to `take` until it returns false. `note` gets each kind of note once.
 fn read(
     mut input: impl BufRead,
-    rules: &Rules,
+    options: &InputOptions,
     mut take: impl FnMut(Line) -> bool,
     mut note: impl FnMut(&str),
 ) -> std::result::Result<(), String> {
@@ -100,13 +101,13 @@ fn read(
             return Ok(());
         };
         let without_lf = line.strip_suffix(b"\n");
-        if number == 1 && without_lf.is_none() && !rules.keeps_cr && has_cr_line_ends(&line) {
+        if number == 1 && without_lf.is_none() && !options.keeps_cr && has_cr_line_ends(&line) {
             return Err(CR_LINE_ENDS.to_owned());
         }
-        if number <= rules.skipped_lines {
+        if number <= options.skipped_lines {
             continue;
         }
-        let entry = rules.entry(number, without_lf.unwrap_or(&line), |text| {
+        let entry = options.entry(number, without_lf.unwrap_or(&line), |text| {
             let kind = text.split_once(':').map_or(text, |(kind, _)| kind);
             if !noted.contains(kind) {
                 noted.insert(kind.to_owned());
@@ -122,17 +123,17 @@ fn read(
 }
 
 fn unreadable(error: &io::Error) -> String {
-    format!("cannot read the standard input: {error}")
+    format!("failed to read stdin: {error}")
 }
 
-/// What a file holds, up to so many bytes.
-fn content(path: &Path, most: usize) -> Result<Vec<u8>> {
+/// Reads a file. Fails if it exceeds `max_bytes`.
+fn content(path: &Path, max_bytes: usize) -> Result<Vec<u8>> {
     let mut content = Vec::new();
-    let limit = u64::try_from(most).unwrap_or(u64::MAX).saturating_add(1);
+    let limit = u64::try_from(max_bytes).unwrap_or(u64::MAX).saturating_add(1);
     let read = File::open(path).and_then(|file| file.take(limit).read_to_end(&mut content));
     let reason = match read {
-        Ok(size) if size <= most => return Ok(content),
-        Ok(_) => format!("it has more than {most} bytes, which no broker takes as one record"),
+        Ok(size) if size <= max_bytes => return Ok(content),
+        Ok(_) => format!("file exceeds the maximum record size of {max_bytes} bytes"),
         Err(error) => error.to_string(),
     };
     Err(Error::Usage(format!("cannot send {}: {reason}", path.display())))
@@ -141,11 +142,11 @@ fn content(path: &Path, most: usize) -> Result<Vec<u8>> {
 /// The next line with its LF, if it has one; `None` after the last line.
 fn next_line(input: &mut impl BufRead) -> std::result::Result<Option<Vec<u8>>, String> {
     let mut line = Vec::new();
-    let most = u64::try_from(LINE_MAX).unwrap_or(u64::MAX);
-    let read = input.by_ref().take(most + 1).read_until(b'\n', &mut line);
+    let max_bytes = u64::try_from(LINE_MAX).unwrap_or(u64::MAX);
+    let read = input.by_ref().take(max_bytes + 1).read_until(b'\n', &mut line);
     let read = read.map_err(|error| error.to_string())?;
     if read > LINE_MAX {
-        return Err(format!("it is longer than {} MiB", LINE_MAX >> 20));
+        return Err(format!("line exceeds {} MiB", LINE_MAX >> 20));
     }
     Ok((read > 0).then_some(line))
 }

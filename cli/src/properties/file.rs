@@ -10,13 +10,13 @@ use barnabas_security::sasl::{LoginModule, Mechanism};
 
 use super::{JAAS_CONFIG, Properties};
 use crate::error::{Error, Result};
-use crate::text::remark;
+use crate::text::print_note;
 
-/// Largest properties file, JAAS file or store, bytes.
+/// Maximum size of a properties file, JAAS file or store, in bytes.
 const FILE_MAX: u64 = 16 << 20;
 const JAAS_SECTION: &str = "KafkaClient";
-/// Configs whose default is another cluster or no encryption, with their misspellings as
-/// [`letters`] returns them.
+/// Configs whose absence would select the wrong cluster or plaintext, with their misspellings
+/// normalized by [`letters`].
 const CRITICAL: [(&str, &[&str]); 2] = [
     (
         "bootstrap.servers",
@@ -44,14 +44,14 @@ impl Properties {
     pub(crate) fn read(path: &Path, has_brokers: bool) -> Result<Self> {
         let shown = path.display();
         let bytes = content(path).map_err(|reason| {
-            Error::Usage(format!("cannot read the client properties {shown}: {reason}"))
+            Error::Usage(format!("failed to read client properties {shown}: {reason}"))
         })?;
         let failed = |reason: String| Error::Usage(format!("{shown}: {reason}"));
         let properties = Self::from_bytes(&bytes).map_err(failed)?;
         if let Some(line) = decode(&bytes).ok().and_then(|text| broken_continuation(&text)) {
-            remark(&format!(
-                "{shown}: line {line} has blanks after its final backslash, so the value does not \
-                 continue on the next line: remove them"
+            print_note(&format!(
+                "{shown}: line {line} has whitespace after the trailing backslash: remove it to \
+                 continue the value on the next line"
             ));
         }
         properties.check_names(has_brokers).map_err(failed)?;
@@ -67,8 +67,8 @@ impl Properties {
         Ok(properties)
     }
 
-    /// Unknown configs are ignored, as in Java, except near misses of a missing critical one that
-    /// would have changed the connection.
+    /// Rejects a misspelled critical config that would have changed the connection. Other unknown
+    /// configs are ignored, as in Java.
     fn check_names(&self, has_brokers: bool) -> std::result::Result<(), String> {
         for (expected, misspellings) in CRITICAL {
             let has_effect = |value: &str| match expected {
@@ -84,13 +84,13 @@ impl Properties {
             if !self.configs.contains_key(expected)
                 && let Some(found) = self.configs.keys().find(is_near_miss)
             {
-                return Err(format!("unknown config {found:?}: write {expected}"));
+                return Err(format!("unknown config {found:?}: use {expected}"));
             }
         }
         Ok(())
     }
 
-    /// Takes the login from the JAAS file that `kafka_opts` names, if a password is needed and
+    /// Loads credentials from the JAAS file in `kafka_opts` if a password is needed and
     /// `sasl.jaas.config` is not set.
     pub(crate) fn or_jaas_file(self, kafka_opts: &str) -> Result<Self> {
         let needs_login = self.protocol().is_ok_and(SecurityProtocol::has_sasl)
@@ -99,19 +99,19 @@ impl Properties {
         let options = JavaOptions::parse(kafka_opts);
         let Some(path) = options.jaas_path().filter(|_| needs_login) else { return Ok(self) };
         let login = client_login(Path::new(path), &options).map_err(|reason| {
-            Error::Usage(format!("{path}, the JAAS file of KAFKA_OPTS: {reason}"))
+            Error::Usage(format!("JAAS file {path} (from KAFKA_OPTS): {reason}"))
         })?;
         Ok(self.with(JAAS_CONFIG, login))
     }
 }
 
-/// The bytes of a file.
+/// Reads a file. Fails if it exceeds [`FILE_MAX`].
 pub(super) fn content(path: &Path) -> std::result::Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let mut file = File::open(path).map_err(|error| error.to_string())?.take(FILE_MAX + 1);
     file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
     if file.limit() == 0 {
-        return Err(format!("it is larger than {} MiB", FILE_MAX >> 20));
+        return Err(format!("file exceeds {} MiB", FILE_MAX >> 20));
     }
     Ok(bytes)
 }
@@ -121,7 +121,7 @@ fn client_login(path: &Path, options: &JavaOptions) -> std::result::Result<Strin
     let text = decode(&content(path)?).map_err(|error| error.to_string())?;
     let file = JaasFile::parse(&text, options).map_err(|error| error.to_string())?;
     let Some([entry, ..]) = file.section(JAAS_SECTION) else {
-        return Err(format!("it has no section {JAAS_SECTION}: add one, or set {JAAS_CONFIG}"));
+        return Err(format!("missing section {JAAS_SECTION}: add it, or set {JAAS_CONFIG}"));
     };
     let line = entry.line;
     let module =
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn encoding_line_ends_blanks_and_letter_case_change_nothing() {
+    fn tolerates_encodings_line_endings_whitespace_and_case() {
         let with_bom = format!("\u{feff}{CLIENT}");
         let lower_case = CLIENT.replace("SASL_SSL", "sasl_ssl").replace("SCRAM-SHA", "scram-sha");
         let variants: [Vec<u8>; 9] = [
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_in_utf8_has_a_second_reading() {
+    fn utf8_password_has_latin1_fallback() {
         let second = |bytes: &[u8]| Properties::from_bytes(bytes).unwrap().java_jaas_config;
         assert!(second(CLIENT.as_bytes()).unwrap().contains("pÃ¤ss"));
         assert_eq!(second(&latin1(CLIENT)), None);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelled_name_does_not_select_another_cluster_or_plaintext() {
+    fn rejects_misspelled_critical_configs() {
         let cases = [
             ("Bootstrap.Servers=b:1", "bootstrap.servers"),
             ("\u{200b}bootstrap.servers=b:1", "bootstrap.servers"),
@@ -195,7 +195,7 @@ mod tests {
         ];
         for (text, expected) in cases {
             let error = Properties::parse(text).unwrap().check_names(false).unwrap_err();
-            assert!(error.ends_with(&format!("write {expected}")), "{error}");
+            assert!(error.ends_with(&format!("use {expected}")), "{error}");
         }
         let check =
             |text: &str, has_brokers| Properties::parse(text).unwrap().check_names(has_brokers);

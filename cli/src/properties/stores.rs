@@ -30,7 +30,8 @@ pub(crate) struct PemFile {
 }
 
 impl Properties {
-    /// The file that a config names; `None` if the config is not set, or the file is not PEM.
+    /// Reads the file in config `name`. Returns `None` if the config is unset or the file is not
+    /// PEM.
     pub(crate) fn pem_file(&self, name: &str) -> Result<Option<PemFile>> {
         let Some(location) = self.get(name) else { return Ok(None) };
         let failed = |reason: String| Error::Usage(format!("{name}: {location}: {reason}"));
@@ -61,7 +62,7 @@ impl Properties {
     /// copied as PEM text: their password often protects this user's key, too.
     pub(super) fn share_tls(&self, mut other: Self) -> Result<Self> {
         for name in SHARED {
-            // An empty value counts: it turns host name verification off.
+            // Keep empty values: they disable hostname verification.
             if let Some(value) = self.configs.get(name) {
                 other = other.with(name, value.trim().to_owned());
             }

@@ -1,7 +1,7 @@
-//! What of Kubernetes' objects is shown to others. Pure.
+//! Redacts Kubernetes objects for the support bundle.
 //!
-//! Chosen is what goes in, not what stays out: environment, arguments and annotations of a pod may
-//! hold a secret, and so may fields that do not exist yet.
+//! Fields are allowlisted, because a pod's environment, arguments, annotations and any future field
+//! may hold secrets.
 
 use kube::ResourceExt;
 use kube::api::DynamicObject;
@@ -10,41 +10,42 @@ use serde_json::{Value, json};
 use crate::kubernetes::items;
 
 const HIDDEN: &str = "[hidden]";
-/// What the names of Kafka's sensitive configs have in them.
+/// Substrings that mark a Kafka config name as sensitive.
 const SENSITIVE: [&str; 5] = ["password", "secret", "jaas", "token", "keystore.key"];
 
-/// A resource of ours, with spec and status.
-pub(super) fn own(object: &DynamicObject) -> Value {
+/// Returns the redacted metadata, spec and status of a custom resource.
+pub(super) fn custom_resource(object: &DynamicObject) -> Value {
     let mut shown = json!({
         "metadata": metadata(object),
         "spec": object.data["spec"],
         "status": object.data["status"],
     });
-    hide(&mut shown);
+    redact(&mut shown);
     shown
 }
 
 pub(super) fn pod(pod: &DynamicObject) -> Value {
     let spec = &pod.data["spec"];
-    let containers = items(&spec["containers"]).map(|it| only(it, &["name", "image", "resources"]));
+    let containers =
+        items(&spec["containers"]).map(|it| select_fields(it, &["name", "image", "resources"]));
     json!({
         "metadata": metadata(pod),
         "spec": {"nodeName": spec["nodeName"], "containers": containers.collect::<Value>()},
-        "status": only(&pod.data["status"], &["phase", "reason", "message", "conditions",
+        "status": select_fields(&pod.data["status"], &["phase", "reason", "message", "conditions",
             "podIP", "startTime", "containerStatuses"]),
     })
 }
 
 pub(super) fn event(event: &DynamicObject) -> Value {
     let fields = ["type", "reason", "message", "count", "firstTimestamp", "lastTimestamp"];
-    let mut shown = only(&event.data, &fields);
+    let mut shown = select_fields(&event.data, &fields);
     shown["eventTime"] = event.data["eventTime"].clone();
     shown["series"] = event.data["series"].clone();
-    shown["about"] = only(&event.data["involvedObject"], &["kind", "namespace", "name"]);
+    shown["about"] = select_fields(&event.data["involvedObject"], &["kind", "namespace", "name"]);
     shown
 }
 
-/// Whether an Event is about something that the operator has, or made for a KafkaCluster.
+/// Whether an Event concerns a Kafka custom resource or an object created for `cluster`.
 pub(super) fn is_about(event: &DynamicObject, cluster: &str) -> bool {
     let object = &event.data["involvedObject"];
     let text = |field: &str| object[field].as_str().unwrap_or_default();
@@ -54,7 +55,7 @@ pub(super) fn is_about(event: &DynamicObject, cluster: &str) -> bool {
         || name.contains(&format!("-{cluster}-"))
 }
 
-/// Those of a pod's containers that have one of these names, with how often they were restarted.
+/// Returns the name and restart count of each container listed in `names`.
 pub(super) fn containers<'a>(
     pod: &'a DynamicObject,
     names: &'a [&str],
@@ -66,7 +67,7 @@ pub(super) fn containers<'a>(
     all.filter(move |(name, _)| names.contains(name))
 }
 
-/// The port on which a container of ours serves metrics.
+/// Returns the metrics port of a broker or operator container.
 pub(super) fn metrics_port(pod: &DynamicObject, container: &str) -> Option<u16> {
     let container = items(&pod.data["spec"]["containers"]).find(|it| it["name"] == container)?;
     let port = items(&container["ports"]).find(|port| port["name"] == "http")?;
@@ -85,8 +86,8 @@ fn metadata(object: &DynamicObject) -> Value {
     })
 }
 
-/// Hides annotations and sensitive configs. Configs have a dot in their names, fields have none.
-fn hide(value: &mut Value) {
+/// Redacts annotations and sensitive configs. A dot distinguishes config names from field names.
+fn redact(value: &mut Value) {
     let is_sensitive =
         |name: &str| name.contains('.') && SENSITIVE.iter().any(|part| name.contains(part));
     match value {
@@ -95,16 +96,16 @@ fn hide(value: &mut Value) {
                 if name == "annotations" || is_sensitive(name) {
                     *member = json!(HIDDEN);
                 } else {
-                    hide(member);
+                    redact(member);
                 }
             }
         }
-        Value::Array(all) => all.iter_mut().for_each(hide),
+        Value::Array(all) => all.iter_mut().for_each(redact),
         _ => {}
     }
 }
 
-fn only(object: &Value, fields: &[&str]) -> Value {
+fn select_fields(object: &Value, fields: &[&str]) -> Value {
     let fields = fields.iter().map(|field| ((*field).to_owned(), object[*field].clone()));
     Value::Object(fields.collect())
 }
@@ -118,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn no_secret_of_a_resource_is_shown() {
+    fn redacts_secrets_in_custom_resources() {
         let cluster = object(json!({
             "metadata": {"name": "events", "annotations": {"last-applied": "hunter2"}},
             "spec": {
@@ -127,14 +128,14 @@ mod tests {
             },
             "status": {"secretName": "events-app"},
         }));
-        let shown = own(&cluster);
+        let shown = custom_resource(&cluster);
         assert!(!shown.to_string().contains("hunter2"), "{shown}");
         assert_eq!(shown["spec"]["config"]["log.retention.ms"], 5);
         assert_eq!(shown["status"]["secretName"], "events-app");
     }
 
     #[test]
-    fn a_pod_is_shown_without_environment_and_arguments() {
+    fn omits_pod_environment_and_arguments() {
         let shown_pod = object(json!({
             "metadata": {"name": "events-brokers-0"},
             "spec": {"nodeName": "n", "containers": [{
@@ -153,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn metrics_are_served_by_containers_of_ours() {
+    fn finds_metrics_port_by_container() {
         let ports = json!([
             {"name": "tcp-clients", "containerPort": 9092}, {"name": "http", "containerPort": 8080},
         ]);
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn events_of_other_programs_are_left_out() {
+    fn omits_unrelated_events() {
         let is_about = |kind: &str, name: &str| {
             let about = json!({"kind": kind, "name": name});
             is_about(&object(json!({"metadata": {}, "involvedObject": about})), "events")

@@ -1,4 +1,4 @@
-//! How much room brokers have for records.
+//! Free space in the brokers' log directories.
 
 use barnabas_wire::api::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
@@ -6,14 +6,14 @@ use crate::cluster::{Cluster, Metadata};
 
 const GIB: f64 = (1_u64 << 30) as f64;
 
-/// What is free in a log directory, bytes.
+/// Usable and total bytes of a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Free {
+pub(super) struct FreeSpace {
     usable: i64,
     total: i64,
 }
 
-impl Free {
+impl FreeSpace {
     pub(super) fn gib(self) -> f64 {
         (self.usable as f64 / GIB * 10.0).round() / 10.0
     }
@@ -24,17 +24,18 @@ impl Free {
 }
 
 /// The free space that each broker reports, with the broker's id.
-pub(super) async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, Free)> {
-    // The directories alone, without what is in them.
+pub(super) async fn disks(cluster: &Cluster, metadata: &Metadata) -> Vec<(i32, FreeSpace)> {
+    // An empty topic list omits the per-partition sizes.
     let request = DescribeLogDirsRequest { topics: Some(Vec::new()) };
-    let answers = cluster.describe_log_dirs(metadata, &request).await;
-    answers.iter().filter_map(|(id, answer)| Some((*id, fullest(answer)?))).collect()
+    let responses = cluster.describe_log_dirs(metadata, &request).await;
+    responses.iter().filter_map(|(id, response)| Some((*id, fullest(response)?))).collect()
 }
 
-/// The directory with the smallest free part: it is the first one that fails.
-fn fullest(answer: &DescribeLogDirsResponse) -> Option<Free> {
-    let measured = answer.results.iter().filter(|dir| dir.total_bytes > 0 && dir.usable_bytes >= 0);
-    let free = measured.map(|dir| Free { usable: dir.usable_bytes, total: dir.total_bytes });
+/// Returns the log directory with the lowest percentage of free space.
+fn fullest(response: &DescribeLogDirsResponse) -> Option<FreeSpace> {
+    let measured =
+        response.results.iter().filter(|dir| dir.total_bytes > 0 && dir.usable_bytes >= 0);
+    let free = measured.map(|dir| FreeSpace { usable: dir.usable_bytes, total: dir.total_bytes });
     free.min_by_key(|free| free.percent())
 }
 
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_fullest_directory_of_a_broker_counts() {
+    fn reports_fullest_log_directory() {
         let dir = |(usable_bytes, total_bytes)| DescribeLogDirsResult {
             usable_bytes,
             total_bytes,
@@ -53,8 +54,9 @@ mod tests {
         };
         let free_of = |dirs: &[(i64, i64)]| {
             let results = dirs.iter().copied().map(dir).collect();
-            let answer = DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() };
-            fullest(&answer).map(|free| (free.gib(), free.percent()))
+            let response =
+                DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() };
+            fullest(&response).map(|free| (free.gib(), free.percent()))
         };
         let gib = 1 << 30;
         assert_eq!(free_of(&[(9 * gib, 10 * gib), (25 * gib / 2, 100 * gib)]), Some((12.5, 12)));

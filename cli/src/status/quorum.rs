@@ -1,4 +1,4 @@
-//! The controllers that vote about the metadata.
+//! KRaft quorum status.
 
 use barnabas_wire::api::describe_quorum::{
     RequestPartitionData, RequestTopicData, ResponsePartitionData,
@@ -7,31 +7,31 @@ use barnabas_wire::api::{DescribeQuorumRequest, DescribeQuorumResponse};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::DETAILS_MAX;
+use super::DETAILS_TIMEOUT;
 use crate::cluster::Cluster;
 use crate::output::Table;
 
-/// The log whose partition 0 has the metadata.
+/// The metadata log is partition 0 of this topic.
 const TOPIC: &str = "__cluster_metadata";
 
-/// Asks who votes. A cluster with ZooKeeper has no quorum, and not every user may see it.
+/// Lists the voters. The table is empty on failure, e.g. with ZooKeeper or without permission.
 pub(super) async fn quorum(cluster: &Cluster) -> Table {
     let partitions = vec![RequestPartitionData { partition_index: 0 }];
     let topics = vec![RequestTopicData { topic_name: TOPIC.to_owned(), partitions }];
-    let asked = cluster.admin(DescribeQuorumRequest { topics });
-    let answer = timeout(DETAILS_MAX, asked).await.ok().and_then(Result::ok);
-    voters(&answer.unwrap_or_default())
+    let request = cluster.admin(DescribeQuorumRequest { topics });
+    let response = timeout(DETAILS_TIMEOUT, request).await.ok().and_then(Result::ok);
+    voters(&response.unwrap_or_default())
 }
 
-/// The voters, with how many records of the metadata each has still to get.
-fn voters(answer: &DescribeQuorumResponse) -> Table {
+/// Shows each voter's role and lag in records.
+fn voters(response: &DescribeQuorumResponse) -> Table {
     let mut table = Table::new(&["voter", "role", "lag"]);
-    for partition in answer.topics.iter().flat_map(|topic| &topic.partitions) {
+    for partition in response.topics.iter().flat_map(|topic| &topic.partitions) {
         let ResponsePartitionData { leader_id, current_voters, .. } = partition;
         let leader = current_voters.iter().find(|voter| voter.replica_id == *leader_id);
         for voter in current_voters {
             let role = if voter.replica_id == *leader_id { "leader" } else { "follower" };
-            // What it has is not known before it has asked the leader.
+            // A voter's log end offset is unknown until its first fetch.
             let leader = leader.filter(|_| voter.log_end_offset >= 0);
             let lag = leader.map(|leader| (leader.log_end_offset - voter.log_end_offset).max(0));
             table.push([json!(voter.replica_id), json!(role), json!(lag)]);
@@ -49,7 +49,7 @@ mod tests {
     use crate::output::{Format, Report};
 
     #[test]
-    fn voters_are_measured_by_their_leader() {
+    fn voter_lag_is_relative_to_leader() {
         let voter = |(replica_id, log_end_offset)| ReplicaState {
             replica_id,
             log_end_offset,
@@ -62,9 +62,9 @@ mod tests {
         };
         let topic =
             ResponseTopicData { partitions: vec![partition], ..ResponseTopicData::default() };
-        let answer =
+        let response =
             DescribeQuorumResponse { topics: vec![topic], ..DescribeQuorumResponse::default() };
-        let shown = Report::of("quorum", voters(&answer)).render(Format::Json);
+        let shown = Report::of("quorum", voters(&response)).render(Format::Json);
         let expected = json!([
             {"voter": 1, "role": "follower", "lag": 10},
             {"voter": 2, "role": "leader", "lag": 0},

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::error::{Error, Result};
 use crate::kubernetes::{Kind, Namespace};
-use crate::text::remark;
+use crate::text::print_note;
 
 const GROUP: &str = "kafka.strimzi.io";
 /// Strimzi serves one or both versions. The older is tried first because it includes the deprecated
@@ -33,7 +33,7 @@ pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     for kind in IMPORTED.into_iter().chain(LEFT_OUT) {
         match list_kind(namespace, kind).await {
             Ok(found) => all.extend(found),
-            Err(error) if LEFT_OUT.contains(&kind) => remark(&error.to_string()),
+            Err(error) if LEFT_OUT.contains(&kind) => print_note(&error.to_string()),
             Err(error) => return Err(error),
         }
     }
@@ -46,7 +46,7 @@ async fn list_kind(
     (name, plural): (&'static str, &'static str),
 ) -> Result<Vec<Value>> {
     for version in VERSIONS {
-        match namespace.list_whole(Kind::new(GROUP, version, name, plural)).await {
+        match namespace.list_unlimited(Kind::new(GROUP, version, name, plural)).await {
             Ok(found) => return Ok(found.iter().map(|it| document(it, version, name)).collect()),
             Err(Error::NotFound(_)) => {}
             Err(error) => return Err(error),

@@ -1,4 +1,4 @@
-//! `barnabas top tenants`: what KafkaTenants say about the namespaces that they let in.
+//! `barnabas top tenants`: per-namespace usage from KafkaTenant statuses.
 
 use clap::Args;
 use kube::api::DynamicObject;
@@ -9,8 +9,8 @@ use crate::kubernetes::{KAFKA_TENANT, KubernetesArguments, items};
 use crate::output::{Report, Table};
 use crate::watch::Watch;
 
-/// What can have a limit, as specs and statuses call it.
-const AMOUNTS: [&str; 6] = [
+/// Field names of the resources that can be limited.
+const RESOURCES: [&str; 6] = [
     "topics",
     "partitions",
     "storageBytes",
@@ -21,19 +21,19 @@ const AMOUNTS: [&str; 6] = [
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Tenants {
-    /// How many lines are shown.
+    /// Maximum number of rows.
     #[arg(short, long, value_name = "COUNT", default_value_t = 10)]
     max: usize,
     #[command(flatten)]
     pub watch: Watch,
 }
 
-/// What a namespace has of an amount.
+/// A namespace's usage of one resource.
 #[derive(Debug)]
-struct Use<'a> {
+struct Usage<'a> {
     namespace: &'a Value,
     tenant: Option<&'a str>,
-    amount: &'static str,
+    resource: &'static str,
     used: i64,
     limit: Option<i64>,
 }
@@ -43,49 +43,49 @@ pub(super) async fn run(kubernetes: &KubernetesArguments, tenants: Tenants) -> R
     let mut found = namespace.list(KAFKA_TENANT, None).await?;
     found.retain(|tenant| {
         let cluster = tenant.data["spec"]["clusterRef"]["name"].as_str();
-        cluster.is_some_and(|name| kubernetes.may_mean(name))
+        cluster.is_some_and(|name| kubernetes.matches_cluster(name))
     });
     if found.is_empty() {
-        let text = "there is no KafkaTenant: only the namespace of the KafkaCluster has topics and \
-                    users. -n names another one";
+        let text = "no KafkaTenant found, so only the KafkaCluster's namespace has topics and \
+             users. Use -n to select another namespace";
         return Err(Error::NotFound(text.to_owned()));
     }
     let mut table = Table::new(&["name", "tenant", "of", "used", "limit", "percent"]);
-    for it in found.iter().flat_map(uses) {
+    for it in found.iter().flat_map(usages) {
         table.push([
             json!(it.namespace),
             json!(it.tenant),
-            json!(it.amount),
+            json!(it.resource),
             json!(it.used),
             json!(it.limit),
             json!(it.percent()),
         ]);
     }
-    // Among those that are equally close to a limit, and without one, the largest comes first.
+    // Sort by percentage of the limit, breaking ties by absolute usage.
     table.keep_largest("used", usize::MAX);
     table.keep_largest("percent", tenants.max);
     Ok(Report::of("tenants", table))
 }
 
-impl Use<'_> {
+impl Usage<'_> {
     fn percent(&self) -> Option<i64> {
         let limit = self.limit.filter(|limit| *limit > 0)?;
         i64::try_from(i128::from(self.used) * 100 / i128::from(limit)).ok()
     }
 }
 
-/// What the operator has written into a KafkaTenant, without what is neither used nor limited.
-fn uses<'a>(tenant: &'a DynamicObject) -> Vec<Use<'a>> {
+/// Reads the usage from a KafkaTenant, omitting resources that are both unused and unlimited.
+fn usages<'a>(tenant: &'a DynamicObject) -> Vec<Usage<'a>> {
     let limits = &tenant.data["spec"]["limits"];
     // Only the status has quantities such as `10Gi` as numbers.
     let effective = &tenant.data["status"]["effectiveGrant"]["limits"];
     let of_namespace = |it: &'a Value| {
-        AMOUNTS.map(|amount| Use {
+        RESOURCES.map(|resource| Usage {
             namespace: &it["name"],
             tenant: tenant.metadata.name.as_deref(),
-            amount,
-            used: it[amount].as_i64().unwrap_or_default(),
-            limit: effective[amount].as_i64().or_else(|| limits[amount].as_i64()),
+            resource,
+            used: it[resource].as_i64().unwrap_or_default(),
+            limit: effective[resource].as_i64().or_else(|| limits[resource].as_i64()),
         })
     };
     let all = items(&tenant.data["status"]["namespaces"]).flat_map(of_namespace);
@@ -110,8 +110,8 @@ mod tests {
             },
         }))
         .unwrap();
-        let found = uses(&tenant);
-        let shown: Vec<_> = found.iter().map(|it| (it.amount, it.limit, it.percent())).collect();
+        let found = usages(&tenant);
+        let shown: Vec<_> = found.iter().map(|it| (it.resource, it.limit, it.percent())).collect();
         let expected = [
             ("topics", None, None),
             ("partitions", Some(4), Some(75)),
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_is_measured_by_the_limits_of_its_tenant() {
+    fn usage_is_relative_to_tenant_limits() {
         let tenant: DynamicObject = serde_json::from_value(json!({
             "metadata": {"name": "teams"},
             "spec": {"limits": {
@@ -133,8 +133,8 @@ mod tests {
             }]},
         }))
         .unwrap();
-        let found = uses(&tenant);
-        let shown: Vec<_> = found.iter().map(|it| (it.amount, it.used, it.percent())).collect();
+        let found = usages(&tenant);
+        let shown: Vec<_> = found.iter().map(|it| (it.resource, it.used, it.percent())).collect();
         let expected = [
             ("topics", 0, None),
             ("partitions", 3, Some(75)),

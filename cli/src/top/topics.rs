@@ -1,4 +1,4 @@
-//! `barnabas top topics`: how much is written to topics, and how much they have on disks.
+//! `barnabas top topics`: topic throughput and size.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,44 +6,43 @@ use std::time::Duration;
 use barnabas_wire::api::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use serde_json::json;
 
-use super::{Look, per_second, progress};
+use super::{Sampling, per_second, progress};
 use crate::cluster::{Cluster, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
 use crate::output::{Report, Table};
-use crate::topic::led;
+use crate::topic::online_partitions;
 
-type Numbers = BTreeMap<Partition, i64>;
+type PartitionValues = BTreeMap<Partition, i64>;
 
-/// How far partitions have grown that have a leader.
+/// End offsets and sizes of the partitions that have a leader.
 #[derive(Debug)]
-struct Extent {
-    ends: Numbers,
-    /// What the leaders have on their disks, as far as they report it.
-    bytes: Numbers,
+struct Sample {
+    ends: PartitionValues,
+    /// Leader replica sizes, where reported.
+    bytes: PartitionValues,
 }
 
-pub(super) async fn run(cluster: &Cluster, look: Look) -> Result<Report> {
-    let (before, after, time) = look.twice(async || extent(cluster).await).await?;
+pub(super) async fn run(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
+    let (before, after, time) = sampling.sample_twice(async || sample(cluster).await).await?;
     let mut table = growth(&before, &after, time);
-    table.keep_largest("records", look.max);
+    table.keep_largest("records", sampling.max);
     Ok(Report::of("topics", table))
 }
 
-async fn extent(cluster: &Cluster) -> Result<Extent> {
+async fn sample(cluster: &Cluster) -> Result<Sample> {
     let metadata = cluster.metadata(None).await?;
-    let wanted = led(&metadata).map(|partition| (partition, LATEST)).collect();
-    let ends = cluster.offsets(&metadata, &wanted, Isolation::Uncommitted).await?;
+    let requested = online_partitions(&metadata).map(|partition| (partition, LATEST)).collect();
+    let ends = cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
     let request = DescribeLogDirsRequest { topics: None };
     let bytes = bytes(&metadata, cluster.describe_log_dirs(&metadata, &request).await);
-    Ok(Extent { ends, bytes })
+    Ok(Sample { ends, bytes })
 }
 
-/// The sizes of the replicas that lead. Those that are still being moved to another directory count
-/// where they are now.
-fn bytes(metadata: &Metadata, answers: Vec<(i32, DescribeLogDirsResponse)>) -> Numbers {
-    let mut bytes = Numbers::new();
-    for (broker, answer) in answers {
-        for topic in answer.results.into_iter().flat_map(|dir| dir.topics) {
+/// Returns the leader replica sizes, ignoring future replicas of log directory moves.
+fn bytes(metadata: &Metadata, responses: Vec<(i32, DescribeLogDirsResponse)>) -> PartitionValues {
+    let mut bytes = PartitionValues::new();
+    for (broker, response) in responses {
+        for topic in response.results.into_iter().flat_map(|dir| dir.topics) {
             for replica in topic.partitions.iter().filter(|replica| !replica.is_future_key) {
                 let index = replica.partition_index;
                 if metadata.leader(&topic.name, index).is_ok_and(|leader| leader.id == broker) {
@@ -56,15 +55,15 @@ fn bytes(metadata: &Metadata, answers: Vec<(i32, DescribeLogDirsResponse)>) -> N
 }
 
 /// A row for each topic.
-fn growth(before: &Extent, after: &Extent, time: Duration) -> Table {
+fn growth(before: &Sample, after: &Sample, time: Duration) -> Table {
     let columns = &["name", "partitions", "records", "perSecond", "bytes", "bytesPerSecond"];
     let mut table = Table::new(columns);
-    // The partitions of a topic follow each other.
+    // The map is sorted, so a topic's partitions are adjacent.
     let ends: Vec<(&Partition, &i64)> = after.ends.iter().collect();
     for topic in ends.chunk_by(|(one, _), (next, _)| one.0 == next.0) {
         let name = topic.first().map(|(partition, _)| &partition.0);
         let records: i64 = topic.iter().map(|(at, end)| progress(&before.ends, at, **end)).sum();
-        // Of some partitions alone they would look like all.
+        // Report no size rather than a misleading partial sum.
         let bytes: Option<i64> = topic.iter().map(|(at, _)| after.bytes.get(*at)).sum();
         let written = topic.iter().map(|(at, _)| {
             let (old, new) = (before.bytes.get(*at)?, after.bytes.get(*at)?);
@@ -96,12 +95,12 @@ mod tests {
     use super::*;
     use crate::output::Format;
 
-    fn numbers(all: &[(&str, i32, i64)]) -> Numbers {
+    fn numbers(all: &[(&str, i32, i64)]) -> PartitionValues {
         all.iter().map(|(topic, index, number)| (((*topic).to_owned(), *index), *number)).collect()
     }
 
     #[test]
-    fn a_topic_has_the_bytes_of_its_leaders() {
+    fn topic_size_counts_only_leaders() {
         let broker = |id| (id, PeerAddress { id, host: "b".to_owned(), port: 9092 });
         let partition = |partition_index, leader_id| MetadataResponsePartition {
             partition_index,
@@ -120,25 +119,25 @@ mod tests {
             offset_lag: 0,
             is_future_key,
         };
-        let answer = |id: i32, replicas: &[(i32, i64, bool)]| {
+        let response = |id: i32, replicas: &[(i32, i64, bool)]| {
             let partitions = replicas.iter().copied().map(replica).collect();
             let topics = vec![DescribeLogDirsTopic { name: "a".to_owned(), partitions }];
             let dir = DescribeLogDirsResult { topics, ..DescribeLogDirsResult::default() };
             let results = vec![dir];
             (id, DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() })
         };
-        let first = answer(1, &[(0, 100, false), (1, 40, false)]);
-        let second = answer(2, &[(0, 90, false), (1, 50, false), (1, 7, true)]);
+        let first = response(1, &[(0, 100, false), (1, 40, false)]);
+        let second = response(2, &[(0, 90, false), (1, 50, false), (1, 7, true)]);
         assert_eq!(bytes(&metadata, vec![first, second]), numbers(&[("a", 0, 100), ("a", 1, 50)]));
     }
 
     #[test]
-    fn topics_are_measured_by_what_came_between_two_looks() {
-        let before = Extent {
+    fn computes_rates_between_samples() {
+        let before = Sample {
             ends: numbers(&[("a", 0, 10), ("a", 1, 0), ("b", 0, 5)]),
             bytes: numbers(&[("a", 0, 1000), ("a", 1, 300)]),
         };
-        let after = Extent {
+        let after = Sample {
             ends: numbers(&[("a", 0, 30), ("a", 1, 2), ("b", 0, 5)]),
             bytes: numbers(&[("a", 0, 3000), ("a", 1, 200)]),
         };

@@ -19,31 +19,30 @@ use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::position::{Position, locate};
 use crate::produce::BATCH_BYTES;
-use crate::text::{records, remark};
+use crate::text::{print_note, records};
 
 #[derive(Debug, Args)]
 pub(crate) struct CopyTopic {
-    /// The topic to read.
+    /// Source topic.
     from: String,
-    /// The topic to write. If there is none, it is made with the partitions and configs of the
-    /// other one.
+    /// Destination topic. If missing, it is created with the source's partition count and configs.
     to: String,
-    /// Writes after the records that TO has already.
+    /// Append to a destination topic that already has records.
     #[arg(long)]
     append: bool,
-    /// TO is in the cluster of this profile.
+    /// Profile of the destination cluster.
     #[arg(long, value_name = "NAME", conflicts_with = "to_properties")]
     to_profile: Option<String>,
-    /// TO is in the cluster that this file with the configs of a Java client names.
+    /// Java client properties file for the destination cluster.
     #[arg(long, value_name = "PATH")]
     to_properties: Option<PathBuf>,
-    /// Only check whether it can be copied, and show how much there is.
+    /// Validate the copy and estimate the record count without copying.
     #[arg(long)]
     dry_run: bool,
 }
 
 impl CopyTopic {
-    /// The cluster of TO, if it is another one.
+    /// Returns the destination cluster, if specified separately.
     async fn other_cluster(&self) -> Result<Option<Cluster>> {
         if self.to_profile.is_none() && self.to_properties.is_none() {
             return Ok(None);
@@ -60,43 +59,47 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     let metadata = cluster.metadata(Some(std::slice::from_ref(from))).await?;
     let source = metadata.topic(from)?.clone();
     let partitions = metadata.partitions(from)?;
-    let places =
+    let ranges =
         locate(cluster, &metadata, &partitions, Position::Start, Isolation::Committed).await?;
-    // Fewer, if offsets were left out.
-    let most: i64 = places.values().map(|place| place.end - place.at).sum();
-    let configs = if is_there(target, copy, &source).await? {
-        // Whoever may write to a topic need not be allowed to see its configs.
+    // An upper bound, because offsets may have gaps.
+    let upper_bound: i64 = ranges.values().map(|range| range.end - range.at).sum();
+    let configs = if destination_exists(target, copy, &source).await? {
+        // Write access does not imply the DescribeConfigs permission.
         target.configs(&resource(to)).await.unwrap_or_default()
     } else {
         let configs = cluster.configs(&resource(from)).await?;
-        let create = like(copy, &source, &configs, other.is_some());
+        let create = destination_spec(copy, &source, &configs, other.is_some());
         if let Some(error) = create_topics(target, &create).await?.failures.into_iter().next() {
             return Err(error);
         }
         configs
     };
     if value(&configs, "message.timestamp.type") == Some("LogAppendTime") {
-        remark(&format!(
-            "{to} has message.timestamp.type=LogAppendTime: its records get new times"
+        print_note(&format!(
+            "{to} has message.timestamp.type=LogAppendTime: timestamps will not be preserved"
         ));
     }
     if copy.dry_run {
-        return Ok(report(to, most, &format!("up to {} would be copied to {to}\n", records(most))));
+        return Ok(report(
+            to,
+            upper_bound,
+            &format!("up to {} would be copied to {to}\n", records(upper_bound)),
+        ));
     }
     target.metadata(Some(std::slice::from_ref(to))).await?;
-    let mut writer = Writer::new(target, to, batch_bytes(&configs), most);
+    let mut writer = Writer::new(target, to, batch_bytes(&configs), upper_bound);
     let mut reader = cluster.fetcher(from, metadata, Isolation::Committed);
-    for ((_, index), place) in places {
-        reader.add(index, place.at, Some(place.end));
+    for ((_, index), range) in ranges {
+        reader.add(index, range.at, Some(range.end));
     }
     let outcome = tokio::select! {
         outcome = reader.run(&mut writer) => outcome,
         _ = signal::ctrl_c() => Err(Error::Failed("interrupted".to_owned())),
     };
-    // The reader may have ended after an answer that it could not take to its end.
+    // The fetcher may stop partway through a response, leaving records unflushed.
     let outcome = if outcome.is_ok() { writer.flush().await } else { outcome };
     let copied = writer.copied();
-    outcome.map_err(|error| unfinished(copy, copied, &error))?;
+    outcome.map_err(|error| partial_copy_error(copy, copied, &error))?;
     let copied = i64::try_from(copied).unwrap_or(i64::MAX);
     Ok(report(to, copied, &format!("{} copied to {to}\n", records(copied))))
 }
@@ -104,19 +107,18 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
 fn report(to: &str, records: i64, text: &str) -> Report {
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(to), json!(records)]);
-    Report::of("topics", table).saying(text.to_owned())
+    Report::of("topics", table).with_text(text.to_owned())
 }
 
-/// Whoever reads it has to know what is in TO now.
-fn unfinished(copy: &CopyTopic, copied: u64, error: &Error) -> Error {
+/// Appends the state of the destination topic and retry advice to an error.
+fn partial_copy_error(copy: &CopyTopic, copied: u64, error: &Error) -> Error {
     let to = &copy.to;
     let next = if copy.append {
-        "Starting again would write them once more."
+        "Retrying would duplicate them."
     } else {
-        "Delete it before you start again: a copy does not go on where another one ended."
+        "A copy cannot be resumed: delete the topic before retrying."
     };
-    let text =
-        format!("{error}\n{to} keeps what was copied, {} or some more. {next}", records(copied));
+    let text = format!("{error}\nAt least {} already copied to {to}. {next}", records(copied));
     Error::Failed(text)
 }
 
@@ -124,8 +126,8 @@ fn resource(topic: &str) -> Resource {
     Resource { kind: ResourceKind::Topic, name: topic.to_owned() }
 }
 
-/// Whether TO exists. If it does, it has to be fit for the copy.
-async fn is_there(
+/// Whether the destination topic exists. Fails if it exists but is unsuitable for the copy.
+async fn destination_exists(
     target: &Cluster,
     copy: &CopyTopic,
     source: &MetadataResponseTopic,
@@ -137,44 +139,45 @@ async fn is_there(
         found => found?,
     };
     if found.name == source.name && found.topic_id == source.topic_id {
-        return Err(Error::Usage(format!("{to} would be copied to itself: name another topic")));
+        return Err(Error::Usage(format!("cannot copy {to} to itself: specify another topic")));
     }
     let (has, needs) = (found.partitions.len(), source.partitions.len());
     if has != needs {
-        let text = format!(
-            "{to} has {has} partitions, and {from} has {needs}: name a topic that does not exist"
-        );
+        let text =
+            format!("{to} has {has} partitions, but {from} has {needs}: specify a new topic");
         return Err(Error::Failed(text));
     }
     if !copy.append {
         let partitions = metadata.partitions(to)?;
         let all = Isolation::Uncommitted;
-        let places = locate(target, &metadata, &partitions, Position::Start, all).await?;
-        if places.values().any(|place| place.at < place.end) {
-            let text = format!("{to} has records already: --append writes after them");
+        let ranges = locate(target, &metadata, &partitions, Position::Start, all).await?;
+        if ranges.values().any(|range| range.at < range.end) {
+            let text = format!("{to} is not empty: use --append to add to its records");
             return Err(Error::Failed(text));
         }
     }
     Ok(true)
 }
 
-/// A topic like the source. Another cluster decides itself how many replicas it has.
-fn like(
+/// Derives the destination topic from the source. Another cluster uses its own replication
+/// defaults.
+fn destination_spec(
     copy: &CopyTopic,
     source: &MetadataResponseTopic,
     configs: &[DescribeConfigsResourceResult],
-    is_elsewhere: bool,
+    is_cross_cluster: bool,
 ) -> Create {
-    // They name replicas of this topic.
-    let is_own = |name: &str| name.ends_with(".replication.throttled.replicas");
-    let is_left_out = |name: &str| is_own(name) || is_elsewhere && name == "min.insync.replicas";
+    // Throttle configs refer to the source topic's replicas.
+    let is_throttle = |name: &str| name.ends_with(".replication.throttled.replicas");
+    let is_excluded =
+        |name: &str| is_throttle(name) || is_cross_cluster && name == "min.insync.replicas";
     let set = configs.iter().filter(|it| it.config_source == SET_ON_TOPIC);
-    let set = set.filter(|it| !is_left_out(&it.name));
+    let set = set.filter(|it| !is_excluded(&it.name));
     let replicas = i16::try_from(replicas(source)).unwrap_or(i16::MAX);
     Create {
         topics: vec![copy.to.clone()],
         partitions: i32::try_from(source.partitions.len()).unwrap_or(i32::MAX),
-        replicas: if is_elsewhere { -1 } else { replicas },
+        replicas: if is_cross_cluster { -1 } else { replicas },
         set: set.filter_map(|it| Some((it.name.clone(), it.value.clone()?))).collect(),
         dry_run: copy.dry_run,
         yaml: false,
@@ -185,10 +188,10 @@ fn value<'a>(configs: &'a [DescribeConfigsResourceResult], name: &str) -> Option
     configs.iter().find(|config| config.name == name)?.value.as_deref()
 }
 
-/// How large batches may be that the topic takes.
+/// Returns the batch size limit, capped by the topic's `max.message.bytes`.
 fn batch_bytes(configs: &[DescribeConfigsResourceResult]) -> usize {
-    let most = value(configs, "max.message.bytes").and_then(|value| value.parse().ok());
-    most.map_or(BATCH_BYTES, |most: usize| most.min(BATCH_BYTES))
+    let upper_bound = value(configs, "max.message.bytes").and_then(|value| value.parse().ok());
+    upper_bound.map_or(BATCH_BYTES, |limit: usize| limit.min(BATCH_BYTES))
 }
 
 #[cfg(test)]

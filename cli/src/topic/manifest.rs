@@ -7,24 +7,25 @@ use crate::error::{Error, Result};
 use crate::manifest::{Home, document};
 use crate::output::Report;
 
-/// Longest name of a topic.
+/// Maximum topic name length.
 const NAME_MAX: usize = 249;
 
 impl Create {
-    /// The KafkaTopics to apply.
+    /// Renders a KafkaTopic manifest for each topic.
     pub(crate) fn manifests(&self, home: Home<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
             if name.len() > NAME_MAX || name.starts_with("__") || matches!(&name[..], "." | "..") {
-                let text = "has to have at most 249 characters, and not to begin with __";
-                return Err(Error::Usage(format!("the name of a topic {text}: {name}")));
+                let text = "must be at most 249 characters, must not start with __, and must not \
+                     be . or ..";
+                return Err(Error::Usage(format!("invalid topic name {name}: {text}")));
             }
             document(home, "KafkaTopic", ("topicName", name), self.spec())
         });
         let documents: Vec<String> = documents.collect::<Result<_>>()?;
-        Ok(Report::default().saying(documents.join("---\n")))
+        Ok(Report::default().with_text(documents.join("---\n")))
     }
 
-    /// Negative numbers stand for what the brokers choose.
+    /// Omits negative counts, which select the broker's defaults.
     fn spec(&self) -> Value {
         let mut spec = Map::new();
         if self.partitions >= 0 {
@@ -60,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_become_resources_to_apply() {
+    fn renders_kafka_topic_manifests() {
         let expected = "apiVersion: kafka.barnabas.dev/v1alpha1\n\
                         kind: KafkaTopic\n\
                         metadata:\n  \
@@ -76,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn no_topic_can_have_such_a_name() {
+    fn rejects_invalid_topic_names() {
         for name in ["", ".", "..", "__consumer_offsets", "a b", &"a".repeat(250)] {
             assert_eq!(printed(&[name]).unwrap_err().exit_code(), 2, "{name}");
         }

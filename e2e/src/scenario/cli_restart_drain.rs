@@ -49,7 +49,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     brokers.create_topic("")?;
     let diagnosis = cli.run("why")?;
     ensure!(diagnosis.contains("tended is ready"), "`why` printed {diagnosis:?}");
-    ensure!(diagnosis.contains("Days left of its certificate"), "`why` printed {diagnosis:?}");
+    ensure!(diagnosis.contains("Days until certificate expiry"), "`why` printed {diagnosis:?}");
     ensure!(cli.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic was found");
 
     let mut load = brokers.load(Patience::Default)?;

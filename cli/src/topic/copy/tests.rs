@@ -21,11 +21,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use super::*;
 use crate::cluster::EARLIEST;
 
-/// The topics, with their numbers of partitions and where they end.
+/// Name, partition count and end offset of each topic.
 const TOPICS: [(&str, i32, i64); 4] =
     [("orders", 1, 4), ("empty", 1, 0), ("used", 1, 9), ("wide", 2, 0)];
 
-/// A broker that has these topics, and keeps what it is sent.
+/// A mock broker that serves [`TOPICS`] and records produced batches.
 #[derive(Clone, Debug, Default)]
 struct Broker {
     sent: Arc<Mutex<Vec<Bytes>>>,
@@ -50,7 +50,7 @@ impl Broker {
             let mut body = Decoder::new(frame.into());
             let header = RequestHeader::decode(&mut body).unwrap();
             let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-            let answer = match key {
+            let response = match key {
                 ApiKey::ApiVersions => encode_response(key, version, id, &versions()),
                 ApiKey::Metadata => {
                     let request = MetadataRequest::decode(&mut body, version).unwrap();
@@ -71,12 +71,12 @@ impl Broker {
                     encode_response(key, version, id, &ProduceResponse::default())
                 }
             };
-            stream.write_all(&answer.unwrap().bytes).await.unwrap();
+            stream.write_all(&response.unwrap().bytes).await.unwrap();
         }
     }
 
-    /// Copies a topic, and returns what the table says.
-    async fn copies(&self, from: &str, to: &str, append: bool) -> Result<Report> {
+    /// Runs `topic copy` against this broker.
+    async fn copy(&self, from: &str, to: &str, append: bool) -> Result<Report> {
         let cluster = Cluster::plaintext(Arc::new(self.clone()), &["b".to_owned()]).unwrap();
         let (from, to) = (from.to_owned(), to.to_owned());
         let (to_profile, to_properties, dry_run) = (None, None, false);
@@ -107,7 +107,7 @@ fn metadata(request: MetadataRequest) -> MetadataResponse {
             ..MetadataResponseTopic::default()
         }
     };
-    let wanted: Vec<_> = request.topics.into_iter().flatten().map(|topic| topic.name).collect();
+    let requested: Vec<_> = request.topics.into_iter().flatten().map(|topic| topic.name).collect();
     let broker = MetadataResponseBroker {
         node_id: 1,
         host: "b".to_owned(),
@@ -116,7 +116,7 @@ fn metadata(request: MetadataRequest) -> MetadataResponse {
     };
     MetadataResponse {
         brokers: vec![broker],
-        topics: (1..).zip(&TOPICS).map(topic).filter(|it| wanted.contains(&it.name)).collect(),
+        topics: (1..).zip(&TOPICS).map(topic).filter(|it| requested.contains(&it.name)).collect(),
         ..MetadataResponse::default()
     }
 }
@@ -169,9 +169,9 @@ fn fetched() -> FetchResponse {
 }
 
 #[tokio::test]
-async fn records_are_copied_without_those_of_aborted_transactions() {
+async fn skips_aborted_transactions() {
     let broker = Broker::default();
-    broker.copies("orders", "empty", false).await.unwrap();
+    broker.copy("orders", "empty", false).await.unwrap();
     let sent = broker.sent.lock().unpoisoned().clone();
     assert_eq!(sent.len(), 1);
     let batch = Batches::new(sent[0].clone()).next().unwrap().unwrap();
@@ -185,19 +185,19 @@ async fn records_are_copied_without_those_of_aborted_transactions() {
 }
 
 #[tokio::test]
-async fn nothing_is_written_where_a_copy_does_not_belong() {
+async fn rejects_unsuitable_destinations() {
     let broker = Broker::default();
-    let refused = async |to: &str| broker.copies("orders", to, false).await.unwrap_err();
-    assert!(refused("used").await.to_string().contains("--append"));
-    assert!(refused("wide").await.to_string().contains("2 partitions"));
-    assert_eq!(refused("orders").await.exit_code(), 2);
+    let rejected = async |to: &str| broker.copy("orders", to, false).await.unwrap_err();
+    assert!(rejected("used").await.to_string().contains("--append"));
+    assert!(rejected("wide").await.to_string().contains("2 partitions"));
+    assert_eq!(rejected("orders").await.exit_code(), 2);
     assert!(broker.sent.lock().unpoisoned().is_empty());
-    broker.copies("orders", "used", true).await.unwrap();
+    broker.copy("orders", "used", true).await.unwrap();
     assert_eq!(broker.sent.lock().unpoisoned().len(), 1);
 }
 
 #[test]
-fn a_topic_is_made_like_the_other_one() {
+fn destination_inherits_source_settings() {
     let config = |(name, value): (&str, &str)| DescribeConfigsResourceResult {
         name: name.to_owned(),
         value: Some(value.to_owned()),
@@ -222,8 +222,8 @@ fn a_topic_is_made_like_the_other_one() {
     let (from, to) = ("a".to_owned(), "b".to_owned());
     let (to_profile, to_properties) = (None, None);
     let copy = CopyTopic { from, to, append: false, to_profile, to_properties, dry_run: false };
-    let shown = |is_elsewhere: bool| {
-        let create = like(&copy, &source, &configs, is_elsewhere);
+    let shown = |is_cross_cluster: bool| {
+        let create = destination_spec(&copy, &source, &configs, is_cross_cluster);
         let names: Vec<String> = create.set.into_iter().map(|(name, _)| name).collect();
         (create.partitions, create.replicas, names.join(" "))
     };

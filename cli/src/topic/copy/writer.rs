@@ -1,4 +1,4 @@
-//! Writes records to the partitions of the same numbers as those that they come from.
+//! Produces copied records, preserving their partition numbers.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,45 +14,49 @@ use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
-use crate::produce::ALL_IN_SYNC;
-use crate::text::{records, remark};
+use crate::produce::ACKS_ALL;
+use crate::text::{print_note, records};
 
-/// Most bytes that a record and a header need beside their keys and values.
+/// Maximum encoding overhead per record and per header, in bytes.
 const RECORD_OVERHEAD: usize = 36;
 const HEADER_OVERHEAD: usize = 10;
-/// How often the progress is printed.
-const PROGRESS_EVERY: Duration = Duration::from_secs(5);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Writes to one topic.
 pub(super) struct Writer<'a> {
     cluster: &'a Cluster,
     topic: &'a str,
-    /// Records go out together up to so many bytes. A larger one goes alone.
+    /// Maximum batch size. A larger record is sent alone.
     batch_bytes: usize,
-    /// Records that are not sent yet, by partition: those of one answer of a broker.
-    waiting: BTreeMap<i32, Queue>,
+    /// Unsent records from the current fetch response, by partition.
+    pending: BTreeMap<i32, Queue>,
     taken: u64,
     copied: u64,
-    /// How many there are at most.
-    most: i64,
+    /// Upper bound on the number of records to copy.
+    max_records: i64,
     printed_at: Instant,
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(cluster: &'a Cluster, topic: &'a str, batch_bytes: usize, most: i64) -> Self {
-        let (waiting, printed_at) = (BTreeMap::new(), Instant::now());
-        Self { cluster, topic, batch_bytes, waiting, taken: 0, copied: 0, most, printed_at }
+    pub(super) fn new(
+        cluster: &'a Cluster,
+        topic: &'a str,
+        batch_bytes: usize,
+        max_records: i64,
+    ) -> Self {
+        let (pending, printed_at) = (BTreeMap::new(), Instant::now());
+        Self { cluster, topic, batch_bytes, pending, taken: 0, copied: 0, max_records, printed_at }
     }
 
-    /// How many records the topic surely has.
+    /// Returns the number of acknowledged records.
     pub(super) fn copied(&self) -> u64 {
         self.copied
     }
 
-    /// One batch after the other: the order stays.
+    /// Sends batches sequentially to preserve order.
     async fn send(&self, partition: i32, queue: Queue) -> Result<()> {
         for batch in queue.batches() {
-            self.cluster.produce(self.topic, partition, batch, ALL_IN_SYNC).await?;
+            self.cluster.produce(self.topic, partition, batch, ACKS_ALL).await?;
         }
         Ok(())
     }
@@ -68,22 +72,22 @@ impl Sink for Writer<'_> {
         codec: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        self.waiting.entry(partition).or_default().add(codec, record, self.batch_bytes);
+        self.pending.entry(partition).or_default().add(codec, record, self.batch_bytes);
         self.taken += 1;
         Ok(ControlFlow::Continue(()))
     }
 
     async fn flush(&mut self) -> Result<()> {
-        let waiting = take(&mut self.waiting);
-        if waiting.is_empty() {
+        let pending = take(&mut self.pending);
+        if pending.is_empty() {
             return Ok(());
         }
-        let sent = waiting.into_iter().map(|(partition, queue)| self.send(partition, queue));
-        // Nothing may be read again because of it.
+        let sent = pending.into_iter().map(|(partition, queue)| self.send(partition, queue));
+        // Make the error non-retriable, so that the fetcher does not deliver records again.
         try_join_all(sent).await.map_err(|error| Error::Failed(error.to_string()))?;
         self.copied = self.taken;
-        if self.printed_at.elapsed() >= PROGRESS_EVERY {
-            remark(&format!("{} of at most {} copied", self.copied, records(self.most)));
+        if self.printed_at.elapsed() >= PROGRESS_INTERVAL {
+            print_note(&format!("{} of at most {} copied", self.copied, records(self.max_records)));
             self.printed_at = Instant::now();
         }
         // Refreshes the leader cache. After a failure, the cached leaders remain in use.
@@ -92,7 +96,7 @@ impl Sink for Writer<'_> {
     }
 }
 
-/// Records of a partition, in batches. Each is compressed as it was.
+/// Pending batches of one partition. Records keep their original compression codec.
 #[derive(Debug, Default)]
 struct Queue {
     full: Vec<Bytes>,
@@ -109,10 +113,10 @@ impl Queue {
             + length(record.key)
             + length(record.value)
             + of_headers.map(|size| size + HEADER_OVERHEAD).sum::<usize>();
-        let has_room = |(open, batch): &(Codec, BatchBuilder)| {
+        let fits = |(open, batch): &(Codec, BatchBuilder)| {
             *open == codec && batch.uncompressed_size() + size <= batch_bytes
         };
-        if !self.open.as_ref().is_some_and(has_room) {
+        if !self.open.as_ref().is_some_and(fits) {
             self.close();
         }
         let options = BatchOptions { codec, ..BatchOptions::default() };
@@ -137,7 +141,7 @@ mod tests {
     use super::*;
     use crate::produce::BATCH_BYTES;
 
-    /// What is in each batch: its codec, and the values with their timestamps.
+    /// Queues `records` and returns each batch's codec and `timestamp=value` pairs.
     fn queued(records: &[(Codec, i64, &str)], batch_bytes: usize) -> Vec<(Codec, String)> {
         let mut queue = Queue::default();
         for (codec, timestamp, value) in records {
@@ -162,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn records_stay_in_order_and_as_compressed_as_they_were() {
+    fn preserves_order_and_compression() {
         let (none, zstd) = (Codec::None, Codec::Zstd);
         let records = [(zstd, 5, "a"), (zstd, 3, "b"), (none, 4, "c"), (zstd, 9, "d")];
         let expected = [(zstd, "5=a 3=b "), (none, "4=c "), (zstd, "9=d ")];
@@ -173,10 +177,10 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_is_as_small_as_the_topic_wants_it() {
+    fn respects_batch_size_limit() {
         let records = ["a", "b", "c"].map(|value| (Codec::None, 1, value));
         assert_eq!(queued(&records, 110).len(), 2);
-        // None is left out because it is too large.
+        // Oversized records are sent alone, not dropped.
         assert_eq!(queued(&records, 1).len(), 3);
     }
 }

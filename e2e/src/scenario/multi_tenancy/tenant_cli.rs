@@ -37,7 +37,7 @@ pub(super) fn run(stage: &Stage<'_>, shop: &Stage<'_>, topic: &str) -> Result<()
     ensure!(listed.trim() == topic, "the tenant's CLI lists {listed:?}");
     let mismatch = as_tenant(stage.bed.inside(&cli), "-c other topic list");
     let error = mismatch.err().context("-c with another cluster was accepted")?.to_string();
-    ensure!(error.contains("leave out -c"), "with another cluster: {error}");
+    ensure!(error.contains("omit -c"), "with another cluster: {error}");
 
     // From outside, the CLI needs a port-forward in the cluster's namespace.
     grant(stage, shop, IN_CLUSTER_NAMESPACE, "kafkaclusters")?;

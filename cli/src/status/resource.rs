@@ -1,5 +1,4 @@
-//! What Kubernetes knows of a KafkaCluster: how it stands, how long its certificates are good, and
-//! what the operator has warned of.
+//! The Kubernetes part of `status`: conditions, certificate expiry and Warning Events.
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -10,39 +9,38 @@ use super::detail;
 use crate::error::Result;
 use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, condition, items};
 use crate::output::{Report, Table};
-use crate::why::{days_left, last};
+use crate::why::{days_left, recent_events};
 
-/// Most Warnings that are shown.
+/// Maximum number of Warning Events shown.
 const WARNINGS_MAX: usize = 3;
 
-/// Adds to a report what Kubernetes knows of the KafkaCluster.
+/// Adds the KafkaCluster's tables to `report`.
 pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
-    let tables = detail("what Kubernetes says", Box::pin(look(kubernetes)));
+    let tables = detail("the KafkaCluster status", Box::pin(collect(kubernetes)));
     report.and_if_known(["cluster", "certificates", "warnings"], tables.await)
 }
 
-async fn look(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
+async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
     let namespace = kubernetes.namespace().await?;
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let events = namespace.events(KAFKA_CLUSTER, &cluster.name_any()).await;
     let certificates = certificates(&cluster.data["status"], Timestamp::now());
-    Ok([standing(&cluster), certificates, warnings(events)])
+    Ok([readiness(&cluster), certificates, warnings(events)])
 }
 
-/// Whether a KafkaCluster is ready, and what matters most now: what somebody has to change, or else
-/// what the operator is doing.
-fn standing(cluster: &DynamicObject) -> Table {
-    let said = |kind| condition(&cluster.data, kind).cloned();
-    let ready = said("Ready").unwrap_or_default();
+/// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
+fn readiness(cluster: &DynamicObject) -> Table {
+    let find = |kind| condition(&cluster.data, kind).cloned();
+    let ready = find("Ready").unwrap_or_default();
     let status = ready["status"].clone();
-    let now = said("Stalled").or_else(|| said("Reconciling")).unwrap_or(ready);
+    let now = find("Stalled").or_else(|| find("Reconciling")).unwrap_or(ready);
     let [reason, message] = ["reason", "message"].map(|field| now[field].clone());
     let mut table = Table::new(&["cluster", "ready", "reason", "message"]);
     table.push([json!(cluster.name_any()), status, reason, message]);
     table
 }
 
-/// The certificate of the nodes, and those that somebody else has made for listeners.
+/// Shows the expiry of the node certificate and of user-provided listener certificates.
 fn certificates(status: &Value, now: Timestamp) -> Table {
     let nodes = ("nodes".to_owned(), &status["certificateExpires"]);
     let listeners = items(&status["listeners"]).map(|listener| {
@@ -50,18 +48,18 @@ fn certificates(status: &Value, now: Timestamp) -> Table {
         (format!("listener {name}"), &listener["certificateExpires"])
     });
     let mut table = Table::new(&["certificate", "daysLeft"]);
-    for (name, ends) in std::iter::once(nodes).chain(listeners) {
-        if let Some(days) = days_left(ends, now) {
+    for (name, expiry) in std::iter::once(nodes).chain(listeners) {
+        if let Some(days) = days_left(expiry, now) {
             table.push([json!(name), json!(days)]);
         }
     }
     table
 }
 
-/// The newest Events that are Warnings.
+/// Shows the most recent Warning Events.
 fn warnings(mut events: Vec<Value>) -> Table {
     events.retain(|event| event["type"] == "Warning");
-    last(events, WARNINGS_MAX)
+    recent_events(events, WARNINGS_MAX)
 }
 
 #[cfg(test)]
@@ -70,7 +68,7 @@ mod tests {
     use crate::output::Format;
 
     #[test]
-    fn what_matters_most_is_shown_of_a_cluster() {
+    fn shows_most_important_condition() {
         let shown = |conditions: &[(&str, &str, &str)]| {
             let conditions = conditions.iter().map(|(kind, status, reason)| {
                 let message = format!("{reason}\u{1b}");
@@ -78,7 +76,7 @@ mod tests {
             });
             let status = json!({"conditions": conditions.collect::<Value>()});
             let cluster = json!({"metadata": {"name": "events"}, "status": status});
-            let table = standing(&serde_json::from_value(cluster).unwrap());
+            let table = readiness(&serde_json::from_value(cluster).unwrap());
             let text = Report::of("cluster", table).render(Format::Table);
             text.lines().nth(1).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
         };
@@ -92,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_those_that_have_an_end() {
+    fn lists_certificates_with_expiry() {
         let status = json!({
             "certificateExpires": "2026-05-01T00:00:00Z",
             "listeners": [
@@ -111,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn what_went_well_is_no_warning() {
+    fn omits_normal_events() {
         let event = |(kind, second): (&str, i32)| {
             let time = format!("2026-01-01T00:00:0{second}Z");
             json!({"type": kind, "lastTimestamp": time})

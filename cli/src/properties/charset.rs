@@ -1,7 +1,7 @@
-//! Logs in with credentials that have two readings.
+//! Authenticates with credentials whose character encoding is ambiguous.
 //!
-//! Java reads a properties file as ISO 8859-1 even if it is UTF-8. A non-ASCII password that works
-//! for Java clients is therefore not the one that an editor shows.
+//! Java decodes a properties file as ISO 8859-1 even if it is UTF-8, so Java clients send a
+//! different non-ASCII password than an editor shows.
 
 use std::io;
 use std::sync::Arc;
@@ -11,22 +11,22 @@ use barnabas_client::LoginFailure;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
 
-/// Tries the UTF-8 reading, and Java's if the broker rejects that.
+/// Tries the credentials decoded as UTF-8, then as ISO 8859-1 if the broker rejects them.
 #[derive(Debug)]
-pub(super) struct Readings {
+pub(super) struct CharsetFallback {
     utf8: Arc<dyn Dialer>,
     java: Arc<dyn Dialer>,
-    /// Set once Java's reading has worked, so that later connections do not fail a login first.
+    /// Set once the fallback has succeeded, so that later connections skip the failing attempt.
     is_java: AtomicBool,
 }
 
-impl Readings {
+impl CharsetFallback {
     pub(super) fn new(utf8: Arc<dyn Dialer>, java: Arc<dyn Dialer>) -> Self {
         Self { utf8, java, is_java: AtomicBool::new(false) }
     }
 }
 
-impl Dialer for Readings {
+impl Dialer for CharsetFallback {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let host = host.to_owned();
         Box::pin(async move {
@@ -49,7 +49,7 @@ mod tests {
 
     use super::*;
 
-    /// Fails every login in this way, if any, and counts the attempts.
+    /// Counts connection attempts and fails each with the given error, if any.
     #[derive(Debug)]
     struct Broker(Option<LoginFailure>, AtomicUsize);
 
@@ -75,10 +75,10 @@ mod tests {
         for (failure, expected) in cases {
             let brokers = [failure, None].map(|it| Arc::new(Broker(it, AtomicUsize::new(0))));
             let [utf8, java] = brokers.clone();
-            let readings = Readings::new(utf8, java);
+            let charset = CharsetFallback::new(utf8, java);
             for _ in 0..2 {
-                let is_in = readings.dial("b", 1).await.is_ok();
-                assert_eq!(is_in, failure != Some(LoginFailure::Mechanism));
+                let is_connected = charset.dial("b", 1).await.is_ok();
+                assert_eq!(is_connected, failure != Some(LoginFailure::Mechanism));
             }
             assert_eq!(brokers.map(|broker| broker.1.load(Ordering::Relaxed)), expected);
         }

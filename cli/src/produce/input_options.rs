@@ -1,52 +1,52 @@
-//! How a line of input becomes a record. Pure.
+//! Converts input lines to records.
 
 use super::separator::Separator;
 use crate::envelope::{Entry, Envelope};
 
 const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
-const NO_KEY: &str = "it has no key: the text of --key-separator is not in it";
+const NO_KEY: &str = "no key: the line does not contain the --key-separator";
 const TIMESTAMP_IGNORED: &str =
-    "timestamp is ignored, and records get the current time: --keep-timestamps uses it";
+    "ignoring timestamp and using the current time: use --keep-timestamps to keep it";
 const PARTITION_IGNORED: &str =
-    "partition is ignored, and the key selects the partition: --keep-partitions uses it";
-const NOT_UTF8: &str = "it is not UTF-8, and its bytes are sent unchanged: convert text in ISO \
-                        8859-1 or Windows-1252 with `iconv -f WINDOWS-1252 -t UTF-8`";
-const INNER_CR: &str = "it contains a carriage return, which is sent too: only LF ends a line";
-const TRAILING_BLANKS: &str = "it has trailing blanks, which are sent as part of the value";
-const NUL: &str = "it contains NUL bytes, which are sent too: convert text in UTF-16 or UTF-32 to \
-                   UTF-8 with `iconv`";
-const QUOTED: &str = "CSV quotes are not interpreted, and are sent too: the first separator ends \
-                      the key and LF ends the value, also between quotes";
-const BLANK_KEY: &str = "its key is empty or blank: the record is sent with that key";
+    "ignoring partition and partitioning by key: use --keep-partitions to keep it";
+const NOT_UTF8: &str = "input is not UTF-8 and is sent unchanged: convert ISO 8859-1 or \
+     Windows-1252 text with `iconv -f WINDOWS-1252 -t UTF-8`";
+const INNER_CR: &str = "carriage return is sent as part of the record: only LF ends a line";
+const TRAILING_BLANKS: &str = "trailing whitespace is sent as part of the value";
+const NUL: &str =
+    "NUL bytes are sent as part of the value: convert UTF-16 or UTF-32 text to UTF-8 with `iconv`";
+const QUOTED: &str = "CSV quotes are sent literally: the first separator ends the key and LF ends \
+     the value, even inside quotes";
+const BLANK_KEY: &str = "key is empty or blank: sending it unchanged";
 
 /// The options of `produce` that describe its input.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rules {
+pub(super) struct InputOptions {
     pub key: Option<Vec<u8>>,
     pub separator: Option<Separator>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    pub are_json: bool,
+    pub is_json: bool,
     pub keeps_cr: bool,
     pub keeps_timestamps: bool,
     pub partitions: Partitions,
     pub skipped_lines: u64,
 }
 
-/// What the member `partition` of a JSON line means.
+/// Handling of the `partition` member of a JSON line.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) enum Partitions {
-    /// Nothing: the key selects the partition.
+    /// Ignored: the key selects the partition.
     #[default]
     ByKey,
-    /// Nothing: `--partition` is set.
+    /// Ignored: `--partition` is set.
     Fixed,
-    /// The partition to write to, of so many.
+    /// Used, and validated against this partition count.
     Kept(i32),
 }
 
-impl Rules {
-    /// The record of a line without its LF; `None` for a blank line of JSON or keyed input. `note`
-    /// gets what is valid but may be unintended; the text before a colon is fixed for each kind.
+impl InputOptions {
+    /// Parses a line without its LF. Returns `None` for a blank line of JSON or keyed input. `note`
+    /// receives warnings about suspicious input; the text before the colon identifies the kind.
     pub(super) fn entry(
         &self,
         number: u64,
@@ -54,7 +54,7 @@ impl Rules {
         mut note: impl FnMut(&str),
     ) -> Result<Option<Entry>, String> {
         // Concatenated files have a byte order mark each. Plain values may be binary.
-        if number == 1 || self.are_json || self.separator.is_some() {
+        if number == 1 || self.is_json || self.separator.is_some() {
             line = line.strip_prefix(UTF8_BOM).unwrap_or(line);
         }
         while !self.keeps_cr
@@ -63,7 +63,7 @@ impl Rules {
             line = shorter;
         }
         let is_blank = line.trim_ascii().is_empty();
-        if self.are_json {
+        if self.is_json {
             return if is_blank { Ok(None) } else { self.json_entry(line, note).map(Some) };
         }
         let (key, value) = match self.separator.as_ref().map(|separator| separator.split(line)) {
