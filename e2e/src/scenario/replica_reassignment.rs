@@ -174,11 +174,7 @@ fn check_progress(stage: &Stage<'_>, states: &[WatchEvent<KafkaTopic>]) -> Resul
     }
     progress.dedup();
     ensure!(!progress.is_empty(), "the status never reported MovingReplicas");
-    stage.say(&format!(
-        "status of {BULK}: {}; {}",
-        progress.join("; "),
-        "the topic matches the spec"
-    ));
+    stage.say(&format!("status of {BULK}: {}", progress.join("; ")));
     Ok(())
 }
 
