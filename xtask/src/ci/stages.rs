@@ -31,7 +31,9 @@ const START_MAX: Duration = Duration::from_millis(10);
 /// Name fragments of the tests that `quick` leaves out: they simulate, fuzz, crash a log at each
 /// step, or wait for clusters.
 const LONG_TESTS: &[&str] = &[
-    "under_faults_",
+    "guarantees_hold_under_faults",
+    "transactions_are_atomic_under_faults",
+    "share_group_loses_nothing_under_faults",
     "the_same_seed_is_the_same_simulation",
     "targets_survive_mutated_inputs",
     "tests::crash::",
@@ -365,6 +367,15 @@ mod tests {
         }
         for name in SMOKE_CLIENTS {
             assert!(client_matrix::names().any(|known| known == *name), "{name}");
+        }
+    }
+
+    #[test]
+    fn long_tests_name_existing_functions() {
+        for name in LONG_TESTS.iter().filter(|name| !name.ends_with("::")) {
+            let mut git = Command::new("git");
+            git.args(["grep", "--quiet", "--fixed-strings", &format!("fn {name}("), "--", ":/"]);
+            assert!(git.status().unwrap().success(), "no test is named {name}");
         }
     }
 }

@@ -20,7 +20,7 @@ fn without_faults_a_share_group_gets_every_record() {
 }
 
 #[test]
-fn under_faults_a_share_group_loses_nothing() {
+fn share_group_loses_nothing_under_faults() {
     for scenario in scenarios(Scale::default(), 2) {
         assert_eq!(simulate(&scenario, false).violations, [], "seed {}", scenario.seed);
     }
