@@ -38,45 +38,43 @@ pub(crate) use observe::cache::Views;
 pub(crate) use retry::Failures;
 pub(crate) use spec::Defaults;
 
-/// How long after a pass everything is looked at again, in case an event was lost.
-const AGAIN: Duration = Duration::from_secs(300);
-/// The same for a cluster of several nodes, whose replicas come and go.
-const AT_REST: Duration = Duration::from_secs(10);
-/// The same while somebody has to change something.
-const LATER: Duration = Duration::from_secs(30);
-/// The same while something is being waited for.
-const SOON: Duration = Duration::from_secs(1);
-/// The same while things change: what comes next is often there already.
-const CHANGING: Duration = Duration::from_millis(200);
+/// Resync interval, in case a watch event was lost.
+const RESYNC_INTERVAL: Duration = Duration::from_secs(300);
+/// Requeue interval of a healthy multi-node cluster, whose ISRs can change at any time.
+const REQUEUE_IDLE: Duration = Duration::from_secs(10);
+/// Requeue interval while user action is required.
+const REQUEUE_STALLED: Duration = Duration::from_secs(30);
+/// Requeue interval while waiting for progress.
+const REQUEUE_WAITING: Duration = Duration::from_secs(1);
+/// Requeue interval right after a change, when the next step is often ready.
+const REQUEUE_CHANGING: Duration = Duration::from_millis(200);
 
-/// A pass failed and is repeated.
+/// A reconciliation failure. The reconciliation is retried.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Error {
-    /// The API server refused or did not answer.
+    /// A Kubernetes API request failed.
     #[error("kubernetes: {0}")]
     Kube(#[from] kube::Error),
 }
 
-/// What every pass needs.
+/// State shared by all reconciliations.
 pub(crate) struct Context {
-    /// The API server.
     pub client: Client,
     /// The namespaces whose KafkaTopics are reconciled; empty for all.
     pub namespaces: Vec<String>,
-    /// Fills in what specs leave out.
+    /// Defaults for fields that a spec omits.
     pub defaults: Defaults,
-    /// The clusters themselves.
+    /// Kafka admin clients, one per cluster.
     pub admins: Admins,
-    /// When their certificates were looked at.
+    /// Results of the last certificate checks.
     pub certificates: Certificates,
-    /// Passes that failed.
+    /// Failed reconciliations, for backoff.
     pub failures: Failures,
-    /// What was read of clusters last.
+    /// Cache of the observed Kubernetes state.
     pub views: Views,
-    /// Where actions are published as Events.
+    /// Publishes Kubernetes Events.
     pub events: Events,
-    /// Where they are counted.
     pub metrics: Metrics,
 }
 
@@ -84,7 +82,7 @@ fn key_of(cluster: &KafkaCluster) -> Key {
     Key { namespace: cluster.namespace().unwrap_or_default(), cluster: cluster.name_any() }
 }
 
-/// Keeps nothing of a cluster that is gone.
+/// Drops all state of a deleted cluster.
 fn forget(context: &Context, key: &Key) {
     context.admins.forget(key);
     context.certificates.forget(key);

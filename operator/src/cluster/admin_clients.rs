@@ -1,5 +1,5 @@
-//! What is kept of the clusters between passes: a client of each, and how long it has stood as it
-//! does.
+//! Per-cluster state kept between reconciliations: the admin client and the time of the last
+//! change.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,49 +14,49 @@ use crate::kafka::Admin;
 use crate::key::Key;
 use crate::poison::Unpoisoned;
 
-/// Makes and keeps clients.
+/// Creates and caches admin clients.
 pub(crate) struct Admins {
     reach: Arc<Reach>,
     clients: Mutex<BTreeMap<Key, Arc<Admin>>>,
-    stands: Mutex<BTreeMap<Key, (u64, Instant)>>,
+    last_changes: Mutex<BTreeMap<Key, (u64, Instant)>>,
 }
 
 impl Admins {
-    /// Clients of brokers that are reached as `reach` says.
+    /// Creates an empty cache whose clients use these connection settings.
     #[must_use]
     pub(crate) fn new(reach: Arc<Reach>) -> Self {
-        Self { reach, clients: Mutex::default(), stands: Mutex::default() }
+        Self { reach, clients: Mutex::default(), last_changes: Mutex::default() }
     }
 
-    /// How brokers are reached.
+    /// Returns the broker connection settings.
     #[must_use]
     pub(crate) fn reach(&self) -> &Reach {
         &self.reach
     }
 
-    /// The client of a cluster.
+    /// Returns the cluster's admin client, creating it on first use.
     #[must_use]
     pub(crate) fn of(&self, key: &Key) -> Arc<Admin> {
         let mut clients = self.clients.lock().unpoisoned();
-        let made = || Arc::new(self.reach.admin(key));
-        Arc::clone(clients.entry(key.clone()).or_insert_with(made))
+        let create = || Arc::new(self.reach.admin(key));
+        Arc::clone(clients.entry(key.clone()).or_insert_with(create))
     }
 
-    /// For how long the `description` of a cluster has been the same.
+    /// Returns how long the cluster's `description` has been unchanged.
     #[must_use]
     pub(crate) fn unchanged(&self, key: &Key, description: &str, now: Instant) -> Duration {
-        let mut stands = self.stands.lock().unpoisoned();
+        let mut last_changes = self.last_changes.lock().unpoisoned();
         let digest = fingerprint::fnv(description);
-        let stood = stands.entry(key.clone()).or_insert((digest, now));
-        if stood.0 != digest {
-            *stood = (digest, now);
+        let last_change = last_changes.entry(key.clone()).or_insert((digest, now));
+        if last_change.0 != digest {
+            *last_change = (digest, now);
         }
-        now.duration_since(stood.1)
+        now.duration_since(last_change.1)
     }
 
-    /// Forgets a cluster that is gone.
+    /// Removes the state of a deleted cluster.
     pub(crate) fn forget(&self, key: &Key) {
-        self.stands.lock().unpoisoned().remove(key);
+        self.last_changes.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);
         self.reach.forget(key);
     }
@@ -76,9 +76,9 @@ mod tests {
     fn a_cluster_is_unchanged_until_its_description_changes() {
         let admins = Admins::new(Arc::new(Reach::new(Box::new(|_| String::new()))));
         let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let begun = Instant::now();
+        let start = Instant::now();
         let at = |description: &str, second: u64| {
-            admins.unchanged(&key, description, begun + Duration::from_secs(second)).as_secs()
+            admins.unchanged(&key, description, start + Duration::from_secs(second)).as_secs()
         };
         assert_eq!((at("starts", 0), at("starts", 7), at("starts", 9)), (0, 7, 9));
         assert_eq!((at("serves", 10), at("serves", 12), at("starts", 13)), (0, 2, 0));

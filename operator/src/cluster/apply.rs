@@ -1,4 +1,4 @@
-//! Takes the steps of a pass, and reports them.
+//! Executes and reports the steps of a plan.
 
 pub(crate) mod actions;
 pub(crate) mod certificates;
@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use kube::ResourceExt;
 use kube::runtime::events::EventType;
 
-use self::dependencies::{is_aside, waits_for};
+use self::dependencies::{has_no_dependents, waits_for};
 use super::plan::step::{Action, Request, Step};
 use super::spec::Cluster;
 use super::state::observed::Observed;
@@ -22,96 +22,99 @@ use crate::condition::Health;
 use crate::event::namespace_ends;
 use crate::kafka::{self, Admin};
 
-/// The steps of a pass that were refused.
+/// The failed steps of one reconciliation.
 #[derive(Debug, Default)]
-pub(super) struct Refusals {
-    /// Why the first step was refused that others may rely on.
-    pub halted: Option<Health>,
-    /// Why the first step was refused that no other relies on.
-    pub aside: Option<Health>,
-    /// Whether the API server refused a step that others may rely on.
+pub(super) struct StepFailures {
+    /// The first failure of a step that other steps may depend on.
+    pub blocking: Option<Health>,
+    /// The first failure of a step without dependents.
+    pub non_blocking: Option<Health>,
+    /// Whether the API server rejected a step that others may depend on.
     pub by_kubernetes: bool,
 }
 
-impl Refusals {
-    /// These refusals together with the `earlier` ones of the same pass.
+impl StepFailures {
+    /// Merges in the `earlier` failures of the same reconciliation.
     #[must_use]
     pub(super) fn or(self, earlier: Self) -> Self {
         Self {
-            halted: self.halted.or(earlier.halted),
-            aside: self.aside.or(earlier.aside),
+            blocking: self.blocking.or(earlier.blocking),
+            non_blocking: self.non_blocking.or(earlier.non_blocking),
             by_kubernetes: self.by_kubernetes || earlier.by_kubernetes,
         }
     }
 }
 
-/// Why a step was not taken.
-enum Undone {
-    /// The namespace ends: nothing can be made in it any more.
-    Ending,
-    /// Somebody else created the object first, so the plan is outdated.
+/// The reason a step failed.
+enum StepError {
+    /// The namespace is terminating, so no objects can be created.
+    NamespaceTerminating,
+    /// The object was created concurrently, so the plan is stale.
     Outdated(Health),
-    /// It was refused.
+    /// The request was rejected.
     Refused(Health),
 }
 
-/// Takes the steps in order, but none that has to wait for one that was refused.
+/// Executes the steps in order, skipping those that depend on a rejected step.
 ///
 /// # Errors
-/// The API server did not answer.
-pub(super) async fn carry_out(
+///
+/// Fails if the API server does not respond.
+pub(super) async fn execute(
     context: &Context,
     cluster: &KafkaCluster,
     steps: &[Step],
     (valid, observed): (&Cluster, &Observed),
-) -> Result<Refusals, Error> {
+) -> Result<StepFailures, Error> {
     let admin = context.admins.of(&key_of(cluster));
-    let mut refusals = Refusals::default();
-    let mut refused: Vec<&Step> = Vec::new();
+    let mut failures = StepFailures::default();
+    let mut rejected: Vec<&Step> = Vec::new();
     for step in steps {
-        if refused.iter().any(|refused| waits_for(step, refused, valid, observed)) {
+        if rejected.iter().any(|rejected| waits_for(step, rejected, valid, observed)) {
             continue;
         }
-        let taken = match step {
-            Step::Kafka(request) => in_kafka(context, cluster, &admin, request).await,
-            Step::Kubernetes(action) => in_kubernetes(context, cluster, action, observed).await?,
+        let result = match step {
+            Step::Kafka(request) => apply_to_kafka(context, cluster, &admin, request).await,
+            Step::Kubernetes(action) => {
+                apply_to_kubernetes(context, cluster, action, observed).await?
+            }
         };
-        match taken {
+        match result {
             Ok(()) => {}
-            Err(Undone::Ending) => break,
-            Err(Undone::Outdated(health)) => {
-                refusals.halted.get_or_insert(still_rolling(cluster, health));
-                refusals.by_kubernetes = true;
+            Err(StepError::NamespaceTerminating) => break,
+            Err(StepError::Outdated(health)) => {
+                failures.blocking.get_or_insert(still_rolling(cluster, health));
+                failures.by_kubernetes = true;
                 break;
             }
-            Err(Undone::Refused(health)) if is_aside(step) => {
-                refusals.aside.get_or_insert(health);
+            Err(StepError::Refused(health)) if has_no_dependents(step) => {
+                failures.non_blocking.get_or_insert(health);
             }
-            Err(Undone::Refused(health)) => {
-                refusals.halted.get_or_insert(still_rolling(cluster, health));
-                refusals.by_kubernetes |= matches!(step, Step::Kubernetes(_));
-                refused.push(step);
+            Err(StepError::Refused(health)) => {
+                failures.blocking.get_or_insert(still_rolling(cluster, health));
+                failures.by_kubernetes |= matches!(step, Step::Kubernetes(_));
+                rejected.push(step);
             }
         }
     }
-    Ok(refusals)
+    Ok(failures)
 }
 
-/// Keeps the reason `RollingUpdate` when a step fails at the end of a rolling update: the next pass
-/// learns only from the status that the update is not finished.
-pub(super) fn still_rolling(cluster: &KafkaCluster, mut halted: Health) -> Health {
-    if rolls(cluster) && halted.reconciling.is_some() {
-        halted.reconciling = Some(ROLLING);
+/// Keeps the reason `RollingUpdate` when a step fails at the end of a rolling update. The status is
+/// the only record that the update is unfinished.
+pub(super) fn still_rolling(cluster: &KafkaCluster, mut blocking: Health) -> Health {
+    if rolls(cluster) && blocking.reconciling.is_some() {
+        blocking.reconciling = Some(ROLLING);
     }
-    halted
+    blocking
 }
 
-async fn in_kubernetes(
+async fn apply_to_kubernetes(
     context: &Context,
     cluster: &KafkaCluster,
     action: &Action,
     observed: &Observed,
-) -> Result<Result<(), Undone>, Error> {
+) -> Result<Result<(), StepError>, Error> {
     let namespace = cluster.namespace().unwrap_or_default();
     let title = action.title();
     match actions::apply(&context.client, &namespace, action, observed).await {
@@ -120,28 +123,32 @@ async fn in_kubernetes(
             report_step(context, cluster, &title, reason, about).await;
             Ok(Ok(()))
         }
-        Err(error) if namespace_ends(&error) => Ok(Err(Undone::Ending)),
-        Err(kube::Error::Api(answer)) => {
-            let message = format!("{title}: refused: {}", answer.message);
-            let lasting = context.failures.note(&key_of(cluster), &answer);
-            let mut health = retry::health(&answer, &message, lasting);
+        Err(error) if namespace_ends(&error) => Ok(Err(StepError::NamespaceTerminating)),
+        Err(kube::Error::Api(response)) => {
+            let message = format!("{title}: rejected: {}", response.message);
+            let lasting = context.failures.note(&key_of(cluster), &response);
+            let mut health = retry::health(&response, &message, lasting);
             if let (Action::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
                 "StorageCannotGrow".clone_into(reason);
             }
             let is_new = matches!(action, Action::Apply(object) if object.is_new());
-            let is_outdated = is_new && answer.code == 409;
-            Ok(Err(if is_outdated { Undone::Outdated(health) } else { Undone::Refused(health) }))
+            let is_outdated = is_new && response.code == 409;
+            Ok(Err(if is_outdated {
+                StepError::Outdated(health)
+            } else {
+                StepError::Refused(health)
+            }))
         }
         Err(error) => Err(error.into()),
     }
 }
 
-async fn in_kafka(
+async fn apply_to_kafka(
     context: &Context,
     cluster: &KafkaCluster,
     admin: &Admin,
     request: &Request,
-) -> Result<(), Undone> {
+) -> Result<(), StepError> {
     let (reason, result) = match request {
         Request::Elect(partitions) => match admin.elect_preferred(partitions).await {
             // Brokers without this API elect the preferred leaders by themselves, later.
@@ -161,10 +168,10 @@ async fn in_kafka(
             (Some(reason), admin.cordon(brokers, *leaving).await)
         }
         Request::Replicate(topics) | Request::Drain(topics) => {
-            let refused = |answers: kafka::Answers<()>| answers.into_values().collect();
+            let rejected = |answers: kafka::Answers<()>| answers.into_values().collect();
             let drains = matches!(request, Request::Drain(_));
             let reason = if drains { "DrainingBrokers" } else { "AddingReplicas" };
-            (Some(reason), admin.reassign(topics).await.map(refused))
+            (Some(reason), admin.reassign(topics).await.map(rejected))
         }
         Request::RemoveVoter { id, directory } => {
             (Some("RemovingVoter"), admin.remove_voter(*id, *directory).await)
@@ -174,27 +181,27 @@ async fn in_kafka(
     match result {
         Ok(Ok(())) => report_step(context, cluster, &title, reason, None).await,
         // The steps after this one rely on the cordon.
-        Ok(Err(refusal)) if matches!(request, Request::Cordon { .. }) => {
-            return Err(trying_again(&title, &refusal));
+        Ok(Err(rejection)) if matches!(request, Request::Cordon { .. }) => {
+            return Err(retryable(&title, &rejection));
         }
-        // The next pass plans the request again if it is still needed.
-        Ok(Err(refusal)) => {
-            tracing::warn!(cluster = cluster.name_any(), %refusal, title, "refused by kafka");
+        // The next reconciliation repeats the request if it is still needed.
+        Ok(Err(rejection)) => {
+            tracing::warn!(cluster = cluster.name_any(), %rejection, title, "rejected by Kafka");
         }
         Err(error) => {
             context.metrics.failures.with_label_values(&["KafkaCluster"]).inc();
-            return Err(trying_again(&title, &error));
+            return Err(retryable(&title, &error));
         }
     }
     Ok(())
 }
 
-fn trying_again(title: &str, why: &dyn Display) -> Undone {
-    let message = format!("{title}: {why}; trying again");
-    Undone::Refused(Health::reconciling("TryingAgain", message))
+fn retryable(title: &str, why: &dyn Display) -> StepError {
+    let message = format!("{title}: {why}; retrying");
+    StepError::Refused(Health::reconciling("TryingAgain", message))
 }
 
-/// Logs a step that was taken; one with a `reason` is an Event, too.
+/// Logs a completed step, and publishes an Event if `reason` is set.
 async fn report_step(
     context: &Context,
     cluster: &KafkaCluster,
@@ -210,7 +217,7 @@ async fn report_step(
     }
 }
 
-/// The reason of a step's Event, and the part of the cluster that it is about.
+/// Returns the reason and the related object of an action's Event.
 fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<ObjectReference>) {
     let about = |kind: &str, name: &str, uid: Option<&String>| {
         Some(ObjectReference {
@@ -230,7 +237,7 @@ fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<Obje
         | Action::SetRack { .. }
         | Action::SetAddresses { .. } => (None, None),
         Action::DropPolicy { .. } => (Some("DeletingNetworkPolicy"), None),
-        Action::DropWay { .. } => (Some("RemovingAddress"), None),
+        Action::DeleteExternalObject { .. } => (Some("RemovingAddress"), None),
         Action::ResizeClaim { name, .. } => {
             (Some("GrowingStorage"), about("PersistentVolumeClaim", name, None))
         }

@@ -1,117 +1,116 @@
-//! What is in the way of a spec.
+//! Conflicts that prevent a spec from being applied.
 
 use super::resources::custom_certificates::Unusable;
 
-/// What is in the way of a plan.
+/// A condition that blocks all or part of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Conflict {
-    /// An object of the same name belongs to somebody else.
-    #[error("{object} {owner}: rename this cluster or its pool, or delete the other")]
+    /// An object of the same name has another owner.
+    #[error("{object} {owner}: rename this cluster or its pool, or delete the conflicting object")]
     Foreign {
         /// Kind and name of the object.
         object: String,
-        /// Whose it is, in words.
+        /// Description of the owner.
         owner: String,
     },
-    /// The disks hold the quorum of another cluster.
+    /// The PVCs hold the metadata quorum of another cluster.
     #[error(
-        "disk {disk} is that of a controller of KafkaCluster {from}, and the controllers would \
-         look for each other there: restore the disks for a cluster of that namespace and name, or \
-         delete the KafkaCluster and its PersistentVolumeClaims and create it again, empty"
+        "PVC {disk} belongs to a controller of KafkaCluster {from} and stores that cluster's \
+         controller addresses: restore the PVCs into a cluster with that namespace and name, or \
+         delete the KafkaCluster and its PersistentVolumeClaims and recreate it empty"
     )]
     Moved {
-        /// Name of a claim.
+        /// Name of the PVC.
         disk: String,
         /// Namespace and name of the cluster.
         from: String,
     },
-    /// Nodes with disks are not in the spec any more.
+    /// Nodes that have PVCs were removed from the spec.
     #[error(
-        "the spec has no pool with the nodes of StatefulSet {set} any more, and disk {disk} may \
+        "the spec no longer has a pool for the nodes of StatefulSet {set}, and PVC {disk} may \
          hold their data: restore the pool with its firstNodeId"
     )]
     Abandoned {
         /// Name of the StatefulSet.
         set: String,
-        /// Name of a claim.
+        /// Name of the PVC.
         disk: String,
     },
-    /// The authorities of the cluster cannot be read.
+    /// The cluster's CAs cannot be parsed.
     #[error(
-        "Secret {secret} is damaged ({why}): restore it. Or delete it, and the operator makes new \
-         authorities; what the old ones signed stays valid for three weeks"
+        "Secret {secret} is corrupt ({why}): restore it, or delete it so that the operator \
+         creates new CAs; certificates from the old CAs stay valid for three weeks"
     )]
     Damaged {
         /// Name of the Secret.
         secret: String,
-        /// What is wrong, without its content.
+        /// The error, without any Secret content.
         why: String,
     },
-    /// Kubernetes refuses a Secret with certificates.
+    /// Kubernetes rejected a request for a certificate Secret.
     #[error(
-        "Kubernetes refuses a Secret that the certificates of the nodes need ({why}): give the \
-         operator the rights that come with its release, or change the quota or the rule that the \
-         message names"
+        "Kubernetes rejected a Secret needed for the node certificates ({why}): grant the \
+         operator the RBAC permissions of its release, or change the quota or policy named in \
+         the error"
     )]
     Refused {
-        /// The reason that Kubernetes gives.
+        /// The API server's error message.
         why: String,
     },
-    /// What a listener is to have from somebody else cannot be used.
+    /// A listener's user-provided certificate or client CA is unusable.
     #[error(
-        "Secret {secret}, with the {what} of listener {listener}, {why}. Until then, the listener \
-         goes on with what it has"
+        "Secret {secret} ({what} of listener {listener}) {why}. Until then, the listener keeps \
+         its current certificates"
     )]
     Certificate {
-        /// What it is to have.
+        /// The purpose of the Secret: certificate or client CA.
         what: &'static str,
         /// Name of the listener.
         listener: String,
         /// Name of the Secret.
         secret: String,
-        /// Why not.
+        /// The validation error.
         why: Unusable,
     },
-    /// The authority that is to vouch for those of the operator cannot be used.
+    /// The user-provided parent CA is unusable.
     #[error(
-        "Secret {secret}, with the authority of the cluster, {why}. Until then, certificates lead \
-         to the authority that they led to before"
+        "Secret {secret} (cluster CA) {why}. Until then, certificates chain to the previous CA"
     )]
     Authority {
         /// Name of the Secret.
         secret: String,
-        /// Why not.
+        /// The validation error.
         why: Unusable,
     },
-    /// Nodes with this image would not start with listeners that have TLS.
+    /// The image does not support TLS listeners.
     #[error(
-        "image {image} is of a release without TLS, and brokers would not start with such a \
-         listener: name a newer image. If there is a newer one under this name by now, restart the \
-         brokers with kubectl rollout restart"
+        "image {image} does not support TLS, so brokers would not start with a TLS listener: \
+         specify a newer image. If the tag now points to a newer image, restart the brokers with \
+         kubectl rollout restart"
     )]
     OldImage {
-        /// The name of the image that has no TLS.
+        /// Name of the image.
         image: String,
     },
-    /// A pool had other node ids.
+    /// A pool's node IDs have changed.
     #[error(
-        "disk {disk} is left of a node that pool {pool} cannot have any more, since its ids begin \
-         elsewhere: create the KafkaCluster again with firstNodeId: {first} in this pool, or \
-         delete the pool's PersistentVolumeClaims to begin without their data"
+        "PVC {disk} belongs to a node outside the ID range of pool {pool}: recreate the \
+         KafkaCluster with firstNodeId: {first} in this pool, or delete the pool's \
+         PersistentVolumeClaims to start without their data"
     )]
     Renumbered {
-        /// Name of a claim.
+        /// Name of the PVC.
         disk: String,
         /// The pool's name.
         pool: String,
-        /// The lowest id that it has a disk for.
+        /// The lowest node ID that has a PVC.
         first: i32,
     },
 }
 
 impl Conflict {
-    /// The reason for programs.
+    /// Returns the condition reason.
     #[must_use]
     pub(crate) fn reason(&self) -> &'static str {
         match self {

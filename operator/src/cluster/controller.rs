@@ -1,4 +1,4 @@
-//! What wakes the controller of `KafkaCluster`.
+//! Watches that trigger the `KafkaCluster` controller.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,12 +22,12 @@ use crate::k8s::api_server::{api, watching};
 use crate::k8s::ownership::MANAGED;
 use crate::key::Key;
 
-/// Events that come together make one pass.
+/// Watch events within this interval trigger a single reconciliation.
 const DEBOUNCE: Duration = Duration::from_millis(20);
-/// Clusters that are looked at at the same time.
+/// Maximum number of clusters reconciled concurrently.
 const CONCURRENCY: u16 = 8;
 
-/// Reconciles the clusters of a namespace, or of all, until `stop` is done.
+/// Reconciles the clusters in one namespace, or in all, until `stop` completes.
 pub(crate) fn run(
     context: Arc<Context>,
     namespace: Option<&str>,
@@ -40,7 +40,7 @@ pub(crate) fn run(
         .default_backoff()
         .reflect(writer)
         .touched_objects()
-        .predicate_filter(asked, PredicateConfig::default());
+        .predicate_filter(trigger_hash, PredicateConfig::default());
     Controller::for_stream(clusters, reader)
         .watches(api::<StatefulSet>(client, namespace), ours(), changed(&context))
         .watches(api::<ConfigMap>(client, namespace), ours(), changed(&context))
@@ -54,7 +54,7 @@ pub(crate) fn run(
         .graceful_shutdown_on(stop)
         .run(timed, retry, context)
         .for_each(move |result| {
-            // A cluster that had no finalizer is just not there at the pass after its end.
+            // Without a finalizer, a deletion only shows up as a missing object.
             if let Err(controller::Error::ObjectNotFound(gone)) = result {
                 let namespace = gone.namespace.unwrap_or_default();
                 forget(&kept, &Key { namespace, cluster: gone.name });
@@ -63,15 +63,15 @@ pub(crate) fn run(
         })
 }
 
-/// What of a KafkaCluster begins a pass when it changes. The operator's own writes of the status do
-/// not: they would begin the next pass as soon as one ends.
-fn asked(cluster: &KafkaCluster) -> Option<u64> {
+/// Hashes the fields whose changes trigger a reconciliation. Excludes the status, or every status
+/// write would trigger another.
+fn trigger_hash(cluster: &KafkaCluster) -> Option<u64> {
     let meta = cluster.meta();
-    let ends = meta.deletion_timestamp.is_some();
-    Some(fingerprint::fnv(&format!("{:?} {ends} {:?}", meta.generation, meta.annotations)))
+    let is_deleted = meta.deletion_timestamp.is_some();
+    Some(fingerprint::fnv(&format!("{:?} {is_deleted} {:?}", meta.generation, meta.annotations)))
 }
 
-/// Notes that an object has changed. Answers with the cluster that it is a part of.
+/// Returns a mapper from a changed object to its cluster, which also invalidates the cache.
 fn changed<K: Resource>(
     context: &Arc<Context>,
 ) -> impl Fn(K) -> Option<ObjectRef<KafkaCluster>> + use<K> {
@@ -79,13 +79,13 @@ fn changed<K: Resource>(
     move |object| {
         let cluster = cluster_of(&object)?;
         let (namespace, name) = (object.namespace()?, cluster.to_owned());
-        context.views.outdate(&Key { namespace: namespace.clone(), cluster: name.clone() });
+        context.views.invalidate(&Key { namespace: namespace.clone(), cluster: name.clone() });
         Some(ObjectRef::new(&name).within(&namespace))
     }
 }
 
-/// The name of the KafkaCluster that owns an object, or else that its labels name: pods and disks
-/// have other owners.
+/// Returns the name of the owning KafkaCluster. Falls back to the label, because pods and PVCs have
+/// other owners.
 fn cluster_of<K: Resource>(object: &K) -> Option<&str> {
     let mut owners = object.owner_references().iter();
     let owner = owners.find(|owner| owner.kind == "KafkaCluster").map(|owner| &owner.name);
@@ -102,16 +102,16 @@ async fn timed(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next
     result
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "the signature is kube's")]
+#[expect(clippy::needless_pass_by_value, reason = "kube requires this signature")]
 fn retry(cluster: Arc<KafkaCluster>, error: &Error, context: Arc<Context>) -> Next {
     context.metrics.failures.with_label_values(&["KafkaCluster"]).inc();
-    tracing::warn!(cluster = cluster.name_any(), %error, "reconciling failed, trying again");
+    tracing::warn!(cluster = cluster.name_any(), %error, "reconciliation failed; retrying");
     let key = key_of(&cluster);
     match error {
-        Error::Kube(kube::Error::Api(answer)) => {
-            context.failures.note(&key, answer);
+        Error::Kube(kube::Error::Api(response)) => {
+            context.failures.note(&key, response);
         }
-        // An API server that does not answer has refused nothing.
+        // A transport error is not a rejection.
         Error::Kube(_) => context.failures.end(&key),
     }
     Next::requeue(context.failures.pause(&key, cluster.metadata.generation))
@@ -125,11 +125,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_looked_at_for_what_users_change_and_not_for_its_own_status() {
+    fn user_changes_trigger_reconciliation_but_status_does_not() {
         let after = |edit: fn(&mut KafkaCluster)| {
             let mut cluster = resource();
             edit(&mut cluster);
-            asked(&cluster)
+            trigger_hash(&cluster)
         };
         let before = after(|_| {});
         let with_status = after(|cluster| {
@@ -137,8 +137,8 @@ mod tests {
             let brokers = Some("2/3".to_owned());
             cluster.status = Some(KafkaClusterStatus { brokers, ..Default::default() });
         });
-        assert_eq!(with_status, before, "each status would begin the next pass");
-        let news: [fn(&mut KafkaCluster); 3] = [
+        assert_eq!(with_status, before, "a status write must not trigger a reconciliation");
+        let edits: [fn(&mut KafkaCluster); 3] = [
             |cluster| cluster.metadata.generation = Some(2),
             |cluster| {
                 cluster.annotations_mut().insert("note".to_owned(), "look again".to_owned());
@@ -148,7 +148,7 @@ mod tests {
                 cluster.metadata.deletion_timestamp = serde_json::from_value(now).unwrap();
             },
         ];
-        for edit in news {
+        for edit in edits {
             assert_ne!(after(edit), before);
         }
     }

@@ -10,7 +10,7 @@ use super::resources::build;
 use super::spec::{Cluster, Defaults, Spec, validate};
 use super::state::observed::Observed;
 
-/// Kafka's id of the cluster.
+/// The Kafka cluster ID.
 pub(crate) const ID: &str = "4L6g3nShT-eMCtK--X86sw";
 
 const RESOURCE: &str = "\
@@ -24,12 +24,12 @@ spec:
   - {name: clients, port: 9092}
 ";
 
-/// A resource with one node, as an API server would hand it out.
+/// A single-node resource, as returned by the API server.
 pub(crate) fn resource() -> KafkaCluster {
     serde_yaml::from_str(RESOURCE).unwrap()
 }
 
-/// The same, validated after `edit`.
+/// Applies `edit` to [`resource`] and validates it.
 pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     let mut raw = resource();
     edit(&mut raw);
@@ -39,7 +39,7 @@ pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     validate(&raw, ID, &defaults).unwrap()
 }
 
-/// The cluster of that spec.
+/// The cluster of [`spec`].
 pub(crate) fn cluster(edit: impl FnOnce(&mut KafkaCluster)) -> Cluster {
     spec(edit).cluster().clone()
 }
@@ -61,7 +61,7 @@ pub(crate) fn separate() -> Cluster {
     })
 }
 
-/// What the API server has once `cluster` runs.
+/// The Kubernetes state of a running `cluster`.
 pub(crate) fn running(cluster: &Cluster) -> Observed {
     let mut observed = Observed::default();
     for rendered in build(cluster) {
@@ -79,7 +79,7 @@ pub(crate) fn running(cluster: &Cluster) -> Observed {
             value = serde_json::to_value(&set).unwrap();
             observed.stateful_sets.insert(rendered.name.clone(), set);
         }
-        // Fields that the API server adds are nobody's difference.
+        // Fields added by the API server are not drift.
         value["metadata"]["resourceVersion"] = json!("1");
         observed.objects.insert((rendered.api.kind.clone(), rendered.name.clone()), value);
     }
@@ -90,7 +90,7 @@ pub(crate) fn running(cluster: &Cluster) -> Observed {
     observed
 }
 
-/// A pod that serves, made from a revision of its StatefulSet.
+/// A ready pod at the given StatefulSet revision.
 pub(crate) fn pod(name: &str, revision: &str) -> Pod {
     serde_json::from_value(json!({
         "metadata": {

@@ -1,4 +1,4 @@
-//! Reads what a cluster has in Kubernetes. Only here, and nothing is decided here.
+//! Reads a cluster's Kubernetes state. Makes no decisions.
 
 pub(crate) mod brokers;
 pub(crate) mod cache;
@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::ownership::is_ours;
 use super::plan::addresses;
 use super::plan::desired::Target;
-use super::plan::objects::was_changed;
+use super::plan::objects::has_drifted;
 use super::resources::broker_services::LISTENER;
 use super::resources::pod::waits_for_rack;
 use super::resources::{CLUSTER_ID, labels, names, routes};
@@ -28,12 +28,12 @@ use super::{Context, key_of};
 use crate::k8s::apply;
 use crate::managed::Member;
 
-/// The id of the cluster whose data the disks of this name hold, if there are any: they outlive
-/// the resource.
+/// Returns the cluster ID recorded on existing PVCs, which outlive the resource.
 ///
 /// # Errors
-/// The API server did not answer.
-pub(super) async fn id_on_disks(
+///
+/// Fails if an API request fails.
+pub(super) async fn id_from_claims(
     client: &Client,
     cluster: &KafkaCluster,
 ) -> kube::Result<Option<String>> {
@@ -43,10 +43,11 @@ pub(super) async fn id_on_disks(
     Ok(ids.next())
 }
 
-/// Reads everything that the plan needs, unless it is known: see [`Views`](self::cache::Views).
+/// Returns the Kubernetes state, from the [`cache`] if possible.
 ///
 /// # Errors
-/// The API server did not answer.
+///
+/// Fails if an API request fails.
 pub(super) async fn look(
     context: &Context,
     cluster: &KafkaCluster,
@@ -56,17 +57,14 @@ pub(super) async fn look(
     if let Some(observed) = context.views.last(&key, cluster) {
         return Ok(observed);
     }
-    let news = context.views.news(&key);
-    let observed = dereference(&context.client, cluster, spec.cluster()).await?;
-    context.views.keep(&key, news, cluster, &observed);
+    let change_count = context.views.change_count(&key);
+    let observed = read_state(&context.client, cluster, spec.cluster()).await?;
+    context.views.keep(&key, change_count, cluster, &observed);
     Ok(observed)
 }
 
-/// Reads everything that the plan needs.
-///
-/// # Errors
-/// The API server did not answer.
-async fn dereference(
+/// Reads the Kubernetes state from the API server.
+async fn read_state(
     client: &Client,
     cluster: &KafkaCluster,
     valid: &Cluster,
@@ -80,14 +78,14 @@ async fn dereference(
         leaving: leaving.iter().map(ResourceExt::name_any).collect(),
         ..Observed::default()
     };
-    observed.objects = ways(client, cluster).await?;
+    observed.objects = external_objects(client, cluster).await?;
     for (resource, name) in names(valid) {
         if observed.objects.contains_key(&(resource.kind.clone(), name.clone())) {
             continue;
         }
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), &namespace, &resource);
         let found = match api.get_opt(&name).await {
-            // Without the right to routes, the rest goes on: applying one reports the refusal.
+            // Continue without RBAC permission for routes. Applying one reports the error.
             Err(kube::Error::Api(status)) if status.code == 403 && routes().contains(&resource) => {
                 continue;
             }
@@ -95,27 +93,27 @@ async fn dereference(
         };
         let Some(object) = found.map(trimmed) else { continue };
         let value = serde_json::to_value(&object).map_err(kube::Error::SerdeError)?;
-        // One of this name may be another cluster's: its nodes say nothing about these.
-        let is_its = is_ours(&object.metadata, &cluster.name_any(), cluster.uid().as_deref());
-        if resource.kind == "StatefulSet" && is_its {
+        // A StatefulSet of this name may belong to another cluster.
+        let is_owned = is_ours(&object.metadata, &cluster.name_any(), cluster.uid().as_deref());
+        if resource.kind == "StatefulSet" && is_owned {
             let set = serde_json::from_value(value.clone()).map_err(kube::Error::SerdeError)?;
             observed.stateful_sets.insert(name.clone(), set);
         }
         observed.objects.insert((resource.kind, name), value);
     }
     let pods: Api<Pod> = Api::namespaced(client.clone(), &namespace);
-    let pods = pods.list(&of(cluster)).await?.items.into_iter();
+    let pods = pods.list(&cluster_selector(cluster)).await?.items.into_iter();
     let (pods, leaving): (Vec<_>, Vec<_>) = pods.partition(|pod| stays(pod, &sets));
     observed.sets = sets;
     observed.pods = pods.into_iter().map(|pod| (pod.name_any(), trimmed(pod))).collect();
     observed.leaving.extend(leaving.iter().map(ResourceExt::name_any));
     observed.racks = racks(client, &valid.topology_key, observed.pods.values()).await?;
-    if addresses::are_those_of_nodes(valid) {
+    if addresses::needs_node_addresses(valid) {
         observed.hosts = hosts(client, observed.pods.values()).await?;
     }
-    observed.refused_pods =
-        events::refused_pods(client, &namespace, &observed.stateful_sets).await?;
-    observed.refused_claims = events::refused_claims(client, &namespace, &observed.claims).await?;
+    observed.rejected_pods =
+        events::rejected_pods(client, &namespace, &observed.stateful_sets).await?;
+    observed.claim_errors = events::claim_errors(client, &namespace, &observed.claims).await?;
     Ok(observed)
 }
 
@@ -123,14 +121,15 @@ async fn dereference(
 /// namespaces if that list is empty.
 ///
 /// # Errors
-/// The API server did not answer.
+///
+/// Fails if an API request fails.
 pub(super) async fn placements(
     client: &Client,
     cluster: &KafkaCluster,
     namespaces: &[String],
 ) -> kube::Result<Placements> {
     let key = key_of(cluster);
-    // As the API server has them in memory: a drain asks again and again.
+    // Read from the API server's cache, because a drain polls frequently.
     let every = ListParams::default().match_any();
     let mut topics = Vec::new();
     if namespaces.is_empty() {
@@ -155,17 +154,17 @@ pub(super) async fn placements(
     Ok(placed.collect())
 }
 
-/// An object without the history of its fields, which is as long as the rest: it is kept between
-/// passes. Only that of disks is looked at.
+/// Strips `managedFields`, which doubles the size of a cached object and is only needed for PVCs.
 fn trimmed<K: Resource>(mut object: K) -> K {
     object.meta_mut().managed_fields = None;
     object
 }
 
-/// Notes the objects that another apply would leave as they are, although they are not as wanted.
+/// Records the objects that differ from the desired state but that another apply would not change.
 ///
 /// # Errors
-/// The API server did not answer.
+///
+/// Fails if an API request fails.
 pub(super) async fn settle(
     client: &Client,
     target: &Target,
@@ -175,7 +174,7 @@ pub(super) async fn settle(
         let Some(live) = observed.object(rendered) else { continue };
         let namespace = &target.cluster.namespace;
         let api = Api::namespaced_with(client.clone(), namespace, &rendered.api);
-        if was_changed(rendered, live) && !apply::would_change(&api, rendered, live).await? {
+        if has_drifted(rendered, live) && !apply::would_change(&api, rendered, live).await? {
             observed.settled.insert((rendered.api.kind.clone(), rendered.name.clone()));
         }
     }
@@ -194,7 +193,7 @@ async fn racks(
     for node in nodes.collect::<BTreeSet<_>>() {
         let rack = match api.get_metadata_opt(&node).await {
             Ok(found) => found.and_then(|node| node.labels().get(topology_key).cloned()),
-            // An operator for some namespaces only has no right to see nodes.
+            // A namespace-scoped operator may not read Nodes.
             Err(kube::Error::Api(status)) if status.code == 403 => None,
             Err(error) => return Err(error),
         };
@@ -217,8 +216,7 @@ async fn hosts(
                 let address = node.as_ref().and_then(addresses::of_node);
                 hosts.extend(address.map(|address| (name, address)));
             }
-            // An operator for some namespaces only has no right to see nodes. Pods know one of
-            // their addresses.
+            // A namespace-scoped operator may not read Nodes. The pod's host IP is the fallback.
             Err(kube::Error::Api(status)) if status.code == 403 => break,
             Err(error) => return Err(error),
         }
@@ -226,59 +224,59 @@ async fn hosts(
     Ok(hosts)
 }
 
-/// The Services and routes that lead to single brokers, also of listeners that there are no more.
-async fn ways(
+/// Lists the per-broker Services and routes, including those of removed listeners.
+async fn external_objects(
     client: &Client,
     cluster: &KafkaCluster,
 ) -> kube::Result<BTreeMap<(String, String), Value>> {
     let namespace = cluster.namespace().unwrap_or_default();
     let label = format!("{}={},{LISTENER}", labels::CLUSTER, cluster.name_any());
     let labelled = ListParams::default().labels(&label);
-    let mut ways = BTreeMap::new();
+    let mut external_objects = BTreeMap::new();
     let services: Api<Service> = Api::namespaced(client.clone(), &namespace);
     for service in services.list(&labelled).await?.items {
         let value = serde_json::to_value(&service).map_err(kube::Error::SerdeError)?;
-        ways.insert(("Service".to_owned(), service.name_any()), value);
+        external_objects.insert(("Service".to_owned(), service.name_any()), value);
     }
-    if ways.is_empty() {
-        return Ok(ways);
+    if external_objects.is_empty() {
+        return Ok(external_objects);
     }
     for api in routes() {
         let routes: Api<DynamicObject> = Api::namespaced_with(client.clone(), &namespace, &api);
         let routes = match routes.list(&labelled).await {
             Ok(routes) => routes.items,
-            // Where there is no such API, or no right to it, there are no routes.
+            // The API is not installed or not permitted, so there are no routes.
             Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => continue,
             Err(error) => return Err(error),
         };
         for route in routes {
             let mut value = serde_json::to_value(&route).map_err(kube::Error::SerdeError)?;
-            // The items of a list may leave out what all have in common.
+            // List items may omit `apiVersion` and `kind`.
             value["apiVersion"] = api.api_version.clone().into();
             value["kind"] = api.kind.clone().into();
-            ways.insert((api.kind.clone(), route.name_any()), value);
+            external_objects.insert((api.kind.clone(), route.name_any()), value);
         }
     }
-    Ok(ways)
+    Ok(external_objects)
 }
 
-/// The names of the cluster's StatefulSets by uid. An earlier cluster of the same name may have
-/// left some, which go with their pods and disks, and that takes a while.
+/// Returns the names of the cluster's StatefulSets by UID. Excludes those of a deleted cluster of
+/// the same name that await garbage collection.
 async fn sets(client: &Client, cluster: &KafkaCluster) -> kube::Result<BTreeMap<String, String>> {
     let namespace = cluster.namespace().unwrap_or_default();
     let api: Api<StatefulSet> = Api::namespaced(client.clone(), &namespace);
     let (name, uid) = (cluster.name_any(), cluster.uid());
-    let sets = api.list_metadata(&of(cluster)).await?.items.into_iter();
+    let sets = api.list_metadata(&cluster_selector(cluster)).await?.items.into_iter();
     let ours = sets.filter(|set| is_ours(&set.metadata, &name, uid.as_deref()));
     Ok(ours.filter_map(|set| Some((set.uid()?, set.name_any()))).collect())
 }
 
-/// Whether an object goes with one of these StatefulSets, or with none.
+/// Whether the object is unowned or owned only by these StatefulSets.
 fn stays<K: Resource>(object: &K, sets: &BTreeMap<String, String>) -> bool {
     object.owner_references().iter().all(|owner| sets.contains_key(&owner.uid))
 }
 
-/// The cluster's disks, and those of its name that are on their way out.
+/// Returns the cluster's PVCs and, separately, the PVCs with its label that are being deleted.
 async fn claims(
     client: &Client,
     cluster: &KafkaCluster,
@@ -286,10 +284,10 @@ async fn claims(
 ) -> kube::Result<(Vec<PersistentVolumeClaim>, Vec<PersistentVolumeClaim>)> {
     let namespace = cluster.namespace().unwrap_or_default();
     let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &namespace);
-    let claims = api.list(&of(cluster)).await?.items.into_iter();
+    let claims = api.list(&cluster_selector(cluster)).await?.items.into_iter();
     Ok(claims.partition(|claim| claim.metadata.deletion_timestamp.is_none() && stays(claim, sets)))
 }
 
-fn of(cluster: &KafkaCluster) -> ListParams {
+fn cluster_selector(cluster: &KafkaCluster) -> ListParams {
     ListParams::default().labels(&format!("{}={}", labels::CLUSTER, cluster.name_any()))
 }

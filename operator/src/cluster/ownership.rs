@@ -1,4 +1,4 @@
-//! Whose an object in Kubernetes is: pure.
+//! Ownership checks for Kubernetes objects. No I/O.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
@@ -9,25 +9,26 @@ use super::resources::labels;
 use super::spec::Cluster;
 use crate::k8s::ownership::{Owner, controller_of};
 
-/// Whether an object in Kubernetes belongs to a cluster.
+/// Checks that an object belongs to the cluster.
 ///
 /// # Errors
-/// It belongs to somebody else.
-pub(super) fn belongs(cluster: &Cluster, title: &str, live: &Value) -> Result<(), Conflict> {
+///
+/// Fails if the cluster does not own the object.
+pub(super) fn check_owner(cluster: &Cluster, title: &str, live: &Value) -> Result<(), Conflict> {
     let metadata = ObjectMeta::deserialize(&live["metadata"]).unwrap_or_default();
     if is_ours(&metadata, &cluster.name, Some(&cluster.owner.uid)) {
         return Ok(());
     }
     let owner = controller_of(&metadata).map_or_else(
-        || "exists and belongs to nobody that the operator knows".to_owned(),
+        || "exists and is not managed by the operator".to_owned(),
         |owner| format!("belongs to {} {}", owner.kind, owner.name),
     );
     Err(Conflict::Foreign { object: title.to_owned(), owner })
 }
 
-/// Whether an object belongs to the KafkaCluster `name` with this `uid`. One that nobody controls
-/// and that has the operator's labels came back from a backup, or outlived a resource that was
-/// deleted alone: it is taken over, with the brokers and disks that depend on it.
+/// Whether an object belongs to the KafkaCluster `name` with this `uid`. An object with the
+/// operator's labels and no controller was restored from a backup or orphaned. It is adopted, along
+/// with its brokers and PVCs.
 #[must_use]
 pub(super) fn is_ours(object: &ObjectMeta, name: &str, uid: Option<&str>) -> bool {
     Owner { label: labels::CLUSTER, name, uid }.owns(object)
@@ -61,14 +62,14 @@ mod tests {
     }
 
     #[test]
-    fn what_lost_its_owner_is_taken_back() {
+    fn adopts_orphaned_objects() {
         assert!(is_of_events(&json!([]), "barnabas-operator", "events"));
         assert!(is_of_events(&owner("two", false), "barnabas-operator", "events"));
         assert!(is_of_events(&owner("one", true), "somebody", ""));
     }
 
     #[test]
-    fn what_somebody_else_made_or_controls_is_not() {
+    fn does_not_adopt_foreign_objects() {
         assert!(!is_of_events(&owner("two", true), "barnabas-operator", "events"));
         assert!(!is_of_events(&json!([]), "Helm", "events"));
         assert!(!is_of_events(&json!([]), "barnabas-operator", "orders"));

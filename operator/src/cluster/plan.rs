@@ -1,4 +1,4 @@
-//! All that a pass does, in order: pure.
+//! Computes the ordered steps of one reconciliation. No I/O.
 
 pub(crate) mod addresses;
 pub(crate) mod cordon;
@@ -36,30 +36,30 @@ use super::state::live::Live;
 use super::state::observed::Observed;
 use crate::k8s::rendered::Rendered;
 
-/// What a pass does.
+/// The plan for one reconciliation.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     /// The steps, in order.
     pub steps: Vec<Step>,
-    /// How far a roll is.
+    /// The next action of the rolling update.
     pub next: Next,
-    /// What is in the way: there are no steps then.
+    /// The blocking conflict. If set, there are no steps.
     pub conflict: Option<Conflict>,
     /// The nodes that the plan is for.
     pub nodes: Vec<Node>,
 }
 
-/// The steps towards a target.
+/// Plans the steps towards the desired state.
 #[must_use]
 pub(crate) fn plan(target: &Target, facts: &Facts) -> Plan {
     let (cluster, observed, live) = (&target.cluster, &facts.observed, facts.live.as_ref());
     let mut nodes = nodes(cluster, observed);
-    racks::learn(&mut nodes, cluster, observed, live);
-    addresses::learn(&mut nodes, cluster, observed);
+    racks::mark_outdated(&mut nodes, cluster, observed, live);
+    addresses::mark_outdated(&mut nodes, cluster, observed);
     let decided = decide(cluster, &target.objects, observed, (&nodes, live), facts.rolling);
     let (steps, next, conflict) = match decided {
         Ok((mut steps, next)) => {
-            // Nothing moves during a rolling update, nor while topics get more replicas.
+            // Do not drain during a rolling update or while replicas are being added.
             let adds = steps.iter().any(|step| matches!(step, Step::Kafka(Request::Replicate(_))));
             if next == Next::Done && !adds && !target.moves.is_empty() {
                 steps.push(Step::Kafka(Request::Drain(target.moves.clone())));
@@ -71,10 +71,11 @@ pub(crate) fn plan(target: &Target, facts: &Facts) -> Plan {
     Plan { steps, next, conflict, nodes }
 }
 
-/// The steps of a pass, and how far a roll is.
+/// Returns the steps and the next action of the rolling update.
 ///
 /// # Errors
-/// An object of the same name belongs to somebody else, or the disks are those of another cluster.
+///
+/// Fails if an object of the same name has another owner, or the PVCs belong to another cluster.
 pub(crate) fn decide(
     cluster: &Cluster,
     wanted: &[Rendered],
@@ -87,7 +88,7 @@ pub(crate) fn decide(
     actions.extend(racks::missing(cluster, observed));
     actions.extend(addresses::missing(cluster, observed));
     actions.extend(quorum::marks(cluster, observed, live));
-    // No node that serves is restarted before Kubernetes has taken up the new spec.
+    // Restart no ready node until the StatefulSet controller has observed the new spec.
     let changed: BTreeSet<String> = actions.iter().filter_map(changed_set).collect();
     let mut steps: Vec<Step> = actions.into_iter().map(Step::Kubernetes).collect();
     let defaults = dynamic_config::change(cluster, live);
@@ -97,20 +98,20 @@ pub(crate) fn decide(
     let quotas = quotas::request(cluster, live).or_else(|| quotas::exemption(cluster, live));
     steps.extend(quotas.map(Step::Kafka));
     steps.extend(cordon::steps(cluster, observed, live));
-    let taken_up = |pool: &Pool| {
+    let is_observed = |pool: &Pool| {
         let set = observed.stateful_sets.get(&pool.full_name);
         !changed.contains(&pool.full_name) && set.and_then(current_revision).is_some()
     };
-    if !cluster.pools.iter().all(taken_up) {
-        let next = mend(cluster, observed, (nodes, live), taken_up);
+    if !cluster.pools.iter().all(is_observed) {
+        let next = recover(cluster, observed, (nodes, live), is_observed);
         steps.extend(restart(&next));
         return Ok((steps, next));
     }
-    // To remove a voter takes one request. Restarts wait for it.
+    // Removing a voter takes a single request, so it precedes restarts.
     let next = match voters::next(cluster, nodes, live) {
         Change::Remove { id, directory } => {
             steps.push(Step::Kafka(Request::RemoveVoter { id, directory }));
-            let message = format!("controller {id} leaves the quorum");
+            let message = format!("removing controller {id} from the quorum");
             return Ok((steps, Next::Leave(message)));
         }
         Change::Wait(message) => match roll::next(nodes, live, rolling) {
@@ -151,25 +152,25 @@ fn restart(next: &Next) -> Option<Step> {
     Some(Step::Kubernetes(Action::Restart { pod, uid, why, exposed }))
 }
 
-/// The restart of a node that does not serve, while Kubernetes has not taken up the spec of all
-/// pools. Pools without a StatefulSet have no nodes yet and are left out.
-fn mend(
+/// Picks an unready node to restart while some StatefulSets have not observed the new spec. Ignores
+/// pools without a StatefulSet.
+fn recover(
     cluster: &Cluster,
     observed: &Observed,
     (nodes, live): (&[Node], Option<&Live>),
-    taken_up: impl Fn(&Pool) -> bool,
+    is_observed: impl Fn(&Pool) -> bool,
 ) -> Next {
-    let of_pools = cluster.nodes().zip(nodes);
-    let made =
-        of_pools.filter(|((_, pool), _)| observed.stateful_sets.contains_key(&pool.full_name));
-    let nodes: Vec<Node> = made
+    let with_pools = cluster.nodes().zip(nodes);
+    let created =
+        with_pools.filter(|((_, pool), _)| observed.stateful_sets.contains_key(&pool.full_name));
+    let nodes: Vec<Node> = created
         .map(|((_, pool), node)| {
             let mut node = node.clone();
-            if let Some(pod) = node.pod.as_mut().filter(|_| !taken_up(pool)) {
+            if let Some(pod) = node.pod.as_mut().filter(|_| !is_observed(pool)) {
                 pod.outdated = None;
             }
             node
         })
         .collect();
-    roll::mend(&nodes, live).unwrap_or(Next::Done)
+    roll::recover(&nodes, live).unwrap_or(Next::Done)
 }

@@ -1,4 +1,4 @@
-//! One pass over a cluster: reads, decides, acts and reports, in this order.
+//! One reconciliation of a cluster: observe, plan, apply, report.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,12 +10,14 @@ use kube::runtime::controller::Action as Next;
 use kube::runtime::events::EventType;
 use tokio::time::Instant;
 
-use super::apply::{Refusals, carry_out, still_rolling};
+use super::apply::{StepFailures, execute, still_rolling};
 use super::conflict::Conflict;
-use super::observe::brokers::ask_brokers;
+use super::observe::brokers::query_brokers;
 use super::plan::desired::{first, target};
 use super::plan::plan;
-use super::plan::tls_migration::{Progress, are_certified, does_without, progress};
+use super::plan::tls_migration::{
+    Progress, can_run_without_certificates, have_certificates, progress,
+};
 use super::plan::{addresses, drain};
 use super::spec::{Cluster, Spec, validate};
 use super::state::Facts;
@@ -24,19 +26,21 @@ use super::state::observed::Observed;
 use super::status::report::report;
 use super::status::store::{rolls, store_status};
 use super::{
-    AGAIN, AT_REST, CHANGING, Context, Error, LATER, SOON, forget, key_of, observe, retry,
+    Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
+    RESYNC_INTERVAL, forget, key_of, observe, retry,
 };
 use crate::condition::Health;
 
-/// One pass over one cluster.
+/// Reconciles one cluster.
 ///
 /// # Errors
-/// The API server refused or did not answer.
+///
+/// Fails if an API request fails.
 pub(super) async fn reconcile(
     cluster: Arc<KafkaCluster>,
     context: Arc<Context>,
 ) -> Result<Next, Error> {
-    // Children go by their owner references; disks stay or go as the StatefulSet says.
+    // Owned objects are garbage-collected. PVCs follow the StatefulSet's retention policy.
     if cluster.metadata.deletion_timestamp.is_some() {
         forget(&context, &key_of(&cluster));
         return Ok(Next::await_change());
@@ -56,55 +60,58 @@ pub(super) async fn reconcile(
         }
     };
     if cluster.status.as_ref().and_then(|status| status.cluster_id.as_ref()) != Some(&id) {
-        // The id must never be lost, nor made twice: it is written down before anything carries it,
-        // and only where the resource is still as it was when it had none.
+        // The ID must never be lost or generated twice. Store it before use, conditional on the
+        // resource version.
         let status = KafkaClusterStatus {
             cluster_id: Some(id.clone()),
             ..cluster.status.clone().unwrap_or_default()
         };
         let health = Health::reconciling("Starting", "creating the cluster's objects");
         let Some(cluster) = store_status(&context, &cluster, status, &health).await? else {
-            return Ok(Next::requeue(SOON));
+            return Ok(Next::requeue(REQUEUE_WAITING));
         };
         return converge(&context, &cluster, &spec).await;
     }
     converge(&context, &cluster, &spec).await
 }
 
-/// Brings what there is closer to a valid spec, and says how far it is.
+/// Moves the cluster towards a valid spec and updates the status.
 async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Result<Next, Error> {
     let observed = observe::look(context, cluster, spec).await?;
     let mut facts = Facts { observed, rolling: rolls(cluster), ..Facts::default() };
-    let conflict = match certify(context, (cluster, spec), &mut facts).await? {
-        Err(conflict) if !are_certified(&facts.observed) => {
-            return stop_at(context, cluster, &conflict).await;
+    let conflict = match reconcile_certificates(context, (cluster, spec), &mut facts).await? {
+        Err(conflict) if !have_certificates(&facts.observed) => {
+            return report_conflict(context, cluster, &conflict).await;
         }
-        // Nodes that run have what they need: nothing else has to wait.
+        // Running nodes already have certificates, so nothing else is blocked.
         Err(conflict) => Some(conflict),
         Ok(conflict) => conflict,
     };
     let first = match first(spec, &facts.observed) {
         Ok(first) => first,
-        Err(conflict) => return stop_at(context, cluster, &conflict).await,
+        Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
     if !first.is_empty() && is_outdated(context, cluster, &facts.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let begun = carry_out(context, cluster, &first, (spec.cluster(), &facts.observed)).await?;
-    if !first.is_empty() && begun.aside.is_none() {
-        return Ok(Next::requeue(CHANGING));
+    let early_failures =
+        execute(context, cluster, &first, (spec.cluster(), &facts.observed)).await?;
+    if !first.is_empty() && early_failures.non_blocking.is_none() {
+        return Ok(Next::requeue(REQUEUE_CHANGING));
     }
-    ask_brokers(&context.admins.of(&key_of(cluster)), spec, &mut facts).await;
+    query_brokers(&context.admins.of(&key_of(cluster)), spec, &mut facts).await;
     if drain::is_due(spec.cluster(), facts.live.as_ref()) {
         facts.placements =
             observe::placements(&context.client, cluster, &context.namespaces).await?;
     }
-    let conflict = conflict.or(certify_open(context, (cluster, spec), &mut facts).await?);
+    let conflict =
+        conflict.or(issue_first_certificates(context, (cluster, spec), &mut facts).await?);
     let stalled = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());
-    let uncertified = Refusals { aside: conflict.map(stalled), ..Refusals::default() };
+    let lacks_certificates =
+        StepFailures { non_blocking: conflict.map(stalled), ..StepFailures::default() };
     let target = match target(spec, &facts) {
         Ok(target) => target,
-        Err(conflict) => return stop_at(context, cluster, &conflict).await,
+        Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
     observe::settle(&context.client, &target, &mut facts.observed).await?;
     let plan = plan(&target, &facts);
@@ -112,15 +119,17 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         return Ok(Next::requeue(Duration::ZERO));
     }
     let seen = (&target.cluster, &facts.observed);
-    let refusals = carry_out(context, cluster, &plan.steps, seen).await?.or(begun).or(uncertified);
-    let report = report(&target, &facts, &plan, refusals.halted.as_ref());
-    finish(context, cluster, &target.cluster, report, refusals).await
+    let failures = execute(context, cluster, &plan.steps, seen)
+        .await?
+        .or(early_failures)
+        .or(lacks_certificates);
+    let report = report(&target, &facts, &plan, failures.blocking.as_ref());
+    finish(context, cluster, &target.cluster, report, failures).await
 }
 
-/// Makes and renews the certificates that the nodes need, and answers with what is in the way: of
-/// everything, or of something that nothing else waits for. Reports what people have to do about
-/// certificates.
-async fn certify(
+/// Issues and renews node certificates and publishes certificate warnings. An inner `Err` is a
+/// blocking conflict, and `Some` a non-blocking one.
+async fn reconcile_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
     facts: &mut Facts,
@@ -130,10 +139,10 @@ async fn certify(
     let progress = progress(valid, observed, facts.live.as_ref());
     let nodes = (valid, progress, addresses::hosts(valid, observed));
     let settled = match context.certificates.settle(client, reach, nodes).await? {
-        Err(conflict) if does_without(valid, observed) => {
+        Err(conflict) if can_run_without_certificates(valid, observed) => {
             let as_before = (valid, Progress::OPEN, BTreeSet::new());
             let settled = context.certificates.settle(client, reach, as_before).await?;
-            facts.uncertified = true;
+            facts.lacks_certificates = true;
             settled.map(|_| Some(conflict))
         }
         settled => settled,
@@ -144,34 +153,34 @@ async fn certify(
     Ok(settled)
 }
 
-/// Makes certificates for open nodes that have just said that they know TLS: they need them before
-/// they are configured to use it.
-async fn certify_open(
+/// Issues certificates for plaintext nodes that just reported TLS support, before their configs
+/// require them.
+async fn issue_first_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
     facts: &mut Facts,
 ) -> Result<Option<Conflict>, Error> {
     let progress = |live: Option<&Live>| progress(spec.cluster(), &facts.observed, live);
-    if facts.uncertified || progress(facts.live.as_ref()) == progress(None) {
+    if facts.lacks_certificates || progress(facts.live.as_ref()) == progress(None) {
         return Ok(None);
     }
-    Ok(certify(context, (cluster, spec), facts).await?.unwrap_or_else(Some))
+    Ok(reconcile_certificates(context, (cluster, spec), facts).await?.unwrap_or_else(Some))
 }
 
-/// Has the cluster read again in the next pass, since this one is to change something. Answers
-/// whether it has to be read before that, too.
+/// Invalidates the cache ahead of a change. Returns whether `observed` came from the cache and must
+/// be reread first.
 fn is_outdated(context: &Context, cluster: &KafkaCluster, observed: &Observed) -> bool {
-    context.views.outdate(&key_of(cluster));
-    observed.is_kept
+    context.views.invalidate(&key_of(cluster));
+    observed.is_cached
 }
 
-/// Writes down how a cluster stands, and says when to look at it again.
+/// Stores the status and returns the requeue action.
 async fn finish(
     context: &Context,
     cluster: &KafkaCluster,
     valid: &Cluster,
     (mut status, mut health): (KafkaClusterStatus, Health),
-    refusals: Refusals,
+    failures: StepFailures,
 ) -> Result<Next, Error> {
     let key = key_of(cluster);
     let expires = context.certificates.expires(&key);
@@ -182,8 +191,8 @@ async fn finish(
         let expires = expires.listeners.get(&listener.name);
         listener.certificate_expires = expires.map(ToString::to_string);
     }
-    let has_aside = refusals.aside.is_some();
-    health = refusals.aside.into_iter().fold(health, and_aside);
+    let has_non_blocking = failures.non_blocking.is_some();
+    health = failures.non_blocking.into_iter().fold(health, add_non_blocking);
     if let Some(more) = expires.succession
         && health.reconciling.is_none()
         && health.stalled.is_none()
@@ -195,23 +204,23 @@ async fn finish(
     let unchanged = context.admins.unchanged(&key, &description, Instant::now());
     let again = patient(again(valid, &health), unchanged);
     if health.stalled.is_some() {
-        // Objects of others may be in the way, and no watch covers those.
-        context.views.outdate(&key);
+        // The cause may be a foreign object, which is not watched.
+        context.views.invalidate(&key);
     }
     if store_status(context, cluster, status, &health).await?.is_none() {
-        return Ok(Next::requeue(CHANGING));
+        return Ok(Next::requeue(REQUEUE_CHANGING));
     }
-    if refusals.by_kubernetes {
+    if failures.by_kubernetes {
         return Ok(Next::requeue(context.failures.pause(&key, cluster.metadata.generation)));
     }
-    if !has_aside {
+    if !has_non_blocking {
         context.failures.end(&key);
     }
     Ok(Next::requeue(again))
 }
 
-/// Says why nothing at all is done.
-async fn stop_at(
+/// Reports a conflict that blocks the whole reconciliation.
+async fn report_conflict(
     context: &Context,
     cluster: &KafkaCluster,
     conflict: &Conflict,
@@ -219,62 +228,65 @@ async fn stop_at(
     let stalled = Health::stalled(conflict.reason(), conflict.to_string());
     let health = Health::last_known().but_halted(stalled);
     let key = key_of(cluster);
-    context.views.outdate(&key);
+    context.views.invalidate(&key);
     store_status(context, cluster, cluster.status.clone().unwrap_or_default(), &health).await?;
-    // What an earlier cluster of this name left goes in a moment, and Secrets are not watched.
+    // Leftovers of an earlier cluster disappear soon, and Secrets are not watched.
     let unchanged = context.admins.unchanged(&key, &conflict.to_string(), Instant::now());
-    Ok(Next::requeue(patient(SOON, unchanged)))
+    Ok(Next::requeue(patient(REQUEUE_WAITING, unchanged)))
 }
 
-/// Adds to a health a refusal that holds up nothing else.
-fn and_aside(mut health: Health, aside: Health) -> Health {
+/// Adds a non-blocking failure to `health`.
+fn add_non_blocking(mut health: Health, non_blocking: Health) -> Health {
     if health.reconciling.is_none() && health.stalled.is_none() {
-        return health.but_halted(aside);
+        return health.but_halted(non_blocking);
     }
-    health.message = format!("{}; {}", health.message, aside.message);
+    health.message = format!("{}; {}", health.message, non_blocking.message);
     health
 }
 
-/// Writes down why passes fail, once that repeats. What is known of the cluster stays.
+/// Reports a repeated reconciliation failure in the conditions, keeping the rest of the status.
 pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
-    let Error::Kube(kube::Error::Api(answer)) = error else { return };
-    let lasting = context.failures.note(&key_of(cluster), answer);
+    let Error::Kube(kube::Error::Api(response)) = error else { return };
+    let lasting = context.failures.note(&key_of(cluster), response);
     if !retry::repeats(lasting) {
         return;
     }
-    let message = format!("cannot look after the cluster: {}", answer.message);
-    let halted = still_rolling(cluster, retry::health(answer, &message, lasting));
-    let health = Health::last_known().but_halted(halted);
+    let message = format!("failed to reconcile the cluster: {}", response.message);
+    let blocking = still_rolling(cluster, retry::health(response, &message, lasting));
+    let health = Health::last_known().but_halted(blocking);
     let status = cluster.status.clone().unwrap_or_default();
     if let Err(error) = store_status(context, cluster, status, &health).await {
-        tracing::debug!(%error, "nor does the API server take the status");
+        tracing::debug!(%error, "failed to report the error in the status");
     }
 }
 
-/// When to look again without being woken: Kubernetes does not report what the brokers do.
+/// Returns the polling interval. Kafka state changes trigger no watch events.
 fn again(cluster: &Cluster, health: &Health) -> Duration {
     let many = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
-        (Some(_), _) => SOON,
-        _ if many => AT_REST,
-        (_, Some(_)) => LATER,
-        _ => AGAIN,
+        (Some(_), _) => REQUEUE_WAITING,
+        _ if many => REQUEUE_IDLE,
+        (_, Some(_)) => REQUEUE_STALLED,
+        _ => RESYNC_INTERVAL,
     }
 }
 
-/// A longer pause where nothing has changed for long: what is waited for is noticed a tenth later
-/// at most, and a broker that never comes does not keep the API server busy.
+/// Backs off while nothing changes. This adds at most 10% to a wait, and keeps a stuck broker from
+/// loading the API server.
 fn patient(pause: Duration, unchanged: Duration) -> Duration {
-    if unchanged.is_zero() { CHANGING } else { pause.max((unchanged / 10).min(AT_REST)) }
+    if unchanged.is_zero() {
+        REQUEUE_CHANGING
+    } else {
+        pause.max((unchanged / 10).min(REQUEUE_IDLE))
+    }
 }
 
-/// The cluster's id: from the status, from disks that outlived an earlier resource of the same
-/// name, or a new one.
+/// Returns the cluster ID from the status or from retained PVCs, or generates one.
 async fn cluster_id(client: &Client, cluster: &KafkaCluster) -> Result<String, Error> {
     if let Some(id) = cluster.status.as_ref().and_then(|status| status.cluster_id.clone()) {
         return Ok(id);
     }
-    if let Some(id) = observe::id_on_disks(client, cluster).await? {
+    if let Some(id) = observe::id_from_claims(client, cluster).await? {
         return Ok(id);
     }
     Ok(new_id())

@@ -1,4 +1,4 @@
-//! The Kubernetes objects of a cluster, as values: one file for each kind.
+//! Builds a cluster's Kubernetes objects, one module per kind.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceAccount};
@@ -30,40 +30,41 @@ mod stateful_set;
 mod tls_routes;
 
 pub(crate) use config_map::voters_of;
-pub(crate) use security::{CLIENTS_CA, GIVEN, NODE, NODES_CA, given_file, stage_of, trusted_file};
+pub(crate) use security::{
+    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,
+};
 
 /// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.
 pub(crate) const HTTP_PORT: i32 = 8080;
-/// Port of the listener among controllers.
+/// Port of the controller listener.
 pub(crate) const CONTROLLER_PORT: i32 = 9090;
-/// Port of the listener among brokers, which the operator uses too.
+/// Port of the inter-broker listener, which the operator also uses.
 pub(crate) const REPLICATION_PORT: i32 = 9091;
 /// Kafka's log directory: below the mount point, where a file system may have `lost+found`.
 pub(crate) const DATA_DIR: &str = "/var/lib/barnabas/data";
-/// Annotation of disks with the id of the cluster whose data they hold.
+/// PVC annotation with the Kafka cluster ID.
 pub(crate) const CLUSTER_ID: &str = "kafka.barnabas.dev/cluster-id";
 
-/// Annotation of disks whose node has voted about the metadata.
+/// PVC annotation set once the node has been a voter.
 pub(crate) const QUORUM_FORMED: &str = "kafka.barnabas.dev/quorum-formed";
-/// Annotation of disks whose node is a voter, with the namespace and name of its KafkaCluster.
+/// PVC annotation of current voters, with the namespace and name of the KafkaCluster.
 pub(crate) const VOTES_IN: &str = "kafka.barnabas.dev/votes-in";
-/// Annotation of disks whose broker the operator keeps new replicas away from.
+/// PVC annotation of brokers that the operator has cordoned.
 pub(crate) const LEAVING: &str = "kafka.barnabas.dev/leaving";
-/// Its value if the broker is to go.
-pub(crate) const GOES: &str = "true";
-/// Its value if the broker is drained, and stays.
+/// Value of [`LEAVING`] for a broker being removed.
+pub(crate) const REMOVING: &str = "true";
+/// Value of [`LEAVING`] for a broker that is drained but retained.
 pub(crate) const DRAINED: &str = "drained";
 /// Annotation of pods with the rack of the node that they run on.
 pub(crate) const RACK: &str = "kafka.barnabas.dev/rack";
 /// Annotation of pods with the `advertised.listeners` of their broker.
 pub(crate) const ADVERTISED: &str = "kafka.barnabas.dev/advertised.listeners";
-/// Annotation with which people ask for the restart of a pod's node, if it is `true`. The next pod
-/// does not have it.
+/// Pod annotation that requests a restart when `true`. The replacement pod does not have it.
 pub(crate) const RESTART: &str = "kafka.barnabas.dev/restart";
-/// Value of [`RACK`] when the node has none; no label of Kubernetes can have it.
+/// Value of [`RACK`] when the node has no rack. Not a valid label value.
 pub(crate) const NO_RACK: &str = "-";
 
-/// The kind of what says how many nodes a drain may take.
+/// Kind of the PodDisruptionBudget.
 pub(crate) const BUDGET: &str = "PodDisruptionBudget";
 
 /// API and name of every object that a cluster may have.
@@ -95,8 +96,7 @@ pub(crate) fn routes() -> [ApiResource; 2] {
     [api::<Ingress>(), tls_routes::api()]
 }
 
-/// Every object of a cluster, in the order of applying: a StatefulSet comes after what its pods
-/// use.
+/// Builds all objects in apply order: a StatefulSet follows the objects that its pods use.
 #[must_use]
 pub(crate) fn build(cluster: &Cluster) -> Vec<Rendered> {
     let mut objects = vec![rendered(service_account::build(cluster))];
@@ -119,7 +119,7 @@ pub(crate) fn build(cluster: &Cluster) -> Vec<Rendered> {
     objects
 }
 
-/// The metadata of an object of a cluster; of a pool's, if one is given.
+/// Builds the metadata of a cluster's object, with pool labels if `pool` is set.
 pub(crate) fn metadata(cluster: &Cluster, name: &str, pool: Option<&Pool>) -> ObjectMeta {
     ObjectMeta {
         name: Some(name.to_owned()),

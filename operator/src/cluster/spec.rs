@@ -1,4 +1,4 @@
-//! Raw spec in, typed cluster out. Nothing later reads the raw spec.
+//! Validates the raw spec into a typed cluster. Later stages never read the raw spec.
 
 pub(crate) mod defaults;
 pub(crate) mod image;
@@ -16,7 +16,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 
-/// What cannot be run, and what to do about it.
+/// A spec validation error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(super) enum Invalid {
@@ -26,13 +26,13 @@ pub(super) enum Invalid {
     /// A field and its deprecated alias name different Secrets.
     #[error("{0} and its deprecated alias authority differ: remove authority")]
     AliasConflict(&'static str),
-    /// A quorum of that many would not be better than a smaller one.
+    /// The number of controllers is unsupported.
     #[error(
-        "a cluster has 1, 3 or 5 controllers, the spec has {0}: correct the replicas of the pools \
-         that have the role"
+        "a cluster must have 1, 3 or 5 controllers, but the spec has {0}: correct the replicas \
+         of the controller pools"
     )]
     Controllers(i32),
-    /// Nobody would serve clients.
+    /// No pool has the broker role.
     #[error("a cluster needs brokers: give a node pool the role broker")]
     NoBrokers,
     /// No client could complete a handshake.
@@ -49,7 +49,7 @@ pub(super) enum Invalid {
 }
 
 impl Invalid {
-    /// The reason for programs.
+    /// Returns the condition reason.
     #[must_use]
     pub(super) fn reason(&self) -> &'static str {
         match self {
@@ -64,44 +64,43 @@ impl Invalid {
 /// The defaults that the operator was started with.
 #[derive(Clone, Debug)]
 pub(crate) struct Defaults {
-    /// Image of brokers whose spec names none.
+    /// The default broker image.
     pub broker_image: String,
-    /// Whether Kubernetes chooses the users of pods.
+    /// Whether the platform assigns pod user IDs.
     pub assigned_users: bool,
     /// Namespace of the operator's pods, if it is known.
     pub operator_namespace: Option<String>,
 }
 
-/// A valid spec. It is not built as it is: what a cluster is to be now is a
-/// [`Target`](super::plan::desired::Target), and depends on what there is, too.
+/// A validated spec. Resources are built from a [`Target`](super::plan::desired::Target), which
+/// also depends on the observed state.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Spec(Cluster);
 
 impl Spec {
-    /// The cluster as it is to be in the end.
+    /// Returns the final desired cluster.
     #[must_use]
     pub(crate) fn cluster(&self) -> &Cluster {
         &self.0
     }
 }
 
-/// How far nodes are on the way from open connections among themselves to mutual TLS. Nodes of
-/// neighbouring stages understand each other.
+/// A stage of the inter-node migration from plaintext to mutual TLS. Adjacent stages interoperate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
-    /// They know no TLS.
+    /// Plaintext only.
     #[default]
     Open,
-    /// They understand TLS, and do not speak it.
+    /// Nodes connect with plaintext and also accept TLS.
     Understood,
-    /// They speak TLS, and understand others.
+    /// Nodes connect with TLS and also accept plaintext.
     Used,
-    /// They speak nothing else.
+    /// TLS only.
     Closed,
 }
 
 impl Stage {
-    /// The next one on the way to TLS.
+    /// Returns the next stage towards TLS.
     #[must_use]
     pub(crate) fn after(self) -> Self {
         match self {
@@ -111,7 +110,7 @@ impl Stage {
         }
     }
 
-    /// The next one on the way back.
+    /// Returns the next stage towards plaintext.
     #[must_use]
     pub(crate) fn before(self) -> Self {
         match self {
@@ -122,33 +121,31 @@ impl Stage {
     }
 }
 
-/// A cluster that can be run.
+/// A validated cluster with defaults applied.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Cluster {
     /// Name of the resource.
     pub name: String,
     pub namespace: String,
-    /// The reference that makes children go when the resource goes.
+    /// Owner reference for garbage collection.
     pub owner: OwnerReference,
     /// Kafka's cluster id.
     pub id: String,
     /// Image of the brokers.
     pub image: String,
-    /// Whether the spec names it.
+    /// Whether the spec sets the image.
     pub image_given: bool,
-    /// When it is pulled.
     pub image_pull_policy: &'static str,
-    /// Credentials for it.
     pub image_pull_secrets: Vec<LocalObjectReference>,
-    /// Whether Kubernetes chooses the users of pods.
+    /// Whether the platform assigns pod user IDs.
     pub assigned_users: bool,
     /// Client listeners.
     pub listeners: Vec<Listener>,
-    /// Secret with an authority that vouches for those of the operator.
+    /// Name of the Secret with the user-provided parent CA.
     pub authority: Option<String>,
-    /// How nodes talk among themselves.
+    /// The inter-node TLS stage.
     pub stage: Stage,
-    /// Whether nodes are to talk plaintext as long as no listener has TLS.
+    /// Whether inter-node traffic stays plaintext while no listener has TLS.
     pub plaintext_nodes: bool,
     /// Broker configs that the user set.
     pub config: BTreeMap<String, String>,
@@ -156,35 +153,35 @@ pub(crate) struct Cluster {
     pub default_quotas: Option<DefaultUserQuotas>,
     /// The default user quotas, as last written to the status.
     pub known_default_quotas: DefaultUserQuotasStatus,
-    /// Bytes per second of replicas that the operator moves.
+    /// Reassignment throttle in bytes per second.
     pub replication_throttle: Option<i64>,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,
-    /// Whether the spec says where racks come from.
-    pub rack_asked: bool,
-    /// Whether the operator decides who may connect to the brokers.
+    /// Whether `spec.rack` is set.
+    pub rack_configured: bool,
+    /// Whether the operator manages the NetworkPolicy.
     pub network_policy: bool,
     /// Namespace of the operator's pods, which may connect to the replication port.
     pub operator_namespace: Option<String>,
-    /// Whether the quorum of controllers was made before.
+    /// Whether the controller quorum has been bootstrapped.
     pub quorum_formed: bool,
-    /// Ids of the controllers that are to be voters.
+    /// IDs of the desired voters.
     pub voters: BTreeSet<i32>,
-    /// Ids of the brokers that are to go and are still there.
+    /// IDs of the brokers pending removal.
     pub leaving: BTreeSet<i32>,
-    /// Ids of the brokers that give their replicas to others, because somebody asked for it.
+    /// IDs of the brokers with a drain annotation.
     pub drained: BTreeSet<i32>,
-    /// Ids of the voters, as they were known last.
+    /// IDs of the voters in the last status.
     pub known_voters: BTreeSet<i32>,
     /// `bootstrap.servers` by listener, as last written to the status.
     pub known_addresses: BTreeMap<String, String>,
-    /// How many pods a drain may take away at a time.
+    /// `maxUnavailable` of the PodDisruptionBudget.
     pub disruptions: i32,
     /// Node pools.
     pub pools: Vec<Pool>,
 }
 
-/// A node pool that can be run.
+/// A validated node pool.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Pool {
     /// Name of the pool.
@@ -197,25 +194,24 @@ pub(crate) struct Pool {
     pub controller: bool,
     /// Number of nodes.
     pub replicas: i32,
-    /// Node id of the first.
     pub first_node_id: i32,
-    /// Size of each disk.
+    /// Size of each volume.
     pub disk: Quantity,
-    /// The largest size that the spec has asked for, as far as disks may have it.
-    pub asked_disk: Option<Quantity>,
-    /// Storage class of each disk.
+    /// The largest size that the spec has requested for the existing volumes.
+    pub max_requested_size: Option<Quantity>,
+    /// StorageClass of each volume.
     pub class: Option<String>,
-    /// Whether disks go with the resource.
+    /// Whether PVCs are deleted with the resource.
     pub delete_claim: bool,
-    /// Whether the nodes run only on the kind of processor that the operator runs on.
+    /// Whether pods are restricted to the operator's CPU architecture.
     pub own_architecture: bool,
-    /// Images that the nodes had because the spec named none, the newest first.
+    /// The default images that the pool has used, newest first.
     pub default_images: Vec<String>,
     /// Resources of each container.
     pub resources: Resources,
     /// Rack of the nodes.
     pub rack: Option<String>,
-    /// What the user adds to the pods.
+    /// The user's pod customizations.
     pub template: PodTemplate,
 }
 
@@ -257,7 +253,7 @@ impl Cluster {
         format!("{}-brokers", self.name)
     }
 
-    /// Name of the Service that clients start from.
+    /// Name of the bootstrap Service.
     #[must_use]
     pub(crate) fn bootstrap_service(&self) -> String {
         format!("{}-bootstrap", self.name)
@@ -269,13 +265,13 @@ impl Cluster {
         self.listeners.iter().any(Listener::has_tls)
     }
 
-    /// Whether some clients say who they are. Then access is controlled.
+    /// Whether any listener authenticates clients, which enables ACLs.
     #[must_use]
     pub(crate) fn has_users(&self) -> bool {
         self.listeners.iter().any(|listener| listener.authentication.is_some())
     }
 
-    /// Listeners where nobody says who they are.
+    /// Returns the listeners without authentication.
     pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().filter(|listener| listener.authentication.is_none())
     }
@@ -292,15 +288,15 @@ impl Cluster {
         format!("{}-operator", self.name)
     }
 
-    /// Name of the Secret with what the nodes need for TLS.
+    /// Name of the nodes' TLS Secret.
     #[must_use]
     pub(crate) fn tls_secret(&self) -> String {
         format!("{}-tls", self.name)
     }
 
-    /// Name of the Secret with the authorities and their keys.
+    /// Name of the Secret with the CAs and their keys.
     #[must_use]
-    pub(crate) fn authorities_secret(&self) -> String {
+    pub(crate) fn ca_secret(&self) -> String {
         format!("{}-authorities", self.name)
     }
 
@@ -316,7 +312,7 @@ impl Cluster {
         self.pools.iter().filter(|pool| pool.controller).map(|pool| pool.replicas).sum()
     }
 
-    /// Whether a broker is to get no new replicas: it is to go, or is drained.
+    /// Whether a broker should be cordoned, because it is being removed or drained.
     #[must_use]
     pub(crate) fn is_cordoned(&self, broker: i32) -> bool {
         self.leaving.contains(&broker) || self.drained.contains(&broker)
@@ -337,10 +333,11 @@ impl Cluster {
     }
 }
 
-/// Checks a cluster and fills in what its spec leaves out.
+/// Validates a resource and applies defaults.
 ///
 /// # Errors
-/// The spec cannot be run by this version.
+///
+/// Fails if this version cannot run the spec.
 pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result<Spec, Invalid> {
     let name = raw.metadata.name.clone().ok_or(Invalid::Incomplete("name"))?;
     let namespace = raw.metadata.namespace.clone().ok_or(Invalid::Incomplete("namespace"))?;
@@ -363,7 +360,7 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         },
         image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
-        listeners: spec.listeners.iter().map(shortest).collect(),
+        listeners: spec.listeners.iter().map(normalize).collect(),
         authority: spec.ca_secret().map(str::to_owned),
         stage: Stage::Open,
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
@@ -372,7 +369,7 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         known_default_quotas: known_default_quotas(raw),
         replication_throttle: spec.replication_throttle,
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
-        rack_asked: spec.rack.is_some(),
+        rack_configured: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),
         operator_namespace: defaults.operator_namespace.clone(),
         quorum_formed: raw.status.as_ref().is_some_and(|status| status.quorum_formed),
@@ -386,14 +383,14 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         name,
     };
     cluster.voters = cluster.controller_ids();
-    // Those that `replicas` does not count any more can be drained, too.
+    // Brokers beyond `replicas` can also be drained.
     let others = cluster.nodes().filter(|(_, pool)| !pool.broker);
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
     tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
         Invalid::CipherSuites { listener, usable: usable.join(", ") }
     })?;
-    // The CRD's rules say so at apply; an object that is older than they are may not keep to them.
+    // The CRD validates this too, but the object may predate those rules.
     match (cluster.controllers(), cluster.brokers()) {
         (1 | 3 | 5, 1..) => Ok(Spec(cluster)),
         (1 | 3 | 5, _) => Err(Invalid::NoBrokers),
@@ -411,7 +408,7 @@ fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Ve
         replicas: pool.replicas,
         first_node_id: pool.first_node_id,
         disk: pool.storage.size.clone(),
-        asked_disk: asked_disk(raw, &pool.name),
+        max_requested_size: max_requested_size(raw, &pool.name),
         class: pool.storage.class.clone(),
         delete_claim: pool.storage.delete_claim,
         own_architecture: image == defaults.broker_image,
@@ -423,8 +420,8 @@ fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Ve
     pools.collect()
 }
 
-/// A listener without what it would have anyway: to write `tls: false` is no change.
-fn shortest(listener: &Listener) -> Listener {
+/// Drops explicit defaults, so that `tls: false` is not a change.
+fn normalize(listener: &Listener) -> Listener {
     Listener {
         authentication: listener.authentication.as_ref().map(ListenerAuthentication::normalized),
         tls: listener.tls.filter(|has_tls| *has_tls),
@@ -433,7 +430,7 @@ fn shortest(listener: &Listener) -> Listener {
     }
 }
 
-fn asked_disk(raw: &KafkaCluster, pool: &str) -> Option<Quantity> {
+fn max_requested_size(raw: &KafkaCluster, pool: &str) -> Option<Quantity> {
     let mut pools = raw.status.as_ref()?.node_pools.iter();
     pools.find(|status| status.name == pool)?.disk_size.clone().map(Quantity)
 }

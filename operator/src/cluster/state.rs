@@ -11,20 +11,20 @@ use barnabas_crds::Placement;
 use self::live::Live;
 use self::observed::Observed;
 
-/// Where the topics of KafkaTopics may be, by their names in Kafka.
+/// KafkaTopic placements by Kafka topic name.
 pub(crate) type Placements = BTreeMap<String, Placement>;
 
-/// What is known of a cluster in a pass.
+/// The inputs of one reconciliation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Facts {
-    /// What it has in Kubernetes.
+    /// The Kubernetes state.
     pub observed: Observed,
-    /// What its brokers say, if they answer.
+    /// The Kafka state, if the brokers responded.
     pub live: Option<Live>,
-    /// Whether open nodes have to stay as they are, since they cannot get certificates.
-    pub uncertified: bool,
-    /// Where its topics may be, if replicas have to leave a drained broker.
+    /// Whether nodes must stay on plaintext because certificates cannot be issued.
+    pub lacks_certificates: bool,
+    /// Topic placements. Loaded only during a drain.
     pub placements: Placements,
-    /// Whether a roll was going on when the last pass ended.
+    /// Whether a rolling update was in progress after the last reconciliation.
     pub rolling: bool,
 }

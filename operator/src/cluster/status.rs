@@ -1,4 +1,4 @@
-//! How a cluster stands, from what was observed and what was planned: pure.
+//! Computes a cluster's status from the observed state and the plan. No I/O.
 
 pub(crate) mod exposure;
 pub(crate) mod report;
@@ -11,7 +11,7 @@ use barnabas_crds::cluster::{ListenerStatus, NodePoolStatus, NodeState, NodeStat
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
-use super::plan::objects::{current_revision, in_the_way, runs};
+use super::plan::objects::{blocking_leftover, current_revision, runs};
 use super::plan::resize::{self, Growth};
 use super::plan::roll::{self, Next, Node};
 use super::plan::step::{Action, Request, Step};
@@ -25,31 +25,31 @@ use crate::condition::Health;
 use crate::k8s::pods;
 use crate::k8s::pods::Phase;
 
-/// The reason of `Reconciling` while a roll goes on.
+/// `Reconciling` reason during a rolling update.
 pub(crate) const ROLLING: &str = "RollingUpdate";
-/// The reason of `Reconciling` while a roll does not go on because of a danger.
+/// `Reconciling` reason while a rolling update is paused for safety.
 pub(crate) const PAUSED: &str = "RollPaused";
 
-/// The reason of `Reconciling` while objects in Kubernetes change.
+/// `Reconciling` reason while Kubernetes objects are applied.
 const APPLYING: &str = "Applying";
-/// The reason of `Reconciling` while disks grow.
+/// `Reconciling` reason during volume expansion.
 const GROWING: &str = "GrowingStorage";
-/// The reason of `Reconciling` while voters leave the quorum.
+/// `Reconciling` reason while voters are removed.
 const VOTERS: &str = "ChangingVoters";
 
-/// What a pass has seen of a cluster.
+/// The state that the status is computed from.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen<'a> {
-    /// In Kubernetes.
+pub(crate) struct StatusInputs<'a> {
+    /// The Kubernetes state.
     pub observed: &'a Observed,
     pub nodes: &'a [Node],
-    /// By Kafka's protocol, if the brokers answered.
+    /// The Kafka state, if the brokers responded.
     pub live: Option<&'a Live>,
 }
 
 /// The status without its conditions, which follow from [`health`].
 #[must_use]
-pub(crate) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
+pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaClusterStatus {
     let pools: Vec<NodePoolStatus> =
         cluster.pools.iter().map(|pool| pool_status(cluster, pool, seen.observed)).collect();
     let nodes = nodes::statuses(cluster, seen.nodes, seen.observed, seen.live);
@@ -85,21 +85,21 @@ pub(crate) fn status(cluster: &Cluster, seen: &Seen<'_>) -> KafkaClusterStatus {
     }
 }
 
-/// How the controllers stand. Who votes is not forgotten while nobody can be asked: it says what
-/// is lost with a disk.
+/// Returns the quorum status. Keeps the last known voters during an outage, since they are needed
+/// to detect metadata loss.
 fn quorum_status(cluster: &Cluster, live: Option<&Live>) -> Option<QuorumStatus> {
     let known = live.map(Live::quorum_status);
-    let silent = known.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
-    if silent && !cluster.known_voters.is_empty() {
+    let is_unknown = known.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
+    if is_unknown && !cluster.known_voters.is_empty() {
         let voters = cluster.known_voters.iter().copied().collect();
         return Some(QuorumStatus { voters, ..QuorumStatus::default() });
     }
     known
 }
 
-/// Whether all controllers are there and one of them is active: from now on their metadata must
-/// not be lost any more.
-fn formed(seen: &Seen<'_>) -> bool {
+/// Whether all controllers are ready and one is active. From then on, the metadata must be
+/// preserved.
+fn formed(seen: &StatusInputs<'_>) -> bool {
     let ready = |node: &Node| matches!(&node.pod, Some(pod) if pod.phase == Phase::Ready);
     seen.nodes.iter().filter(|node| node.controller).all(ready)
         && seen.live.is_some_and(|live| live.quorum.leader.is_some())
@@ -119,15 +119,20 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
         node_ids: pool.node_ids().collect(),
         label_selector: labels::selector_text(cluster, Some(pool)),
         disks: Some(unbound_claims::disks(pool, observed)),
-        disk_size: Some(resize::asked(pool, observed).0),
+        disk_size: Some(resize::max_requested(pool, observed).0),
     }
 }
 
-/// How the cluster stands while `steps` are taken.
+/// Returns the cluster's health while `steps` are applied.
 #[must_use]
-pub(crate) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &Next) -> Health {
+pub(crate) fn health(
+    cluster: &Cluster,
+    seen: &StatusInputs<'_>,
+    steps: &[Step],
+    next: &Next,
+) -> Health {
     let mut health = not_serving(cluster, seen)
-        .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers serve"));
+        .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers are ready"));
     if cluster.quorum_formed && seen.nodes.len() > 1 {
         health = match seen.live {
             Some(live) => serving(health, seen.nodes, live),
@@ -135,25 +140,24 @@ pub(crate) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &
             None => health,
         };
     } else if seen.nodes.len() > 1 && health.ready.0 && !formed(seen) {
-        health = Health::reconciling("Starting", "the nodes form a cluster");
+        health = Health::reconciling("Starting", "the nodes are forming a cluster");
     }
     let Some((reason, mut message)) = work(cluster, seen.observed, steps, next) else {
         return health;
     };
-    // Objects change between the requests that remove voters, and each of these takes one pass.
-    let leave = reason == APPLYING && voters::have_to_leave(cluster, seen.live);
+    // Keep the reason stable while objects are applied between voter removals.
+    let leave = reason == APPLYING && voters::has_surplus(cluster, seen.live);
     let reason = if leave { VOTERS } else { reason };
-    // What is done may mend what is broken, and what is waited for does not.
+    // An action may fix a stall, but waiting does not.
     let waits = matches!(next, Next::Wait(_) | Next::Pause(_) | Next::Leave(_));
-    let holds_up = waits && away(seen).is_none_or(|node| is_relied_on(node, seen));
-    if health.stalled.is_some() && (holds_up || matches!(next, Next::Leave(_)) || reason == GROWING)
-    {
-        if holds_up {
-            health.message.push_str("; no other node is restarted before it serves");
+    let blocks = waits && unready(seen).is_none_or(|node| is_relied_on(node, seen));
+    if health.stalled.is_some() && (blocks || matches!(next, Next::Leave(_)) || reason == GROWING) {
+        if blocks {
+            health.message.push_str("; no other node is restarted until it is ready");
         }
         return health;
     }
-    if let Some(held) = held_up(cluster, seen).filter(|_| waits) {
+    if let Some(held) = blocking_problem(cluster, seen).filter(|_| waits) {
         message = format!("{message}: {held}");
     }
     health.reconciling = Some(reason);
@@ -165,12 +169,11 @@ pub(crate) fn health(cluster: &Cluster, seen: &Seen<'_>, steps: &[Step], next: &
     health
 }
 
-/// The health of a cluster whose brokers run and do not answer the operator: clients may well reach
-/// them.
+/// Returns the health of running brokers that the operator cannot reach. Clients may be unaffected.
 fn unreachable(health: Health) -> Health {
     let health = if health.ready.0 {
-        let message = "the brokers do not answer the operator, clients may reach them: look \
-                       whether a NetworkPolicy keeps the operator from their port 9091";
+        let message = "the brokers do not respond to the operator, but clients may still reach \
+             them: check whether a NetworkPolicy blocks the operator from port 9091";
         Health::reconciling("Unreachable", message)
     } else {
         health
@@ -178,19 +181,19 @@ fn unreachable(health: Health) -> Health {
     health.unseen_for(Duration::ZERO)
 }
 
-/// What keeps the node that is waited for, in Kubernetes' words, if it may still pass.
-fn held_up(cluster: &Cluster, seen: &Seen<'_>) -> Option<String> {
-    let awaited = away(seen).filter(|node| is_relied_on(node, seen))?.id;
+/// Returns the Kubernetes message for a possibly transient problem of the awaited node.
+fn blocking_problem(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<String> {
+    let awaited = unready(seen).filter(|node| is_relied_on(node, seen))?.id;
     let (id, pool) = cluster.nodes().find(|(id, _)| *id == awaited)?;
     let pod = seen.observed.pods.get(&pool.pod(id))?;
-    trouble(id, pod, seen.observed).map(|(_, message)| message)
+    problem(id, pod, seen.observed).map(|(_, message)| message)
 }
 
-/// The health of a cluster that can do without a node, from what its partitions say: clients can
-/// use it as long as each has a leader and enough replicas.
+/// Derives a multi-node cluster's health from its partitions. It is ready while each has a leader
+/// and meets min ISR.
 fn serving(mut health: Health, nodes: &[Node], live: &Live) -> Health {
     let partitions = live.partitions_status();
-    let trouble = if partitions.offline > 0 {
+    let problem = if partitions.offline > 0 {
         let text =
             format!("{} of {} partitions have no leader", partitions.offline, partitions.total);
         Some(("PartitionsOffline", text))
@@ -203,7 +206,7 @@ fn serving(mut health: Health, nodes: &[Node], live: &Live) -> Health {
     } else {
         None
     };
-    if let Some((reason, text)) = trouble {
+    if let Some((reason, text)) = problem {
         let message = if health.ready.0 { text } else { format!("{text}; {}", health.message) };
         let stalled = health.stalled.take();
         return Health { stalled, ..Health::reconciling(reason, message) };
@@ -212,29 +215,30 @@ fn serving(mut health: Health, nodes: &[Node], live: &Live) -> Health {
         health.message = format!("clients are served, but {}", health.message);
         health.ready = (true, "Degraded");
     } else if live.quorum.leader.is_none() {
-        // Brokers serve on, for a while.
-        health.message = "all brokers serve, but no controller is active".to_owned();
+        // Brokers keep serving for a while without a controller.
+        health.message = "all brokers are ready, but no controller is active".to_owned();
         health.reconciling = Some("NoController");
     } else if let Some(id) = not_current(nodes, live) {
         let voter = live.quorum.voters.contains_key(&id);
-        let does = if voter { "catches up with the metadata" } else { "joins the quorum" };
-        health.message = format!("all brokers serve, node {id} {does}");
+        let activity =
+            if voter { "is catching up with the metadata" } else { "is joining the quorum" };
+        health.message = format!("all brokers are ready, node {id} {activity}");
         health.reconciling = Some("CatchingUp");
     } else if partitions.under_replicated > 0 {
         let count = partitions.under_replicated;
-        health.message = format!("all brokers serve, {count} partitions are catching up");
+        health.message = format!("all brokers are ready, {count} partitions are catching up");
         health.reconciling = Some("CatchingUp");
     }
     health
 }
 
-/// A controller that is no voter or does not have the newest metadata.
+/// Returns a controller that is not a caught-up voter.
 fn not_current(nodes: &[Node], live: &Live) -> Option<i32> {
     nodes.iter().find(|node| node.controller && !live.quorum.votes(node.id)).map(|node| node.id)
 }
 
-/// What is the matter with the node that is not Ready, or else with the first that is fenced.
-fn not_serving(cluster: &Cluster, seen: &Seen<'_>) -> Option<Health> {
+/// Returns the health for the first unready node, or else the first fenced one.
+fn not_serving(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<Health> {
     let pods = cluster.nodes().map(|(id, pool)| pool.pod(id));
     let nodes: Vec<(String, &Node, bool)> = pods
         .zip(seen.nodes)
@@ -243,29 +247,29 @@ fn not_serving(cluster: &Cluster, seen: &Seen<'_>) -> Option<Health> {
             (pod, node, fenced)
         })
         .collect();
-    let awaited = away(seen).map(|node| node.id);
+    let awaited = unready(seen).map(|node| node.id);
     let first = nodes.iter().find(|(_, node, _)| Some(node.id) == awaited);
     let (pod, node, fenced) = first.or_else(|| nodes.iter().find(|(_, _, fenced)| *fenced))?;
     Some(not_ready(node.id, pod, seen.observed, *fenced))
 }
 
-/// The first node that is not Ready; one that restarts wait for goes before others.
-fn away<'a>(seen: &Seen<'a>) -> Option<&'a Node> {
-    let is_away = |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != Phase::Ready);
-    let mut away = seen.nodes.iter().filter(is_away);
-    away.clone().find(|node| is_relied_on(node, seen)).or_else(|| away.next())
+/// Returns the first unready node, preferring one that blocks restarts.
+fn unready<'a>(seen: &StatusInputs<'a>) -> Option<&'a Node> {
+    let is_unready = |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != Phase::Ready);
+    let mut unready = seen.nodes.iter().filter(is_unready);
+    unready.clone().find(|node| is_relied_on(node, seen)).or_else(|| unready.next())
 }
 
-fn is_relied_on(node: &Node, seen: &Seen<'_>) -> bool {
+fn is_relied_on(node: &Node, seen: &StatusInputs<'_>) -> bool {
     roll::is_relied_on(node, seen.nodes, seen.live)
 }
 
-/// Why a broker does not serve; `fenced` says that it runs.
+/// Explains why a broker is not ready. `fenced` implies that it is running.
 fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Health {
     let Some(pod) = observed.pods.get(pod) else {
-        return match observed.refused_pods.get(pod) {
+        return match observed.rejected_pods.get(pod) {
             Some(why) => {
-                let message = format!("Kubernetes refuses the pod of broker {node_id}: {why}");
+                let message = format!("Kubernetes rejected the pod of broker {node_id}: {why}");
                 Health::stalled("PodRefused", message)
             }
             None => Health::reconciling("Starting", format!("broker {node_id} is being created")),
@@ -277,7 +281,7 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
     if pod.metadata.deletion_timestamp.is_some() {
         return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
     }
-    if let Some((reason, message)) = trouble(node_id, pod, observed) {
+    if let Some((reason, message)) = problem(node_id, pod, observed) {
         if pods::may_pass(pod, BROKER_CONTAINER, observed.at) {
             return Health::reconciling("Starting", message);
         }
@@ -285,50 +289,51 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
     }
     if fenced {
         let message = format!(
-            "broker {node_id} is fenced: it still opens its logs, does not reach the controllers, \
-             or has not caught up with the metadata"
+            "broker {node_id} is fenced: it is still loading its logs, cannot reach the \
+             controllers, or has not caught up with the metadata"
         );
         return Health::reconciling("BrokerFenced", message);
     }
     Health::reconciling("Starting", format!("broker {node_id} is starting"))
 }
 
-/// What keeps a pod from starting, with the reason for programs.
-fn trouble(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, String)> {
-    if let Some((reason, quote)) = pods::stuck(pod, BROKER_CONTAINER) {
-        let message = format!("broker {node_id} does not start ({reason}): {}", quote.trim());
+/// Returns the condition reason and message for a pod that cannot start.
+fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, String)> {
+    if let Some((reason, detail)) = pods::stuck(pod, BROKER_CONTAINER) {
+        let message = format!("broker {node_id} failed to start ({reason}): {}", detail.trim());
         return Some((reason, message));
     }
     let why = pods::unschedulable(pod)?;
-    let disk = without_disk(&format!("data-{}", pod.name_any()), observed).unwrap_or_default();
-    Some(("Unschedulable".to_owned(), format!("no node takes broker {node_id}: {why}{disk}")))
+    let disk =
+        unbound_claim_hint(&format!("data-{}", pod.name_any()), observed).unwrap_or_default();
+    Some(("Unschedulable".to_owned(), format!("cannot schedule broker {node_id}: {why}{disk}")))
 }
 
-/// Why a claim gets no disk, and what to do, if it never got one.
-fn without_disk(name: &str, observed: &Observed) -> Option<String> {
+/// Returns the cause and remedy if a PVC was never bound.
+fn unbound_claim_hint(name: &str, observed: &Observed) -> Option<String> {
     let claim = observed.claims.get(name).filter(|claim| unbound_claims::never_bound(claim))?;
     if claim.spec.as_ref()?.storage_class_name.is_none() {
         return Some(format!(
-            "; claim {name} has no StorageClass, and Kubernetes has no default one: set \
-             storage.class of the pool"
+            "; PVC {name} has no StorageClass, and there is no default: set storage.class of the \
+             pool"
         ));
     }
-    let why = observed.refused_claims.get(name)?;
-    Some(format!("; claim {name}: {why}; correct storage of the pool, if that is wrong"))
+    let why = observed.claim_errors.get(name)?;
+    Some(format!("; PVC {name}: {why}; check the storage settings of the pool"))
 }
 
-/// What to do about a pod that only its Kubernetes node could say has ended.
+/// Returns the message for a pod stuck terminating on an unresponsive Kubernetes node.
 fn lost(node_id: i32, pod: &Pod) -> String {
     let name = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref()).unwrap_or("unknown");
     format!(
-        "Kubernetes node {name} does not say that broker {node_id} has shut down, and until then \
-         there is no new one: if the node is gone for good, delete it (kubectl delete node \
-         {name}); if it is only switched off, taint it with \
+        "Kubernetes node {name} has not confirmed that broker {node_id} shut down, so the pod \
+         cannot be replaced: if the node is permanently gone, delete it (kubectl delete node \
+         {name}); if it is only powered off, taint it with \
          node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
     )
 }
 
-/// What is being worked on, if anything.
+/// Returns the reason and message of the work in progress, if any.
 fn work(
     cluster: &Cluster,
     observed: &Observed,
@@ -359,10 +364,13 @@ fn work(
     if let Some(message) = applied {
         return Some((APPLYING, message));
     }
-    let to_make = |pool: &&Pool| !observed.stateful_sets.contains_key(&pool.full_name);
-    let mut to_make = cluster.pools.iter().filter(to_make);
-    if let Some(name) = to_make.find_map(|pool| in_the_way(pool, observed)) {
-        return Some(("Starting", format!("waiting for {name} of an earlier cluster to go")));
+    let to_create = |pool: &&Pool| !observed.stateful_sets.contains_key(&pool.full_name);
+    let mut to_create = cluster.pools.iter().filter(to_create);
+    if let Some(name) = to_create.find_map(|pool| blocking_leftover(pool, observed)) {
+        return Some((
+            "Starting",
+            format!("waiting for {name} of an earlier cluster to be deleted"),
+        ));
     }
     if let Some(Growth::Waits(message)) = resize::growth(cluster, observed) {
         return Some((GROWING, message));
@@ -372,7 +380,7 @@ fn work(
     let unseen = sets.find(|set| current_revision(set).is_none());
     unseen.map(|set| {
         let name = set.metadata.name.clone().unwrap_or_default();
-        (APPLYING, format!("waiting for Kubernetes to take up StatefulSet {name}"))
+        (APPLYING, format!("waiting for Kubernetes to observe the update of StatefulSet {name}"))
     })
 }
 

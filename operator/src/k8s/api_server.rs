@@ -1,5 +1,4 @@
-//! Requests to the API server: its address, how long an answer may take, and when a refused request
-//! may be repeated.
+//! Kubernetes client setup, timeouts and retry classification.
 
 use std::time::Duration;
 
@@ -13,72 +12,73 @@ use tokio::time::{sleep, timeout};
 
 use crate::event::error_text;
 
-/// How long the API server may say nothing on a connection that waits for it. It gives up a request
-/// after a minute itself.
-const ANSWER_MAX: Duration = Duration::from_secs(90);
-/// How many seconds a watch lasts before it is begun anew where it ended. Nothing has to happen in
-/// that time, not even a bookmark has to come: silence must not be taken for a broken connection,
-/// which is noticed a few seconds after the end.
+/// Read timeout. The API server's own request timeout is one minute.
+const READ_TIMEOUT: Duration = Duration::from_secs(90);
+/// Duration of a watch request before it is resumed. Shorter than the read timeout, because an idle
+/// watch may not even receive bookmarks. A broken connection is detected a few seconds after this
+/// time.
 const WATCH_SECONDS: u32 = 60;
-/// The longest pause that the API server, or a webhook that it asks, can ask for.
-const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// How long the API server may take to say that it is there, before it is asked again.
-const HERE_MAX: Duration = Duration::from_secs(10);
-/// How often it is asked that.
-const HERE_EVERY: Duration = Duration::from_secs(1);
+/// Upper bound for `Retry-After` from the API server or a webhook.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+/// Timeout of one availability probe.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Interval between availability probes.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A client of the API server that the environment names.
+/// Creates a client from the environment.
 ///
 /// # Errors
-/// There is none, or its address or credentials cannot be used.
+///
+/// Fails if the configuration is missing or invalid.
 pub(crate) async fn client() -> Result<Client, Error> {
     let config = Config::infer().await.map_err(Error::InferConfig)?;
-    Client::try_from(patient(config))
+    Client::try_from(with_timeouts(config))
 }
 
-/// A lost answer ends a pass, not all work: kube itself would wait for it for ever.
-fn patient(mut config: Config) -> Config {
-    config.read_timeout = Some(ANSWER_MAX);
-    // Otherwise the time between two requests on a connection would count.
+/// Sets a read timeout, without which kube would wait forever for a lost response.
+fn with_timeouts(mut config: Config) -> Config {
+    config.read_timeout = Some(READ_TIMEOUT);
+    // Exclude idle time between requests from the timeout.
     config.reset_reader_on_write = true;
-    // Kube would retry up to 15 times before it returns a refusal. For minutes, nothing would be
-    // reported, and other resources would wait.
+    // By default kube retries up to 15 times, which would delay error reports and other resources
+    // for minutes.
     config.default_retry = false;
     config
 }
 
-/// Waits until the API server answers, and says once that it does not.
+/// Waits until the API server responds, logging the first failure.
 ///
 /// # Errors
-/// It refuses this client, or is none.
+///
+/// Fails on a non-retriable error, such as rejected credentials.
 pub(crate) async fn answers(client: &Client) -> Result<(), Error> {
     let mut is_logged = false;
     loop {
-        match within(HERE_MAX, client.apiserver_version()).await {
+        match within(PROBE_TIMEOUT, client.apiserver_version()).await {
             Ok(_) => return Ok(()),
             Err(error) if !may_pass(&error) => return Err(error),
             Err(error) if !is_logged => {
                 let error = error_text(&error);
-                tracing::warn!(error, "cannot reach the API server, trying again");
+                tracing::warn!(error, "cannot reach the API server; retrying");
                 is_logged = true;
             }
             Err(_) => {}
         }
-        sleep(HERE_EVERY).await;
+        sleep(PROBE_INTERVAL).await;
     }
 }
 
-/// The answer to a request, or an error if there is none in time. A request that hangs takes its
-/// connection with it: the next one gets another.
+/// Runs a request with a timeout. A timed-out request drops its connection.
 ///
 /// # Errors
-/// Those of the request, too.
+///
+/// Fails if the request fails or times out.
 pub(crate) fn within<T>(
     limit: Duration,
-    answer: impl Future<Output = Result<T, Error>>,
+    response: impl Future<Output = Result<T, Error>>,
 ) -> impl Future<Output = Result<T, Error>> {
-    let late = |_| Err(Error::Service("no answer in time".into()));
-    timeout(limit, answer).map(move |answer| answer.unwrap_or_else(late))
+    let late = |_| Err(Error::Service("request timed out".into()));
+    timeout(limit, response).map(move |response| response.unwrap_or_else(late))
 }
 
 /// An API in a namespace, or in all.
@@ -92,25 +92,25 @@ where
     )
 }
 
-/// How anything is watched.
+/// Returns the configuration shared by all watchers.
 #[must_use]
 pub(crate) fn watching() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_SECONDS)
 }
 
-/// How long the API server wants to be left alone, if it says so.
+/// Returns the `Retry-After` delay of an error, if any.
 #[must_use]
-pub(crate) fn asked_to_wait(answer: &Status) -> Option<Duration> {
-    let seconds = answer.details.as_ref()?.retry_after_seconds;
-    (seconds > 0).then(|| Duration::from_secs(seconds.into()).min(PAUSE_MAX))
+pub(crate) fn asked_to_wait(response: &Status) -> Option<Duration> {
+    let seconds = response.details.as_ref()?.retry_after_seconds;
+    (seconds > 0).then(|| Duration::from_secs(seconds.into()).min(RETRY_AFTER_MAX))
 }
 
-/// Whether the same request may be taken later: the API server is busy, starts, or did not answer.
+/// Whether an error is retriable: the API server is overloaded, starting or unreachable.
 #[must_use]
 pub(crate) fn may_pass(error: &Error) -> bool {
     match error {
-        Error::Api(answer) => answer.code == 429 || answer.code >= 500,
-        // Without credentials nothing is asked.
+        Error::Api(response) => response.code == 429 || response.code >= 500,
+        // Missing credentials are permanent.
         Error::Service(error) => !error.is::<AuthError>(),
         Error::HyperError(_) => true,
         _ => false,
@@ -133,18 +133,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_request_that_is_never_answered_fails() {
+    async fn request_without_response_times_out() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
-        let client = Client::try_from(patient(Config::new(address.parse().unwrap()))).unwrap();
-        let answer = timeout(ANSWER_MAX * 2, client.apiserver_version()).await;
-        assert!(answer.expect("it is waited for").is_err());
+        let client =
+            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
+        let response = timeout(READ_TIMEOUT * 2, client.apiserver_version()).await;
+        assert!(response.expect("the client should time out first").is_err());
     }
 
     #[tokio::test]
-    async fn a_refusal_is_returned_at_once_with_the_pause_that_it_asks_for() {
-        let asked = Arc::new(AtomicUsize::new(0));
-        let count = Arc::clone(&asked);
+    async fn returns_rejection_immediately_with_retry_after() {
+        let requests = Arc::new(AtomicUsize::new(0));
+        let count = Arc::clone(&requests);
         let busy = warp::any().map(move || {
             count.fetch_add(1, Ordering::Relaxed);
             let status = json!({
@@ -157,15 +158,16 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(warp::serve(busy).incoming(listener).run());
-        let client = Client::try_from(patient(Config::new(address.parse().unwrap()))).unwrap();
+        let client =
+            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
         let error = client.apiserver_version().await.unwrap_err();
-        assert_eq!(asked.load(Ordering::Relaxed), 1);
-        let Error::Api(answer) = &error else { panic!("{error}") };
-        assert_eq!(asked_to_wait(answer), Some(Duration::from_secs(7)));
+        assert_eq!(requests.load(Ordering::Relaxed), 1);
+        let Error::Api(response) = &error else { panic!("{error}") };
+        assert_eq!(asked_to_wait(response), Some(Duration::from_secs(7)));
         assert!(may_pass(&error));
     }
 
-    /// An API server without pods. Its watches say nothing until they end when they were asked to.
+    /// A mock API server without pods. Watches stay idle until their timeout.
     async fn quiet(stream: TcpStream) -> std::io::Result<()> {
         let mut stream = BufStream::new(stream);
         loop {
@@ -187,12 +189,13 @@ mod tests {
                 let head = format!("{head}Transfer-Encoding: chunked\r\n\r\n");
                 stream.write_all(head.as_bytes()).await?;
                 stream.flush().await?;
-                tokio::time::sleep(Duration::from_secs(seconds.expect("it has an end"))).await;
+                tokio::time::sleep(Duration::from_secs(seconds.expect("a watch has a timeout")))
+                    .await;
                 stream.write_all(b"0\r\n\r\n").await?;
             } else {
                 let list = r#"{"metadata": {"resourceVersion": "1"}, "items": []}"#;
-                let answer = format!("{head}Content-Length: {}\r\n\r\n{list}", list.len());
-                stream.write_all(answer.as_bytes()).await?;
+                let response = format!("{head}Content-Length: {}\r\n\r\n{list}", list.len());
+                stream.write_all(response.as_bytes()).await?;
             }
             stream.flush().await?;
         }
@@ -207,13 +210,14 @@ mod tests {
                 tokio::spawn(quiet(stream));
             }
         });
-        let client = Client::try_from(patient(Config::new(address.parse().unwrap()))).unwrap();
+        let client =
+            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
         let mut events = watcher(api::<Pod>(&client, None), watching()).boxed();
         let watched = async {
             while let Some(event) = events.next().await {
-                event.expect("silence is no failure");
+                event.expect("an idle watch must not fail");
             }
         };
-        assert!(timeout(ANSWER_MAX * 5, watched).await.is_err(), "it goes on");
+        assert!(timeout(READ_TIMEOUT * 5, watched).await.is_err(), "the watch continues");
     }
 }

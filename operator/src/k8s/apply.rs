@@ -52,8 +52,8 @@ pub(crate) async fn annotate_pod(
     merge_patch(&api, pod, Some(uid), json!({"metadata": {"annotations": {name: value}}})).await
 }
 
-/// Deletes a pod, which its StatefulSet makes again. In the background: a foreground deletion lets
-/// some networks cut the pod off before it has shut down.
+/// Deletes a pod so that its StatefulSet recreates it. Uses background propagation: with foreground
+/// deletion, some networks disconnect the pod before it has shut down.
 pub(crate) async fn restart_pod(
     client: &Client,
     namespace: &str,
@@ -64,16 +64,15 @@ pub(crate) async fn restart_pod(
     delete(&api, pod, (uid, None), PropagationPolicy::Background).await
 }
 
-/// Whether a change with a uid was refused because that object is gone, or another has its name: a
-/// uid cannot change, which makes such a patch invalid.
+/// Whether a patch with a UID failed because the object was deleted or recreated. UIDs are
+/// immutable, so a mismatch makes the patch invalid.
 fn is_gone_or_replaced(status: &Status) -> bool {
     let causes = status.details.iter().flat_map(|details| &details.causes);
     let other_uid = || causes.into_iter().any(|cause| cause.field == "metadata.uid");
     matches!(status.code, 404 | 409) || status.code == 422 && other_uid()
 }
 
-/// Asks whether an object would be taken while the one before it still has its name: under another
-/// name, and nothing is made.
+/// Dry-runs a replacement under a temporary name, since the old object still exists.
 pub(crate) async fn dry_run_replacement(
     client: &Client,
     namespace: &str,
@@ -85,16 +84,17 @@ pub(crate) async fn dry_run_replacement(
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
     let manager = PatchParams::apply(MANAGER).force().dry_run();
     match api.patch(&name, &manager, &Patch::Apply(&object)).await {
-        // There is no room for two, and there will not be two.
+        // The quota need not fit both objects, which never coexist.
         Err(Error::Api(status)) if status.message.contains("exceeded quota") => Ok(()),
         other => other.map(|_| ()),
     }
 }
 
-/// Whether applying an object would make it another than `live`. Nothing is changed.
+/// Uses a dry run to check whether an apply would change `live`.
 ///
 /// # Errors
-/// The API server did not answer.
+///
+/// Fails if the API server does not respond.
 pub(crate) async fn would_change(
     api: &Api<DynamicObject>,
     rendered: &Rendered,
@@ -103,11 +103,11 @@ pub(crate) async fn would_change(
     let manager = PatchParams::apply(MANAGER).force().dry_run();
     let after = match api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await {
         Ok(after) => serde_json::to_value(&after).map_err(Error::SerdeError)?,
-        // The real apply reports the refusal.
+        // The real apply reports the error.
         Err(Error::Api(_)) => return Ok(true),
         Err(error) => return Err(error),
     };
-    let decided = |object: &Value| {
+    let normalized = |object: &Value| {
         let mut object = object.clone();
         object["status"] = Value::Null;
         for field in ["managedFields", "resourceVersion"] {
@@ -115,11 +115,11 @@ pub(crate) async fn would_change(
         }
         object
     };
-    Ok(decided(&after) != decided(live))
+    Ok(normalized(&after) != normalized(live))
 }
 
-/// Deletes exactly the object that was seen, in exactly that version if one is given; one that is
-/// gone or is another by now is left alone.
+/// Deletes an object with UID and optional version preconditions. Does nothing if it is gone or a
+/// precondition fails.
 pub(crate) async fn delete<K>(
     api: &Api<K>,
     name: &str,
@@ -148,15 +148,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_of_what_was_replaced_meanwhile_is_no_refusal() {
-        let refused = |code: u16, field: &str| {
+    fn ignores_errors_for_deleted_or_recreated_objects() {
+        let rejected = |code: u16, field: &str| {
             let cause = json!({"reason": "FieldValueInvalid", "message": "", "field": field});
             let status = json!({"code": code, "message": "", "details": {"causes": [cause]}});
             is_gone_or_replaced(&serde_json::from_value(status).unwrap())
         };
-        // Another object has the name: the uid of the patch is invalid there.
-        assert!(refused(422, "metadata.uid"));
-        assert!(refused(404, "") && refused(409, ""));
-        assert!(!refused(422, "metadata.annotations") && !refused(403, ""));
+        // The object was recreated, so the patch's UID is invalid.
+        assert!(rejected(422, "metadata.uid"));
+        assert!(rejected(404, "") && rejected(409, ""));
+        assert!(!rejected(422, "metadata.annotations") && !rejected(403, ""));
     }
 }

@@ -1,8 +1,7 @@
 //! Writes the statuses and finalizers of resources.
 //!
-//! JSON patches: they take away what a status no longer says, they are refused when the resource
-//! was made again or somebody else changed its finalizers, and with many resources at once an apply
-//! would cost the API server several times as much.
+//! JSON patches remove obsolete status fields, fail if the resource was recreated or its finalizers
+//! changed, and cost the API server several times less than server-side apply.
 
 use std::fmt::Debug;
 
@@ -14,15 +13,16 @@ use serde_json::{Value, json};
 
 use crate::MANAGER;
 
-/// How often a list of finalizers is read again because somebody else changed it.
+/// Maximum attempts when finalizers change concurrently.
 const ATTEMPTS: usize = 3;
-/// The answer to a patch whose tests fail.
+/// Status code of a patch whose `test` operation fails.
 const UNPROCESSABLE: u16 = 422;
 
-/// Replaces the status of a resource.
+/// Replaces a resource's status. Does nothing if the resource was deleted or recreated.
 ///
 /// # Errors
-/// The API server refused. A resource that is gone, or was made again, needs nothing any more.
+///
+/// Fails if an API request fails.
 pub(crate) async fn status<K, S>(api: &Api<K>, resource: &K, status: &S) -> kube::Result<()>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
@@ -31,23 +31,23 @@ where
     let patch = json_patch(status_patch(resource, status))?;
     let manager = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
     match api.patch_status(&resource.name_any(), &manager, &patch).await {
-        Err(error) if is(&error, UNPROCESSABLE) => {
-            if again(api, resource).await?.is_some() {
+        Err(error) if has_code(&error, UNPROCESSABLE) => {
+            if reread(api, resource).await?.is_some() {
                 Err(error)
             } else {
                 Ok(())
             }
         }
-        Err(error) if is(&error, 404) => Ok(()),
+        Err(error) if has_code(&error, 404) => Ok(()),
         other => other.map(|_| ()),
     }
 }
 
-/// Puts a finalizer on a resource, or takes it away, and leaves the others. Answers whether the
-/// resource is still there.
+/// Adds or removes one finalizer. Returns whether the resource still exists.
 ///
 /// # Errors
-/// The API server refused.
+///
+/// Fails if an API request fails.
 pub(crate) async fn finalizer<K>(
     api: &Api<K>,
     resource: &K,
@@ -62,22 +62,23 @@ where
         let Some(patch) = finalizer_patch(&now, finalizer, wanted) else { break };
         let patch = json_patch(patch)?;
         match api.patch(&now.name_any(), &PatchParams::default(), &patch).await {
-            Err(error) if is(&error, UNPROCESSABLE) => match again(api, resource).await? {
+            Err(error) if has_code(&error, UNPROCESSABLE) => match reread(api, resource).await? {
                 Some(_) if attempt == ATTEMPTS => return Err(error),
                 Some(read) => now = read,
                 None => return Ok(false),
             },
-            Err(error) if is(&error, 404) => return Ok(false),
+            Err(error) if has_code(&error, 404) => return Ok(false),
             other => return other.map(|_| true),
         }
     }
     Ok(true)
 }
 
-/// Why Kubernetes will never take a finalizer, in its words.
+/// Returns the message of a permanent rejection of a finalizer.
 ///
 /// # Errors
-/// It is not about this resource, or may pass.
+///
+/// Returns `error` if it is transient or not specific to the resource.
 pub(crate) fn lasting(error: kube::Error) -> kube::Result<String> {
     match error {
         kube::Error::Api(status)
@@ -96,7 +97,7 @@ fn status_patch<K: Resource>(resource: &K, status: &impl Serialize) -> Value {
     ])
 }
 
-/// None if there is nothing to change.
+/// Returns `None` if nothing would change.
 fn finalizer_patch<K: Resource>(resource: &K, finalizer: &str, wanted: bool) -> Option<Value> {
     let found = resource.finalizers();
     if found.iter().any(|found| found == finalizer) == wanted {
@@ -105,7 +106,7 @@ fn finalizer_patch<K: Resource>(resource: &K, finalizer: &str, wanted: bool) -> 
     let others = found.iter().map(String::as_str).filter(|found| *found != finalizer);
     let finalizers: Vec<&str> = others.chain(wanted.then_some(finalizer)).collect();
     let path = "/metadata/finalizers";
-    // The API server leaves an empty list out, and takes null for it.
+    // The API server omits an empty list, which then matches null.
     let before = (!found.is_empty()).then_some(found);
     Some(json!([
         {"op": "test", "path": "/metadata/uid", "value": resource.uid()},
@@ -118,8 +119,8 @@ fn json_patch(operations: Value) -> kube::Result<Patch<()>> {
     serde_json::from_value(operations).map(Patch::Json).map_err(kube::Error::SerdeError)
 }
 
-/// The resource as it is by now, unless it is gone or was made again.
-async fn again<K>(api: &Api<K>, before: &K) -> kube::Result<Option<K>>
+/// Rereads the resource. Returns `None` if it was deleted or recreated.
+async fn reread<K>(api: &Api<K>, before: &K) -> kube::Result<Option<K>>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
 {
@@ -127,7 +128,7 @@ where
     Ok(found.filter(|found| found.uid() == before.uid()))
 }
 
-fn is(error: &kube::Error, code: u16) -> bool {
+fn has_code(error: &kube::Error, code: u16) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == code)
 }
 
@@ -151,7 +152,7 @@ mod tests {
         serde_json::from_value(topic).unwrap()
     }
 
-    /// As the API server does it.
+    /// Applies a patch like the API server.
     fn patched(object: &KafkaTopic, patch: Value) -> Result<Value, PatchError> {
         let mut object = serde_json::to_value(object).unwrap();
         let patch: Patch = serde_json::from_value(patch).unwrap();
@@ -159,28 +160,28 @@ mod tests {
     }
 
     #[test]
-    fn what_a_status_no_longer_says_goes() {
+    fn status_patch_removes_obsolete_fields() {
         let before = topic(&json!({}));
         let status =
             KafkaTopicStatus { topic_name: Some("orders".to_owned()), ..Default::default() };
         let after = patched(&before, status_patch(&before, &status)).unwrap();
         assert_eq!(after["status"], json!({"conditions": [], "topicName": "orders"}));
-        let made_again = topic(&json!({"uid": "2"}));
-        assert!(patched(&made_again, status_patch(&before, &status)).is_err());
+        let recreated = topic(&json!({"uid": "2"}));
+        assert!(patched(&recreated, status_patch(&before, &status)).is_err());
     }
 
     #[test]
-    fn a_finalizer_that_is_refused_is_reported_and_one_that_may_pass_is_tried_again() {
-        let refusal = |code: u16| {
+    fn distinguishes_permanent_and_transient_errors() {
+        let rejection = |code: u16| {
             let status = json!({"status": "Failure", "code": code, "message": "no finalizers."});
             lasting(kube::Error::Api(serde_json::from_value(status).unwrap()))
         };
-        assert_eq!(refusal(403).unwrap(), "no finalizers");
-        assert!([409, 429, 500, 503].into_iter().all(|code| refusal(code).is_err()));
+        assert_eq!(rejection(403).unwrap(), "no finalizers");
+        assert!([409, 429, 500, 503].into_iter().all(|code| rejection(code).is_err()));
     }
 
     #[test]
-    fn finalizers_of_others_stay_whenever_they_came() {
+    fn preserves_other_finalizers() {
         let finalizers = |names: &[&str]| topic(&json!({"finalizers": names}));
         let change = |topic: &KafkaTopic, wanted| finalizer_patch(topic, FINALIZER, wanted);
         let before = finalizers(&["a", FINALIZER]);
@@ -189,7 +190,7 @@ mod tests {
         let after = patched(&finalizers(&["a"]), change(&finalizers(&["a"]), true).unwrap());
         assert_eq!(after.unwrap()["metadata"]["finalizers"], json!(["a", FINALIZER]));
         assert_eq!(change(&before, true), None);
-        // Somebody added one since the resource was read.
+        // A finalizer was added after the read.
         let meanwhile = finalizers(&["a", FINALIZER, "b"]);
         assert!(patched(&meanwhile, change(&before, false).unwrap()).is_err());
     }

@@ -1,18 +1,18 @@
-//! What a pod does, as Kubernetes shows it: pure.
+//! Classifies pod state. No I/O.
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStatus, Pod, PodCondition};
 
-/// How long a pod may find no Kubernetes node: one, or a volume, may be on its way.
+/// Grace period for an unschedulable pod, since a node or volume may be provisioning.
 const SCHEDULING_MAX: SignedDuration = SignedDuration::from_mins(5);
-/// How long an image may fail to be pulled: registries have bad moments.
+/// Grace period for image pull errors, which are often transient.
 const PULLING_MAX: SignedDuration = SignedDuration::from_mins(1);
-/// How long a pod may be there when its time to shut down is over.
-const ENDING_MAX: SignedDuration = SignedDuration::from_mins(1);
+/// How long a pod may outlive its termination grace period.
+const TERMINATING_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// Waiting reasons of a container whose image cannot be pulled.
 const PULLING: &[&str] = &["ErrImagePull", "ImagePullBackOff"];
-/// Waiting reasons of a container that time alone does not cure, as a rule.
+/// Container waiting reasons that usually need user action.
 const STUCK: &[&str] = &[
     "CrashLoopBackOff",
     "ErrImagePull",
@@ -22,22 +22,22 @@ const STUCK: &[&str] = &[
     "ErrImageNeverPull",
 ];
 
-/// What a pod does.
+/// The lifecycle state of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// It is Ready.
+    /// Ready and not terminating.
     Ready,
-    /// It comes up, or has stopped to serve.
+    /// Starting, or no longer ready.
     Starting,
-    /// It does not come up, for a reason that often passes.
+    /// Blocked from starting by a probably transient problem.
     Held,
-    /// It will not come up by itself.
+    /// Cannot start without user action.
     Stuck,
-    /// No Kubernetes node takes it, and that has lasted long.
+    /// Unschedulable beyond the grace period.
     Unplaced,
-    /// It is on its way out.
+    /// Terminating.
     Stopping,
-    /// It should have ended long ago: its Kubernetes node does not say that it has.
+    /// Stuck terminating, because its Kubernetes node has not confirmed the shutdown.
     Lost,
 }
 
@@ -55,11 +55,11 @@ pub(crate) fn has_started(pod: &Pod, main: MainContainer) -> bool {
     is_ready(pod) || container(pod, main).is_some_and(|container| container.started == Some(true))
 }
 
-/// For how long the process of a pod has run, if it runs.
+/// Returns the uptime of the main container, if it is running.
 #[must_use]
 pub(crate) fn runs_for(pod: &Pod, main: MainContainer, now: Timestamp) -> Option<SignedDuration> {
-    let began = container(pod, main)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
-    Some(now.duration_since(began))
+    let started = container(pod, main)?.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
+    Some(now.duration_since(started))
 }
 
 fn container(pod: &Pod, main: MainContainer) -> Option<&ContainerStatus> {
@@ -67,13 +67,13 @@ fn container(pod: &Pod, main: MainContainer) -> Option<&ContainerStatus> {
     containers.iter().find(|container| container.name == main.name)
 }
 
-/// Whether a pod serves, and is to go on.
+/// Whether a pod is ready and not terminating.
 #[must_use]
 pub(crate) fn serves(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_none() && is_ready(pod)
 }
 
-/// What a pod does.
+/// Classifies a pod.
 #[must_use]
 pub(crate) fn phase(pod: &Pod, main: MainContainer, now: Timestamp) -> Phase {
     if is_lost(pod, now) {
@@ -93,53 +93,54 @@ pub(crate) fn phase(pod: &Pod, main: MainContainer, now: Timestamp) -> Phase {
     }
 }
 
-/// Whether a pod should have ended long ago. Its Kubernetes node would say that it has.
+/// Whether a pod is still terminating well past its grace period.
 #[must_use]
 pub(crate) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
-    // The deletion's time is that of the request and the time to shut down.
+    // The deletion timestamp already includes the grace period.
     let end = pod.metadata.deletion_timestamp.as_ref();
-    end.is_some_and(|end| now.duration_since(end.0) > ENDING_MAX)
+    end.is_some_and(|end| now.duration_since(end.0) > TERMINATING_MAX)
 }
 
-/// Whether what keeps a pod from starting often ends by itself, and has not lasted long.
+/// Whether a scheduling or image pull failure is still within its grace period.
 #[must_use]
 pub(crate) fn may_pass(pod: &Pod, main: MainContainer, now: Timestamp) -> bool {
     let pulls = |(reason, _): (String, String)| PULLING.contains(&reason.as_str());
-    let (lacks, longest) = if unschedulable(pod).is_some() {
+    let (unmet, longest) = if unschedulable(pod).is_some() {
         ("PodScheduled", SCHEDULING_MAX)
     } else if stuck(pod, main).is_some_and(pulls) {
         ("Ready", PULLING_MAX)
     } else {
         return false;
     };
-    let since = condition(pod, lacks).and_then(|lacks| lacks.last_transition_time.as_ref());
+    let since = condition(pod, unmet).and_then(|unmet| unmet.last_transition_time.as_ref());
     since.is_some_and(|since| now.duration_since(since.0) <= longest)
 }
 
-/// Why a pod's container does not come up by itself, with its last words.
+/// Returns the reason and termination message of a container that cannot start.
 #[must_use]
 pub(crate) fn stuck(pod: &Pod, main: MainContainer) -> Option<(String, String)> {
     let status = container(pod, main)?;
-    let last_words = |state: &Option<ContainerState>| {
+    let termination_message = |state: &Option<ContainerState>| {
         let ended = state.as_ref()?.terminated.as_ref()?;
         (ended.exit_code != 0).then(|| ended.message.clone().unwrap_or_default())
     };
-    let ended = last_words(&status.state).or_else(|| last_words(&status.last_state));
+    let ended =
+        termination_message(&status.state).or_else(|| termination_message(&status.last_state));
     let waiting = status.state.as_ref().and_then(|state| state.waiting.as_ref());
     match waiting {
         Some(waiting) => {
             let reason = waiting.reason.clone().unwrap_or_default();
-            let quote = ended.filter(|words| !words.is_empty()).or_else(|| waiting.message.clone());
-            STUCK.contains(&reason.as_str()).then(|| (reason, quote.unwrap_or_default()))
+            let detail = ended.filter(|text| !text.is_empty()).or_else(|| waiting.message.clone());
+            STUCK.contains(&reason.as_str()).then(|| (reason, detail.unwrap_or_default()))
         }
         None if status.state.as_ref().is_some_and(|state| state.terminated.is_some()) => {
-            ended.map(|words| (main.failure_reason.to_owned(), words))
+            ended.map(|text| (main.failure_reason.to_owned(), text))
         }
         None => None,
     }
 }
 
-/// Why no Kubernetes node takes a pod.
+/// Returns the scheduler's message for an unschedulable pod.
 #[must_use]
 pub(crate) fn unschedulable(pod: &Pod) -> Option<String> {
     let scheduled = condition(pod, "PodScheduled")?;

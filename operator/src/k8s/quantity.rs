@@ -1,4 +1,4 @@
-//! Kubernetes quantities, compared.
+//! Compares Kubernetes quantities.
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
@@ -14,7 +14,7 @@ pub(crate) fn same(a: &str, b: &str) -> bool {
     thousandths(a).zip(thousandths(b)).is_some_and(|(a, b)| a == b)
 }
 
-/// The quantity in thousandths, its precision.
+/// Parses a quantity into milli-units, its maximum precision.
 fn thousandths(text: &str) -> Option<i128> {
     let text = text.strip_prefix('+').unwrap_or(text);
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());

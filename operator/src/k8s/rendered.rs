@@ -7,34 +7,34 @@ use serde_json::Value;
 
 use crate::fingerprint;
 
-/// Annotation with the fingerprint of what was applied last.
+/// Annotation with the fingerprint of the last applied object.
 pub(crate) const APPLIED: &str = "kafka.barnabas.dev/applied";
 
-/// An object as the operator wants it.
+/// A desired object.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Rendered {
     pub api: ApiResource,
     pub name: String,
-    /// The fields that the operator decides, and no others.
+    /// Only the fields that the operator manages.
     pub value: Value,
 }
 
 impl Rendered {
-    /// Kind and name, for people.
+    /// Returns kind and name for messages.
     #[must_use]
     pub(crate) fn title(&self) -> String {
         format!("{} {}", self.api.kind, self.name)
     }
 
-    /// The same, to be made and not to replace one that somebody else has made meanwhile. No object
-    /// has this version, and where there is none, the API server does not look at it.
+    /// Makes the apply create-only. No existing object has this resource version, and the API
+    /// server ignores it on creation.
     #[must_use]
     pub(crate) fn only_if_new(mut self) -> Self {
         self.value["metadata"]["resourceVersion"] = Value::from("1");
         self
     }
 
-    /// Whether it is to be made.
+    /// Whether the apply is create-only.
     #[must_use]
     pub(crate) fn is_new(&self) -> bool {
         !self.value["metadata"]["resourceVersion"].is_null()
@@ -47,7 +47,7 @@ pub(crate) fn api<K: Resource<DynamicType = ()>>() -> ApiResource {
 }
 
 /// Serializes an object and records its fingerprint in the [`APPLIED`] annotation.
-#[expect(clippy::expect_used, reason = "Kubernetes' types are always JSON, and have names here")]
+#[expect(clippy::expect_used, reason = "Kubernetes types serialize, and callers set a name")]
 pub(crate) fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K) -> Rendered {
     let text = serde_json::to_string(&object).expect("an object is JSON");
     object

@@ -1,4 +1,4 @@
-//! A kind in some namespaces, watched into one store.
+//! Watches one kind across several namespaces into a single store.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -17,8 +17,8 @@ use super::api_server::{api, watching};
 /// A namespace, or all of them.
 pub(crate) type Scope = Option<String>;
 
-/// Watches a kind in each of the `scopes`, once the future beside it is done, without what nobody
-/// reads. Each event comes with the number of its scope, after the store has it.
+/// Watches a kind in each scope, starting when the scope's future completes. Strips unused
+/// metadata. Yields each event with its scope index after updating the store.
 pub(crate) fn watch<K>(
     client: &Client,
     scopes: Vec<(Scope, BoxFuture<'static, ()>)>,
@@ -36,15 +36,15 @@ where
 {
     let mut lists: Vec<List<K>> =
         scopes.iter().map(|(scope, _)| List::new(scope.clone())).collect();
-    let one = |(number, (scope, begin)): (usize, (Scope, BoxFuture<'static, ()>))| {
+    let one = |(number, (scope, start)): (usize, (Scope, BoxFuture<'static, ()>))| {
         let config = watching().page_size(200);
         let events = watcher(api::<K>(client, scope.as_deref()), config).default_backoff();
         let events = events.map_ok(move |event| (number, event.modify(trim)));
-        stream::once(begin).filter_map(|()| std::future::ready(None)).chain(events).boxed()
+        stream::once(start).filter_map(|()| std::future::ready(None)).chain(events).boxed()
     };
     let store = store.clone();
     select_all(scopes.into_iter().enumerate().map(one))
-        .inspect_err(|error| tracing::warn!(%error, "watch failed, trying again"))
+        .inspect_err(|error| tracing::warn!(%error, "watch failed; retrying"))
         .filter(|event| std::future::ready(event.is_ok()))
         .map_ok(move |(number, event)| {
             let events = lists[number].take(event, &store, &mut writer);
@@ -53,10 +53,10 @@ where
         .try_flatten()
 }
 
-/// What the API server has listed so far in a scope.
+/// The partial list result of a scope.
 struct List<K> {
     scope: Scope,
-    begun: Vec<K>,
+    pending: Vec<K>,
 }
 
 impl<K> List<K>
@@ -64,16 +64,16 @@ where
     K: Resource<DynamicType = ()> + Clone + 'static,
 {
     fn new(scope: Scope) -> Self {
-        Self { scope, begun: Vec::new() }
+        Self { scope, pending: Vec::new() }
     }
 
-    /// Takes an event over into the store, and answers with what that changes there. A list comes
-    /// in pages and is taken over when it is complete, at one moment: who owns a topic cannot be
-    /// said from a part. What it lacks was deleted while the watch was broken.
+    /// Applies an event to the store and returns the resulting changes. A paginated list is applied
+    /// atomically, because topic ownership needs the full list. Objects missing from it were
+    /// deleted while the watch was down.
     fn take(&mut self, event: Event<K>, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
         match event {
-            Event::Init => self.begun.clear(),
-            Event::InitApply(object) => self.begun.push(object),
+            Event::Init => self.pending.clear(),
+            Event::InitApply(object) => self.pending.push(object),
             Event::InitDone => return self.complete(store, writer),
             event => {
                 writer.apply_watcher_event(&event);
@@ -85,12 +85,12 @@ where
 
     fn complete(&mut self, store: &Store<K>, writer: &mut Writer<K>) -> Vec<Event<K>> {
         let key = |object: &K| (object.namespace(), object.name_any());
-        let names: BTreeSet<_> = self.begun.iter().map(key).collect();
-        let listed: Vec<_> = take(&mut self.begun).into_iter().map(Event::InitApply).collect();
+        let names: BTreeSet<_> = self.pending.iter().map(key).collect();
+        let listed: Vec<_> = take(&mut self.pending).into_iter().map(Event::InitApply).collect();
         let is_here = |object: &K| self.scope.is_none() || object.namespace() == self.scope;
         let (here, elsewhere): (Vec<_>, Vec<_>) =
             store.state().into_iter().partition(|object| is_here(object));
-        // The store takes a list for all that there is, whatever scope it is of.
+        // A list replaces the whole store, so add the other scopes' objects back.
         writer.apply_watcher_event(&Event::Init);
         for object in elsewhere {
             writer.apply_watcher_event(&Event::InitApply((*object).clone()));
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_counts_when_it_is_complete_and_what_it_lacks_was_deleted() {
+    fn applies_complete_list_and_deletes_missing_objects() {
         let (store, mut writer) = reflector::store();
         for (namespace, name) in [("a", "stays"), ("a", "goes"), ("b", "elsewhere")] {
             writer.apply_watcher_event(&Event::Apply(topic(namespace, name)));
@@ -145,7 +145,7 @@ mod tests {
             assert!(list.take(event, &store, &mut writer).is_empty());
         }
         assert_eq!(names(), ["elsewhere", "goes", "stays"]);
-        // The watch broke again, half-way.
+        // The watch restarts in the middle of the list.
         for event in [Event::Init, Event::InitApply(topic("a", "stays"))] {
             list.take(event, &store, &mut writer);
         }

@@ -1,4 +1,4 @@
-//! Carries out a plan against the API server.
+//! Executes planned actions against the API server.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
@@ -14,10 +14,11 @@ use crate::k8s::apply::{
     annotate_pod, apply_object, delete, dry_run_replacement, merge_patch, restart_pod,
 };
 
-/// Takes one step in Kubernetes. Done twice, it does nothing the second time.
+/// Executes one action. Idempotent.
 ///
 /// # Errors
-/// The API server refused it or did not answer.
+///
+/// Fails if an API request fails.
 pub(crate) async fn apply(
     client: &Client,
     namespace: &str,
@@ -52,7 +53,7 @@ pub(crate) async fn apply(
             let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
             delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
         }
-        Action::DropWay { api, name, uid } => {
+        Action::DeleteExternalObject { api, name, uid } => {
             let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, api);
             delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
         }
@@ -64,7 +65,7 @@ pub(crate) async fn apply(
         Action::KeepRestarted { name, at } => {
             let annotations = json!({"metadata": {"annotations": {RESTARTED: at}}});
             let patch = Patch::Merge(json!({"spec": {"template": annotations}}));
-            // As from kubectl: what the operator had written, its next apply would take away.
+            // Use kubectl's field manager, or the operator's next apply would remove the field.
             let manager = Some("kubectl-rollout".to_owned());
             let manager = PatchParams { field_manager: manager, ..PatchParams::default() };
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
@@ -82,7 +83,7 @@ pub(crate) async fn apply(
     Ok(())
 }
 
-/// What a step changes of a claim.
+/// Builds the PVC patch for an action.
 fn claim_patch(action: &Action) -> Value {
     let annotations = match action {
         Action::ResizeClaim { size, .. } => {
@@ -95,7 +96,7 @@ fn claim_patch(action: &Action) -> Value {
     json!({"metadata": {"annotations": annotations}})
 }
 
-/// Changes exactly the claim that was seen: the marks of a disk are not for the next, empty one.
+/// Patches the observed PVC by UID, so that its annotations never land on an empty replacement.
 async fn patch_claim(
     client: &Client,
     namespace: &str,

@@ -1,6 +1,6 @@
-//! The authorities and certificates of clusters: reads and writes their Secrets.
+//! Reconciles the Secrets that hold a cluster's CAs and certificates.
 //!
-//! These are not among the objects of a plan, which can be shown.
+//! These Secrets are kept out of the plan because a plan may be printed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -20,9 +20,9 @@ use tokio::time::Instant;
 use crate::MANAGER;
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
-use crate::cluster::ownership::belongs;
+use crate::cluster::ownership::check_owner;
 use crate::cluster::plan::tls_migration::Progress;
-use crate::cluster::resources::custom_certificates::{self, AllGiven, Own, Unusable};
+use crate::cluster::resources::custom_certificates::{self, CustomTls, OperatorTls, Unusable};
 use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, metadata};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Cluster;
@@ -38,35 +38,33 @@ use crate::resource_metrics::AuthorityEnds;
 const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// How many seconds before a listener's external certificate expires the operator warns.
 const LISTENERS_NOTICE: i64 = 14 * DAY;
-/// How many hosts outside of Kubernetes a certificate names before it forgets old ones.
-const OUTSIDE_MAX: usize = 64;
-/// The keys of authorities, beside [`NODES_CA`] and [`CLIENTS_CA`].
+/// Maximum number of external hosts in a certificate before stale ones are dropped.
+const EXTERNAL_HOSTS_MAX: usize = 64;
+/// Secret keys of the private keys for [`NODES_CA`] and [`CLIENTS_CA`].
 const NODES_KEY: &str = "nodes-ca.key";
 const CLIENTS_KEY: &str = "clients-ca.key";
-/// What leads from them to an authority of somebody else.
+/// Secret keys of the chains from those CAs to a user-provided CA.
 const NODES_CHAIN: &str = "nodes-ca.chain";
 const CLIENTS_CHAIN: &str = "clients-ca.chain";
-/// Annotation of their Secret with which people ask for a [`Replacement`]. It then has the text of
-/// that.
+/// Annotation on the CA Secret that requests a [`Replacement`] and then records its progress.
 const REPLACE: &str = "kafka.barnabas.dev/replace";
 
-/// What is known of the certificates of clusters.
+/// The result of the last certificate check of each cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Certificates(Mutex<BTreeMap<Key, Checked>>);
+pub(crate) struct Certificates(Mutex<BTreeMap<Key, CertificateCheck>>);
 
-/// When the certificates of a cluster end.
+/// Expiry times of a cluster's certificates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Expiry {
-    /// That of the nodes, if they have one.
+    /// Expiry of the node certificate, if there is one.
     pub nodes: Option<Timestamp>,
-    /// Those that somebody else made, by the listeners that show them: their own, or that of an
-    /// authority to which the operator's leads.
+    /// Expiry of the user-provided certificate or parent CA, by listener.
     pub listeners: BTreeMap<String, Timestamp>,
-    /// Those of the operator's authorities that sign now.
+    /// Expiry of the operator's current signing CAs.
     pub authorities: AuthorityEnds,
-    /// What clients need before another authority signs for the brokers, if there is one.
+    /// Notice that clients must trust a new CA before it starts signing broker certificates.
     pub succession: Option<String>,
-    /// The warning, if some should have been replaced by now.
+    /// Warning about certificates that are overdue for replacement.
     warning: Option<String>,
     /// The warning, if the `ca.crt` of a public certificate does not verify it.
     unrelated_ca: Option<String>,
@@ -75,33 +73,34 @@ pub(crate) struct Expiry {
 /// The reason of an Event, and its note.
 type Notice = (&'static str, String);
 
-/// The certificates of a cluster when they were looked at.
+/// The inputs and result of a certificate check.
 #[derive(Clone, Debug)]
-struct Checked {
-    /// The uid of the KafkaCluster: the Secrets of an earlier one go with it.
+struct CertificateCheck {
+    /// UID of the KafkaCluster. A recreated cluster does not inherit the Secrets.
     uid: String,
     progress: Progress,
     listeners: Vec<Listener>,
     authority: Option<String>,
-    /// Where clients outside of Kubernetes connected.
-    outside: BTreeSet<String>,
+    /// Hosts that external clients connect to.
+    external: BTreeSet<String>,
     at: Instant,
     expires: Expiry,
-    /// The notes that were reported last.
+    /// The notices last published.
     reported: Vec<Notice>,
-    /// Why something that somebody else made is not used.
+    /// The reason a user-provided certificate or CA is not used.
     unusable: Option<Conflict>,
 }
 
-type Texts = BTreeMap<String, String>;
+type SecretData = BTreeMap<String, String>;
 
 impl Certificates {
-    /// Makes and renews what the nodes of a cluster need, and notes how the operator reaches them.
-    /// `outside` has the hosts by which clients outside of Kubernetes do. Answers with what is in
-    /// the way: of everything, or of one listener.
+    /// Issues and renews a cluster's certificates and updates the operator's client TLS settings.
+    /// `nodes` includes the hosts that external clients use. An inner `Err` blocks the whole
+    /// cluster; `Some` conflict affects only a listener.
     ///
     /// # Errors
-    /// The API server did not answer, or may take later what it refused.
+    ///
+    /// Fails if an API request fails with a retriable error.
     pub(crate) async fn settle(
         &self,
         client: &Client,
@@ -109,10 +108,10 @@ impl Certificates {
         nodes: (&Cluster, Progress, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         match self.renew(client, reach, nodes).await {
-            // There will be no nodes that need any.
+            // No nodes will start in a terminating namespace.
             Err(Error::Kube(error)) if namespace_ends(&error) => Ok(Ok(None)),
-            Err(Error::Kube(kube::Error::Api(answer))) if is_final(answer.code) => {
-                Ok(Err(Conflict::Refused { why: answer.message.clone() }))
+            Err(Error::Kube(kube::Error::Api(response))) if is_final(response.code) => {
+                Ok(Err(Conflict::Refused { why: response.message.clone() }))
             }
             other => other,
         }
@@ -122,7 +121,7 @@ impl Certificates {
         &self,
         client: &Client,
         reach: &Reach,
-        (cluster, progress, outside): (&Cluster, Progress, BTreeSet<String>),
+        (cluster, progress, external): (&Cluster, Progress, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key = Key { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
         if progress == Progress::OPEN {
@@ -131,7 +130,7 @@ impl Certificates {
             reach.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
         }
-        if let Some(checked) = self.fresh(&key, cluster, progress, &outside) {
+        if let Some(checked) = self.fresh(&key, cluster, progress, &external) {
             return Ok(Ok(checked.unusable));
         }
         let parent = parent(client, cluster).await?;
@@ -139,17 +138,18 @@ impl Certificates {
             Ok(trust) => trust,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let (given, unusable) = of_others(client, cluster).await?;
+        let (given, unusable) = load_user_provided(client, cluster).await?;
         let unusable = parent.err().or(unusable);
-        let (own, of_listeners) = match nodes(client, cluster, (&trust, &given), &outside).await? {
-            Ok(made) => made,
+        let (own, listener_data) = match nodes(client, cluster, (&trust, &given), &external).await?
+        {
+            Ok(issued) => issued,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        trust.listeners = custom_certificates::known_by(&of_listeners);
+        trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let now = Timestamp::now().as_second();
-        let mut expires = Expiry::new(cluster, (&own, &of_listeners), &trust, now);
+        let mut expires = Expiry::new(cluster, (&own, &listener_data), &trust, now);
         expires.unrelated_ca = given.unrelated_ca_warning();
-        let tls = progress.speaks_tls.then(|| identity(cluster, &trust.nodes, &own)).transpose();
+        let tls = progress.uses_tls.then(|| identity(cluster, &trust.nodes, &own)).transpose();
         let tls = match tls {
             Ok(tls) => tls,
             Err(conflict) => return Ok(Err(conflict)),
@@ -157,12 +157,12 @@ impl Certificates {
         reach.set_tls(&key, tls);
         reach.set_trust(&key, Some(Arc::new(trust)));
         let mut all = self.0.lock().unpoisoned();
-        let checked = Checked {
+        let checked = CertificateCheck {
             uid: cluster.owner.uid.clone(),
             progress,
             listeners: cluster.listeners.clone(),
             authority: cluster.authority.clone(),
-            outside,
+            external,
             at: Instant::now(),
             expires,
             reported: all.get(&key).map(|before| before.reported.clone()).unwrap_or_default(),
@@ -172,15 +172,15 @@ impl Certificates {
         Ok(Ok(unusable))
     }
 
-    /// When the certificates of a cluster end, as far as it has some.
+    /// Returns the expiry times of the cluster's certificates.
     #[must_use]
     pub(crate) fn expires(&self, key: &Key) -> Expiry {
         let checked = self.0.lock().unpoisoned();
         checked.get(key).map(|checked| checked.expires.clone()).unwrap_or_default()
     }
 
-    /// What people have to do soon, unless it was reported already. The note about certificates
-    /// that end soon names the days that are left, so it is new each day.
+    /// Returns the notices not yet published. The expiry warning includes the remaining days, so it
+    /// repeats daily.
     pub(crate) fn notices(&self, key: &Key) -> Vec<Notice> {
         let mut all = self.0.lock().unpoisoned();
         let Some(checked) = all.get_mut(key) else { return Vec::new() };
@@ -189,26 +189,26 @@ impl Certificates {
         notices.into_iter().filter(|note| !before.contains(note)).collect()
     }
 
-    /// Forgets a cluster that is gone.
+    /// Removes the state of a deleted cluster.
     pub(crate) fn forget(&self, key: &Key) {
         self.0.lock().unpoisoned().remove(key);
     }
 
-    /// What was seen last, if it need not be looked at again.
+    /// Returns the last check if it is still valid.
     fn fresh(
         &self,
         key: &Key,
         cluster: &Cluster,
         progress: Progress,
-        outside: &BTreeSet<String>,
-    ) -> Option<Checked> {
+        external: &BTreeSet<String>,
+    ) -> Option<CertificateCheck> {
         let checked = self.0.lock().unpoisoned();
-        let is_same = |it: &&Checked| {
+        let is_same = |it: &&CertificateCheck| {
             it.uid == cluster.owner.uid
                 && it.progress == progress
                 && it.listeners == cluster.listeners
                 && it.authority == cluster.authority
-                && it.outside == *outside
+                && it.external == *external
         };
         let known = checked.get(key).filter(is_same);
         known.filter(|it| it.at.elapsed() < CHECK_EVERY).cloned()
@@ -216,26 +216,25 @@ impl Certificates {
 }
 
 impl Expiry {
-    /// `own` is the certificate of the nodes, and `of_listeners` what their Secret has for
-    /// listeners.
+    /// `own` is the node certificate, followed by the listener entries of the node Secret.
     fn new(
         cluster: &Cluster,
-        (own, of_listeners): (&Identity, &Texts),
+        (own, listener_data): (&Identity, &SecretData),
         trust: &Trust,
         now: i64,
     ) -> Self {
-        let mut shown = custom_certificates::shown(of_listeners);
+        let mut served = custom_certificates::served(listener_data);
         let with_tls = cluster.listeners.iter().filter(|listener| listener.has_tls());
         if let Some(parent) = own.parent() {
             for listener in with_tls {
-                shown.entry(listener.name.clone()).or_insert_with(|| parent.clone());
+                served.entry(listener.name.clone()).or_insert_with(|| parent.clone());
             }
         }
-        let warning = warning(&shown, now);
+        let warning = warning(&served, now);
         let ends = |(listener, outline): (String, Outline)| {
             Some((listener, Timestamp::from_second(outline.ends).ok()?))
         };
-        let listeners = shown.into_iter().filter_map(ends).collect();
+        let listeners = served.into_iter().filter_map(ends).collect();
         let authorities = [("nodes", &trust.nodes), ("clients", &trust.clients)];
         let authorities =
             authorities.into_iter().filter_map(|(of, all)| Some((of, all.ends(now)?)));
@@ -257,86 +256,86 @@ impl Expiry {
     }
 }
 
-/// What clients need before another of these authorities signs for the brokers, if there is one and
-/// a listener shows what it signs.
+/// Returns the notice about an upcoming CA rollover, if a listener presents an operator-issued
+/// certificate.
 fn succession(cluster: &Cluster, nodes: &Authorities, now: i64) -> Option<String> {
-    let shows_it = |listener: &Listener| listener.has_tls() && listener.certificate.is_none();
-    if !cluster.listeners.iter().any(shows_it) {
+    let uses_operator_certificate =
+        |listener: &Listener| listener.has_tls() && listener.certificate.is_none();
+    if !cluster.listeners.iter().any(uses_operator_certificate) {
         return None;
     }
     let date = nodes.succession(now)?.to_zoned(TimeZone::UTC).date();
     Some(format!(
-        "clients with TLS need the new ca.crt before {date}, when a new authority begins to sign \
-         for the brokers"
+        "TLS clients need the new ca.crt before {date}, when a new CA starts signing broker \
+         certificates"
     ))
 }
 
-/// The warning about certificates that somebody else made for listeners, if some end soon.
-fn warning(shown: &BTreeMap<String, Outline>, now: i64) -> Option<String> {
+/// Returns a warning if user-provided listener certificates expire soon.
+fn warning(served: &BTreeMap<String, Outline>, now: i64) -> Option<String> {
     let days = |outline: &Outline| (outline.ends - now) / DAY;
-    let late = shown.iter().filter(|(_, outline)| outline.ends_soon(LISTENERS_NOTICE, now));
+    let late = served.iter().filter(|(_, outline)| outline.ends_soon(LISTENERS_NOTICE, now));
     let late: Vec<String> =
         late.map(|(listener, outline)| format!("{listener} {}", days(outline))).collect();
     (!late.is_empty()).then(|| {
         format!(
-            "days until your certificate or authority ends, by listener: {} (replace it)",
+            "days until your certificate or CA expires, by listener: {} (replace it)",
             late.join(", ")
         )
     })
 }
 
-/// The authority that is to vouch for those of the cluster, if the spec names one, or why it is not
-/// used.
+/// Loads and validates the user-provided parent CA, if the spec names one.
 async fn parent(
     client: &Client,
     cluster: &Cluster,
 ) -> kube::Result<Result<Option<Parent>, Conflict>> {
     let Some(secret) = &cluster.authority else { return Ok(Ok(None)) };
     let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
-    let found = api.get_opt(secret).await?.map(texts_of);
+    let found = api.get_opt(secret).await?.map(secret_data);
     let parent = custom_certificates::parent(found.as_ref(), Timestamp::now().as_second());
     Ok(parent.map(Some).map_err(|why| Conflict::Authority { secret: secret.clone(), why }))
 }
 
-/// The authorities of a cluster, made or renewed if it is time. If their Secret is gone, there are
-/// new ones, but nodes and clients go on to trust for a while what the old ones signed. While
-/// `parent` cannot be used, they lead to the one that they led to before.
+/// Loads the cluster's CAs, creating or renewing them when due. If their Secret was deleted, new
+/// CAs are created and the old ones stay trusted for a grace period. While `parent` is unusable,
+/// the previous chain is kept.
 async fn authorities(
     client: &Client,
     cluster: &Cluster,
     parent: &Result<Option<Parent>, Conflict>,
 ) -> Result<Result<Trust, Conflict>, Error> {
-    let name = cluster.authorities_secret();
+    let name = cluster.ca_secret();
     let found = match read(client, cluster, &name).await? {
         Ok(found) => found,
         Err(conflict) => return Ok(Err(conflict)),
     };
     let is_new = found.is_none();
     let annotations = found.as_ref().and_then(|secret| secret.metadata.annotations.as_ref());
-    let said = annotations.and_then(|annotations| annotations.get(REPLACE)).cloned();
+    let annotation = annotations.and_then(|annotations| annotations.get(REPLACE)).cloned();
     let texts = match found {
-        Some(found) => texts_of(found),
-        // The nodes have the same certificates under the same names, without their keys.
+        Some(found) => secret_data(found),
+        // The node Secret has the same CA certificates, without the private keys.
         None => match read(client, cluster, &cluster.tls_secret()).await? {
-            Ok(found) => found.map(texts_of).unwrap_or_default(),
+            Ok(found) => found.map(secret_data).unwrap_or_default(),
             Err(conflict) => return Ok(Err(conflict)),
         },
     };
-    // A conflict about their Secret is reported when it is to be written.
-    let before = said.as_deref().and_then(Replacement::parse);
-    let of_nodes = if before.is_some_and(Replacement::goes_on) {
-        read(client, cluster, &cluster.tls_secret()).await?.ok().flatten().map(texts_of)
+    // A conflict on the node Secret is reported when that Secret is written.
+    let before = annotation.as_deref().and_then(Replacement::parse);
+    let node_data = if before.is_some_and(Replacement::goes_on) {
+        read(client, cluster, &cluster.tls_secret()).await?.ok().flatten().map(secret_data)
     } else {
         None
     };
-    let of_nodes = of_nodes.unwrap_or_default();
+    let node_data = node_data.unwrap_or_default();
     let now = Timestamp::now().as_second();
-    let stored = (&texts, said.as_deref(), &of_nodes);
+    let stored = (&texts, annotation.as_deref(), &node_data);
     let renewed = match renewed(cluster, stored, parent, now) {
         Ok(renewed) => renewed,
-        Err(error) => return Ok(Err(damaged(&name, &error))),
+        Err(error) => return Ok(Err(corrupt(&name, &error))),
     };
-    let Renewed { nodes, clients, replacement, has_changed } = renewed;
+    let RenewedCas { nodes, clients, replacement, has_changed } = renewed;
     if has_changed {
         let texts = [
             (NODES_CA, nodes.certificates()),
@@ -349,39 +348,35 @@ async fn authorities(
         let texts = texts.into_iter().filter(|(_, text)| !text.is_empty()).collect();
         write(client, cluster, (&name, is_new), (texts, replacement)).await?;
         let replacement = replacement.map(|it| it.to_string());
-        tracing::info!(
-            cluster = cluster.name,
-            replacement,
-            "the authorities for certificates have changed"
-        );
+        tracing::info!(cluster = cluster.name, replacement, "updated the cluster CAs");
     }
-    Ok(Ok(Trust { nodes, clients, listeners: Texts::new() }))
+    Ok(Ok(Trust { nodes, clients, listeners: SecretData::new() }))
 }
 
-/// The authorities of a cluster after a look at them.
-struct Renewed {
+/// The cluster's CAs after a renewal check.
+struct RenewedCas {
     nodes: Authorities,
     clients: Authorities,
     replacement: Option<Replacement>,
     has_changed: bool,
 }
 
-/// Renews the authorities that these texts have, and replaces them if the annotation says so. The
-/// next step of that waits until the Secret of the nodes has the same authorities and, once the new
-/// one signs for nodes, a certificate of it.
+/// Renews the stored CAs, and replaces them if the annotation requests it. A replacement advances
+/// only when the node Secret has the same CAs and, once the new CA signs for nodes, a certificate
+/// issued by it.
 fn renewed(
     cluster: &Cluster,
-    (texts, said, of_nodes): (&Texts, Option<&str>, &Texts),
+    (texts, annotation, node_data): (&SecretData, Option<&str>, &SecretData),
     parent: &Result<Option<Parent>, Conflict>,
     now: i64,
-) -> Result<Renewed, pki::Error> {
+) -> Result<RenewedCas, pki::Error> {
     let text = |key: &str| texts.get(key).map_or("", String::as_str);
     let mut has_changed = false;
     let mut renewed = |[certificates, key, chain]: [&str; 3], purpose: &str| {
         let authorities = Authorities::parse(text(certificates), text(key))?;
         let mut authorities = authorities.with_chains(text(chain));
         let name = format!("{}-{purpose}", cluster.name);
-        if said.is_some_and(Replacement::is_asked) {
+        if annotation.is_some_and(Replacement::is_asked) {
             authorities.add(&name, now)?;
         }
         has_changed |= authorities.renew(&name, now)?;
@@ -392,25 +387,26 @@ fn renewed(
     };
     let mut nodes = renewed([NODES_CA, NODES_KEY, NODES_CHAIN], "nodes")?;
     let mut clients = renewed([CLIENTS_CA, CLIENTS_KEY, CLIENTS_CHAIN], "clients")?;
-    let knows = |key: &str, all: &Authorities| of_nodes.get(key) == Some(&all.certificates());
-    let before = said.and_then(Replacement::parse);
-    let own = of_nodes.get(NODE).and_then(|text| Identity::parse(text));
+    let has_cas = |key: &str, all: &Authorities| node_data.get(key) == Some(&all.certificates());
+    let before = annotation.and_then(Replacement::parse);
+    let own = node_data.get(NODE).and_then(|text| Identity::parse(text));
     let is_certified = own.is_some_and(|own| nodes.is_of_newest(&own))
         || !before.is_some_and(Replacement::signs_for_nodes);
-    let is_distributed = knows(NODES_CA, &nodes) && knows(CLIENTS_CA, &clients) && is_certified;
-    let replacement = Replacement::advance(said, is_distributed, [&mut nodes, &mut clients], now);
+    let is_distributed = has_cas(NODES_CA, &nodes) && has_cas(CLIENTS_CA, &clients) && is_certified;
+    let replacement =
+        Replacement::advance(annotation, is_distributed, [&mut nodes, &mut clients], now);
     has_changed |= replacement != before;
-    Ok(Renewed { nodes, clients, replacement, has_changed })
+    Ok(RenewedCas { nodes, clients, replacement, has_changed })
 }
 
-/// Reads what listeners have from somebody else. Answers, too, with why some of it is not used.
-async fn of_others(
+/// Loads the listeners' user-provided certificates and client CAs. Also returns the first conflict.
+async fn load_user_provided(
     client: &Client,
     cluster: &Cluster,
-) -> Result<(AllGiven, Option<Conflict>), Error> {
+) -> Result<(CustomTls, Option<Conflict>), Error> {
     let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
     let now = Timestamp::now().as_second();
-    let (mut all, mut unusable) = (AllGiven::default(), None);
+    let (mut all, mut unusable) = (CustomTls::default(), None);
     for listener in &cluster.listeners {
         let name = &listener.name;
         let conflict = |what: &'static str, secret: &str, why: Unusable| {
@@ -418,27 +414,27 @@ async fn of_others(
             Conflict::Certificate { what, listener, secret, why }
         };
         if let Some(secret) = &listener.certificate {
-            let found = api.get_opt(secret).await?.map(lossy_texts_of);
+            let found = api.get_opt(secret).await?.map(lossy_secret_data);
             let given = custom_certificates::accept(
                 found.as_ref(),
                 &custom_certificates::hosts(cluster, listener),
                 now,
             );
             let given = given.map_err(|why| conflict("certificate", secret, why));
-            all.shown.insert(name.clone(), kept(given, &mut unusable));
+            all.served.insert(name.clone(), kept(given, &mut unusable));
         }
         let authentication = listener.authentication.as_ref();
         if let Some(secret) = authentication.and_then(|it| it.authority.as_ref()) {
-            let found = api.get_opt(secret).await?.map(lossy_texts_of);
+            let found = api.get_opt(secret).await?.map(lossy_secret_data);
             let given = custom_certificates::trust(found.as_ref());
-            let given = given.map_err(|why| conflict("authority for clients", secret, why));
+            let given = given.map_err(|why| conflict("client CA", secret, why));
             all.trusted.insert(name.clone(), kept(given, &mut unusable));
         }
     }
     Ok((all, unusable))
 }
 
-/// What is good, or none. The first conflict is noted.
+/// Converts a result to an option, recording the first conflict.
 fn kept<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
     match given {
         Ok(given) => Some(given),
@@ -449,39 +445,39 @@ fn kept<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T
     }
 }
 
-/// Gives the nodes their certificates and the authorities to trust. They read both while they run.
-/// Answers with their own, and with what the Secret has for listeners.
+/// Writes the node Secret with the certificates and trusted CAs, which nodes reload at runtime.
+/// Returns the node identity and the Secret's listener entries.
 async fn nodes(
     client: &Client,
     cluster: &Cluster,
-    (trust, given): (&Trust, &AllGiven),
-    outside: &BTreeSet<String>,
-) -> Result<Result<(Identity, Texts), Conflict>, Error> {
+    (trust, given): (&Trust, &CustomTls),
+    external: &BTreeSet<String>,
+) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
     let name = cluster.tls_secret();
     let found = match read(client, cluster, &name).await? {
-        Ok(found) => found.map(texts_of),
+        Ok(found) => found.map(secret_data),
         Err(conflict) => return Ok(Err(conflict)),
     };
     let now = Timestamp::now().as_second();
     let own = found.as_ref().and_then(|texts| Identity::parse(texts.get(NODE)?));
     let before = own.as_ref().map(Identity::hosts).unwrap_or_default();
-    let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, outside, before));
+    let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, external, before));
     let own = own.filter(|own| trust.nodes.vouch_for(own, &subject, &hosts, now));
     let own = match own {
         Some(own) => own,
         None => match trust.nodes.issue(&subject, &hosts, now) {
             Ok(new) => new,
-            Err(error) => return Ok(Err(damaged(&cluster.authorities_secret(), &error))),
+            Err(error) => return Ok(Err(corrupt(&cluster.ca_secret(), &error))),
         },
     };
     let own = trust.nodes.complete(own);
-    let shown = format!("{}{}", own.key.reveal(), own.certificate);
+    let served = format!("{}{}", own.key.reveal(), own.certificate);
     let trusted = trust.clients.certificates();
-    let (none, found) = (Texts::new(), found.as_ref());
-    let of_all = Own { shown: &shown, trusted: &trusted };
-    let of_listeners = custom_certificates::texts(found.unwrap_or(&none), of_all, given);
-    let texts = [(NODE, shown), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
-    let more = of_listeners.iter().map(|(key, text)| (key.as_str(), text.clone()));
+    let (none, found) = (SecretData::new(), found.as_ref());
+    let defaults = OperatorTls { served: &served, trusted: &trusted };
+    let listener_data = custom_certificates::texts(found.unwrap_or(&none), defaults, given);
+    let texts = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
+    let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
     let wanted: BTreeMap<&str, String> = texts.into_iter().chain(more).collect();
     let is_written = found.is_some_and(|found| {
         wanted.len() == found.len()
@@ -490,27 +486,27 @@ async fn nodes(
     if !is_written {
         write(client, cluster, (&name, found.is_none()), (wanted, None)).await?;
     }
-    Ok(Ok((own, of_listeners)))
+    Ok(Ok((own, listener_data)))
 }
 
-/// How the operator itself talks to the nodes. As long as they do not know who signs now, it shows
-/// them their own certificate.
-fn identity(cluster: &Cluster, nodes: &Authorities, of_nodes: &Identity) -> Result<Tls, Conflict> {
-    let secret = cluster.authorities_secret();
+/// Builds the operator's client TLS settings. Uses the node certificate until the nodes trust the
+/// current signing CA.
+fn identity(cluster: &Cluster, nodes: &Authorities, node_data: &Identity) -> Result<Tls, Conflict> {
+    let secret = cluster.ca_secret();
     let now = Timestamp::now().as_second();
     let own = if nodes.is_known(now) {
         nodes.issue(&cluster.operator_subject(), &[], now)
     } else {
-        Ok(of_nodes.clone())
+        Ok(node_data.clone())
     };
-    let own = own.map_err(|error| damaged(&secret, &error))?;
+    let own = own.map_err(|error| corrupt(&secret, &error))?;
     let server = format!("{}.{}.svc", cluster.headless_service(), cluster.namespace);
     let tls = Tls::new(&own, &nodes.certificates(), &server);
     tls.map_err(|error| Conflict::Damaged { secret, why: error.to_string() })
 }
 
-/// The names by which clients and other nodes reach a node. Later versions may add some, but take
-/// none away: brokers that run refuse a certificate that lacks a name of the one before.
+/// Returns the in-cluster DNS names of the nodes. Never remove a name: running brokers reject a
+/// certificate that lacks a name of its predecessor.
 fn hosts(cluster: &Cluster) -> Vec<String> {
     let (nodes, bootstrap) = (cluster.headless_service(), cluster.bootstrap_service());
     let namespace = &cluster.namespace;
@@ -523,26 +519,25 @@ fn hosts(cluster: &Cluster) -> Vec<String> {
     hosts
 }
 
-/// The same with those by which clients outside of Kubernetes reach a node. Hosts that the
-/// certificate had `before` stay: a node that restarts has none of its own for a moment, and may be
-/// the only one.
-fn all_hosts(cluster: &Cluster, outside: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
+/// Returns [`hosts`] plus the external hosts. Hosts in `before` are kept, because a restarting node
+/// briefly has no address and may be the only node.
+fn all_hosts(cluster: &Cluster, external: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
     let mut all = hosts(cluster);
     if cluster.listeners.iter().all(|listener| listener.reach() == ListenerType::Internal) {
         return all;
     }
     let is_more = |host: &String| !all.contains(host);
     let kept: BTreeSet<String> = before.into_iter().filter(is_more).collect();
-    let both: BTreeSet<String> = outside.union(&kept).cloned().collect();
-    all.extend(if both.len() > OUTSIDE_MAX { outside.clone() } else { both });
+    let both: BTreeSet<String> = external.union(&kept).cloned().collect();
+    all.extend(if both.len() > EXTERNAL_HOSTS_MAX { external.clone() } else { both });
     all
 }
 
-fn damaged(secret: &str, error: &pki::Error) -> Conflict {
+fn corrupt(secret: &str, error: &pki::Error) -> Conflict {
     Conflict::Damaged { secret: secret.to_owned(), why: error.to_string() }
 }
 
-/// A Secret of the cluster, if there is one.
+/// Reads a Secret and checks that the cluster owns it.
 async fn read(
     client: &Client,
     cluster: &Cluster,
@@ -551,24 +546,24 @@ async fn read(
     let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
     let Some(found) = api.get_opt(name).await? else { return Ok(Ok(None)) };
     let live = json!({"metadata": found.metadata});
-    if let Err(conflict) = belongs(cluster, &format!("Secret {name}"), &live) {
+    if let Err(conflict) = check_owner(cluster, &format!("Secret {name}"), &live) {
         return Ok(Err(conflict));
     }
     Ok(Ok(Some(found)))
 }
 
-fn texts_of(secret: Secret) -> Texts {
+fn secret_data(secret: Secret) -> SecretData {
     let data = secret.data.unwrap_or_default().into_iter();
     data.filter_map(|(key, value)| Some((key, String::from_utf8(value.0).ok()?))).collect()
 }
 
 /// Keeps binary values, so that a `ca.crt` in DER is reported as malformed, not taken as absent.
-fn lossy_texts_of(secret: Secret) -> Texts {
+fn lossy_secret_data(secret: Secret) -> SecretData {
     let data = secret.data.unwrap_or_default().into_iter();
     data.map(|(key, value)| (key, String::from_utf8_lossy(&value.0).into_owned())).collect()
 }
 
-/// Writes a Secret with these texts, and with how far the authorities in it are replaced.
+/// Writes a Secret, annotated with the progress of the CA replacement.
 async fn write(
     client: &Client,
     cluster: &Cluster,
@@ -587,7 +582,7 @@ async fn write(
     };
     let mut secret = serde_json::to_value(&secret).map_err(kube::Error::SerdeError)?;
     if is_new {
-        // No object has this version: what somebody else has made meanwhile is not replaced.
+        // No object has this version, so a concurrently created Secret is not overwritten.
         secret["metadata"]["resourceVersion"] = Value::from("1");
     }
     let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
@@ -600,7 +595,7 @@ mod tests {
     use crate::cluster::fixtures::cluster;
 
     #[test]
-    fn a_certificate_is_for_all_names_that_lead_to_a_node() {
+    fn certificate_covers_all_node_dns_names() {
         let hosts = hosts(&cluster(|_| {}));
         for name in [
             "*.events-brokers.kafka.svc",
@@ -614,7 +609,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_keeps_hosts_outside_of_kubernetes_that_are_away_for_a_moment() {
+    fn certificate_keeps_briefly_absent_external_hosts() {
         let closed = cluster(|_| {});
         let cluster = cluster(|raw| {
             let listener = json!({
@@ -633,9 +628,14 @@ mod tests {
         assert_eq!(second, first, "nothing new is signed");
         let alone = all_hosts(&cluster, &BTreeSet::new(), first.clone());
         assert_eq!(alone, first, "the only broker restarts");
-        let many: BTreeSet<String> = (0..OUTSIDE_MAX).map(|id| format!("10.0.1.{id}")).collect();
+        let many: BTreeSet<String> =
+            (0..EXTERNAL_HOSTS_MAX).map(|id| format!("10.0.1.{id}")).collect();
         let third = all_hosts(&cluster, &many, second);
-        assert_eq!(third.len(), inside.len() + OUTSIDE_MAX, "old ones are forgotten at last");
+        assert_eq!(
+            third.len(),
+            inside.len() + EXTERNAL_HOSTS_MAX,
+            "stale hosts are dropped at the limit"
+        );
         assert_eq!(all_hosts(&closed, &BTreeSet::new(), third), inside);
     }
 
@@ -644,12 +644,12 @@ mod tests {
         let der = ByteString(vec![0x30, 0x82, 0x01, 0xff]);
         let secret =
             Secret { data: Some([("ca.crt".to_owned(), der)].into()), ..Secret::default() };
-        let error = custom_certificates::accept(Some(&lossy_texts_of(secret)), &[], 0).err();
+        let error = custom_certificates::accept(Some(&lossy_secret_data(secret)), &[], 0).err();
         assert_eq!(error, Some(Unusable::Malformed("ca.crt")));
     }
 
     #[test]
-    fn the_operator_has_an_identity_that_the_library_takes() {
+    fn builds_operator_tls_identity() {
         let (mut nodes, now) = (Authorities::default(), Timestamp::now().as_second());
         nodes.renew("events-nodes", now).unwrap();
         let own = nodes.issue("events-node", &[], now).unwrap();
@@ -658,15 +658,15 @@ mod tests {
     }
 
     #[test]
-    fn old_authorities_are_trusted_until_the_nodes_have_a_new_certificate() {
-        const BEGUN: i64 = 1_800_000_000;
+    fn trusts_old_cas_until_nodes_have_new_certificate() {
+        const START: i64 = 1_800_000_000;
         let cluster = cluster(|_| {});
-        // One text stands for both Secrets.
-        let look = |stored: &Texts, said: &str, day: i64| {
-            let stored = (stored, Some(said), stored);
-            renewed(&cluster, stored, &Ok(None), BEGUN + day * DAY).unwrap()
+        // One map serves as both Secrets.
+        let check = |stored: &SecretData, annotation: &str, day: i64| {
+            let stored = (stored, Some(annotation), stored);
+            renewed(&cluster, stored, &Ok(None), START + day * DAY).unwrap()
         };
-        let store = |all: &Renewed, own: &Identity| -> Texts {
+        let store = |all: &RenewedCas, own: &Identity| -> SecretData {
             let texts = [
                 (NODES_CA, all.nodes.certificates()),
                 (NODES_KEY, all.nodes.keys().reveal().to_owned()),
@@ -676,58 +676,59 @@ mod tests {
             ];
             texts.map(|(key, text)| (key.to_owned(), text)).into()
         };
-        let count = |all: &Renewed| all.nodes.certificates().matches("BEGIN CERTIFICATE").count();
-        let first = look(&Texts::new(), "", 0);
-        let old = first.nodes.issue("events-node", &[], BEGUN).unwrap();
-        let asked = look(&store(&first, &old), "true", 0);
+        let count =
+            |all: &RenewedCas| all.nodes.certificates().matches("BEGIN CERTIFICATE").count();
+        let first = check(&SecretData::new(), "", 0);
+        let old = first.nodes.issue("events-node", &[], START).unwrap();
+        let requested = check(&store(&first, &old), "true", 0);
         let last_step = "sign for clients and nodes since 2027-01-29T08:00:00Z";
-        // Kubernetes has refused the Secret with the new certificate since then.
-        let waiting = look(&store(&asked, &old), last_step, 30);
+        // Kubernetes has rejected the Secret with the new certificate since then.
+        let waiting = check(&store(&requested, &old), last_step, 30);
         assert_eq!(waiting.replacement, Replacement::parse(last_step));
         assert_eq!(count(&waiting), 2);
-        let new = waiting.nodes.issue("events-node", &[], BEGUN + 30 * DAY).unwrap();
-        let done = look(&store(&waiting, &new), last_step, 30);
+        let new = waiting.nodes.issue("events-node", &[], START + 30 * DAY).unwrap();
+        let done = check(&store(&waiting, &new), last_step, 30);
         assert!(!done.replacement.unwrap().goes_on());
         assert_eq!(count(&done), 1);
     }
 
     #[test]
-    fn a_new_authority_is_announced_if_clients_meet_what_it_signs() {
-        const BEGUN: i64 = 1_800_000_000;
+    fn announces_new_ca_only_if_a_listener_uses_it() {
+        const START: i64 = 1_800_000_000;
         let mut nodes = Authorities::default();
-        nodes.renew("events-nodes", BEGUN).unwrap();
+        nodes.renew("events-nodes", START).unwrap();
         let with_tls = |certificate: Option<&str>| {
             cluster(|raw| {
                 raw.spec.listeners[0].tls = Some(true);
                 raw.spec.listeners[0].certificate = certificate.map(str::to_owned);
             })
         };
-        assert_eq!(succession(&with_tls(None), &nodes, BEGUN), None, "there is no new one");
-        let late = BEGUN + 4 * 365 * DAY + DAY;
+        assert_eq!(succession(&with_tls(None), &nodes, START), None, "there is no new CA");
+        let late = START + 4 * 365 * DAY + DAY;
         assert!(nodes.renew("events-nodes", late).unwrap());
         let note = succession(&with_tls(None), &nodes, late).unwrap();
-        // Half a year after midnight of the day before it was made.
+        // Half a year after midnight of the day before the CA was created.
         assert!(note.contains("need the new ca.crt before 2031-07-13,"), "{note}");
         assert_eq!(succession(&with_tls(Some("web")), &nodes, late), None);
         assert_eq!(succession(&cluster(|_| {}), &nodes, late), None);
     }
 
     #[test]
-    fn the_warning_about_a_certificate_that_ends_soon_changes_once_a_day() {
+    fn expiry_warning_changes_once_a_day() {
         let lasts = |begins: i64, ends: i64| {
             let (begins, ends) = (begins * DAY, ends * DAY);
             Outline { hosts: Vec::new(), begins, ends }
         };
-        let shown = BTreeMap::from([
+        let served = BTreeMap::from([
             ("office".to_owned(), lasts(270, 360)),
             ("web".to_owned(), lasts(260, 290)),
         ]);
-        let warning_on = |day: i64| warning(&shown, day * DAY).unwrap_or_default();
+        let warning_on = |day: i64| warning(&served, day * DAY).unwrap_or_default();
         assert_eq!(warning_on(270), "");
-        assert_eq!(warning_on(280), "", "it is not late");
+        assert_eq!(warning_on(280), "", "not yet overdue");
         assert!(warning_on(284).contains("by listener: web 6 "), "{}", warning_on(284));
         assert!(warning_on(350).contains("by listener: office 10 "), "{}", warning_on(350));
         assert_ne!(warning_on(350), warning_on(351));
-        assert_eq!(warning(&shown, 350 * DAY - 60), Some(warning_on(350)));
+        assert_eq!(warning(&served, 350 * DAY - 60), Some(warning_on(350)));
     }
 }

@@ -1,8 +1,7 @@
-//! What else has to wait when a step is refused: pure.
+//! Dependencies between steps. No I/O.
 //!
-//! A refusal is reported, and every step that does not rely on the refused one is still taken: it
-//! may be the one that mends the cause. Nodes that serve are not restarted into a spec of which a
-//! part is missing.
+//! After a rejection, every step that does not depend on the rejected one still runs, because it
+//! may fix the cause. Ready nodes are not restarted into a partially applied spec.
 
 use serde_json::Value;
 
@@ -13,10 +12,10 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
 use crate::k8s::rendered::Rendered;
 
-/// Whether nothing at all relies on a step.
+/// Whether no other step depends on this step.
 #[must_use]
-pub(crate) fn is_aside(refused: &Step) -> bool {
-    match refused {
+pub(crate) fn has_no_dependents(rejected: &Step) -> bool {
+    match rejected {
         Step::Kubernetes(Action::Apply(object)) => {
             object.api.kind == BUDGET || routes().contains(&object.api)
         }
@@ -25,7 +24,7 @@ pub(crate) fn is_aside(refused: &Step) -> bool {
             | Action::DropClaim { .. }
             | Action::DropPool { .. }
             | Action::DropPolicy { .. }
-            | Action::DropWay { .. }
+            | Action::DeleteExternalObject { .. }
             | Action::SetRack { .. }
             | Action::SetAddresses { .. },
         )
@@ -34,24 +33,24 @@ pub(crate) fn is_aside(refused: &Step) -> bool {
     }
 }
 
-/// Whether a step has to wait for one that was refused.
+/// Whether `step` is blocked by a rejected step.
 #[must_use]
 pub(crate) fn waits_for(
     step: &Step,
-    refused: &Step,
+    rejected: &Step,
     cluster: &Cluster,
     observed: &Observed,
 ) -> bool {
-    if is_aside(refused) {
+    if has_no_dependents(rejected) {
         return false;
     }
-    match (step, refused) {
-        // A restart takes nothing from a node that does not serve.
+    match (step, rejected) {
+        // Restarting an unready node costs no availability.
         (Step::Kubernetes(Action::Restart { pod, .. }), _) => {
             observed.pods.get(pod).is_some_and(pods::serves)
         }
         (Step::Kubernetes(Action::Apply(object)), Step::Kubernetes(Action::Apply(used))) => {
-            uses(object, used) && !does_without(object, used, cluster, observed)
+            uses(object, used) && !can_apply_without(object, used, cluster, observed)
         }
         (
             Step::Kubernetes(Action::Replace { .. })
@@ -65,7 +64,7 @@ pub(crate) fn waits_for(
         // The mark stays until the broker is no longer cordoned.
         (Step::Kubernetes(Action::MarkLeaving { mark, .. }), Step::Kafka(_)) => mark.is_none(),
         (Step::Kubernetes(_), _) => false,
-        (Step::Kafka(_), refused) => matches!(refused, Step::Kafka(_)),
+        (Step::Kafka(_), rejected) => matches!(rejected, Step::Kafka(_)),
     }
 }
 
@@ -75,9 +74,14 @@ fn uses(object: &Rendered, used: &Rendered) -> bool {
     is_set(object) && !is_set(used) && (used.api.kind != "ConfigMap" || used.name == object.name)
 }
 
-/// Whether a StatefulSet can be applied although an object that its pods use was refused. The old
+/// Whether a StatefulSet can be applied although an object that its pods use was rejected. The old
 /// object must have all keys that the pods read, and the StatefulSet must not add nodes.
-fn does_without(set: &Rendered, used: &Rendered, cluster: &Cluster, observed: &Observed) -> bool {
+fn can_apply_without(
+    set: &Rendered,
+    used: &Rendered,
+    cluster: &Cluster,
+    observed: &Observed,
+) -> bool {
     let mut pools = cluster.pools.iter().filter(|pool| pool.full_name == set.name);
     let grows = pools.any(|pool| pool.replicas > observed.replicas(pool).unwrap_or_default());
     let has = |live: &Value| {
@@ -91,17 +95,17 @@ fn does_without(set: &Rendered, used: &Rendered, cluster: &Cluster, observed: &O
 mod tests {
     use super::*;
     use crate::cluster::fixtures::{cluster, pod, running, separate, three};
-    use crate::cluster::resources::{GOES, build};
+    use crate::cluster::resources::{REMOVING, build};
 
-    /// The objects that are still applied when `refused`, by kind and name, is not.
-    fn applied(cluster: &Cluster, observed: &Observed, refused: &str) -> Vec<String> {
+    /// Returns the objects still applied when the object with this kind and name is rejected.
+    fn applied(cluster: &Cluster, observed: &Observed, rejected: &str) -> Vec<String> {
         let all = build(cluster).into_iter().map(|object| (object.title(), apply(object)));
         let all: Vec<(String, Step)> = all.collect();
-        let (_, refused) = all.iter().find(|(title, _)| title == refused).unwrap();
-        let goes_on = |(_, step): &&(String, Step)| {
-            step != refused && !waits_for(step, refused, cluster, observed)
+        let (_, rejected) = all.iter().find(|(title, _)| title == rejected).unwrap();
+        let proceeds = |(_, step): &&(String, Step)| {
+            step != rejected && !waits_for(step, rejected, cluster, observed)
         };
-        all.iter().filter(goes_on).map(|(title, _)| title.clone()).collect()
+        all.iter().filter(proceeds).map(|(title, _)| title.clone()).collect()
     }
 
     fn apply(object: Rendered) -> Step {
@@ -116,27 +120,27 @@ mod tests {
     ];
 
     #[test]
-    fn a_correction_is_applied_whatever_else_is_refused() {
+    fn applies_fix_despite_other_rejections() {
         let cluster = cluster(|_| {});
         let observed = running(&cluster);
-        for refused in USED.into_iter().chain(["PodDisruptionBudget events"]) {
-            let applied = applied(&cluster, &observed, refused);
-            assert!(applied.contains(&"StatefulSet events-brokers".to_owned()), "{refused}");
-            assert_eq!(applied.len(), 6, "{refused}");
+        for rejected in USED.into_iter().chain(["PodDisruptionBudget events"]) {
+            let applied = applied(&cluster, &observed, rejected);
+            assert!(applied.contains(&"StatefulSet events-brokers".to_owned()), "{rejected}");
+            assert_eq!(applied.len(), 6, "{rejected}");
         }
     }
 
     #[test]
-    fn no_node_is_made_without_what_it_uses() {
+    fn creates_no_node_without_its_dependencies() {
         let (one, three) = (cluster(|_| {}), three());
         let set = "StatefulSet events-brokers".to_owned();
-        for refused in USED {
-            assert!(!applied(&one, &Observed::default(), refused).contains(&set), "{refused}");
-            assert!(!applied(&three, &running(&one), refused).contains(&set), "{refused}");
+        for rejected in USED {
+            assert!(!applied(&one, &Observed::default(), rejected).contains(&set), "{rejected}");
+            assert!(!applied(&three, &running(&one), rejected).contains(&set), "{rejected}");
         }
         let budget = "PodDisruptionBudget events";
         assert!(applied(&one, &Observed::default(), budget).contains(&set));
-        // A ConfigMap of an earlier version, which lacks what newer pods look for.
+        // A ConfigMap from an earlier release lacks a key that newer pods read.
         let mut observed = running(&one);
         let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
         let data = observed.objects.get_mut(&key).unwrap()["data"].as_object_mut().unwrap();
@@ -152,17 +156,17 @@ mod tests {
     }
 
     #[test]
-    fn only_nodes_that_serve_nobody_are_restarted_into_a_part_of_a_spec() {
+    fn restarts_only_unready_nodes_into_partial_spec() {
         let cluster = cluster(|_| {});
         let mut observed = running(&cluster);
         let name = "events-brokers-0".to_owned();
         let (uid, why, exposed) = ("pod".to_owned(), "its image changed", 0);
         let restart = Step::Kubernetes(Action::Restart { pod: name.clone(), uid, why, exposed });
         let waits = |observed: &Observed| -> Vec<bool> {
-            let refused = ["ConfigMap", BUDGET].map(|kind| {
+            let rejected = ["ConfigMap", BUDGET].map(|kind| {
                 build(&cluster).into_iter().find(|object| object.api.kind == kind).unwrap()
             });
-            let waits = refused.map(|it| waits_for(&restart, &apply(it), &cluster, observed));
+            let waits = rejected.map(|it| waits_for(&restart, &apply(it), &cluster, observed));
             waits.to_vec()
         };
         assert_eq!(waits(&observed), [true, false]);
@@ -173,14 +177,14 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_stays_marked_while_its_broker_may_be_cordoned() {
+    fn pvc_stays_marked_while_broker_may_be_cordoned() {
         let (cluster, observed) = (cluster(|_| {}), Observed::default());
         let cordon = |leaving| Step::Kafka(Request::Cordon { brokers: vec![0], leaving });
         let mark = |leaving: bool| {
-            let (name, mark) = ("data-events-brokers-0".to_owned(), leaving.then_some(GOES));
+            let (name, mark) = ("data-events-brokers-0".to_owned(), leaving.then_some(REMOVING));
             Step::Kubernetes(Action::MarkLeaving { name, mark })
         };
-        let waits = |step: Step, refused: Step| waits_for(&step, &refused, &cluster, &observed);
+        let waits = |step: Step, rejected: Step| waits_for(&step, &rejected, &cluster, &observed);
         assert!(waits(mark(false), cordon(false)));
         assert!(waits(cordon(true), mark(true)));
     }

@@ -1,4 +1,4 @@
-//! What Kubernetes says only in Events: why it makes no pod, and why a claim gets no disk.
+//! Reads the failures that Kubernetes reports only in Events: pod creation and volume provisioning.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use kube::api::{Api, ListParams};
 
 use crate::cluster::plan::unbound_claims::never_bound;
 
-/// Claims that are asked about in a pass: what is wrong with the first is wrong with all.
+/// Maximum number of PVCs checked per reconciliation. They usually share one cause.
 const CLAIMS_MAX: usize = 3;
 
-/// Reasons of Events that say why a claim gets no disk.
+/// Event reasons that explain an unbound PVC.
 const REASONS: [&str; 2] = ["ProvisioningFailed", "FailedBinding"];
 
-/// Why the StatefulSets could not make the pods that they lack, from the last Event of each. A
-/// quota or an admission rule refuses them, and no object but an Event says so.
+/// Returns the latest creation error of each missing pod, such as a quota or admission rejection.
 ///
 /// # Errors
-/// The API server did not answer.
-pub(crate) async fn refused_pods(
+///
+/// Fails if an API request fails.
+pub(crate) async fn rejected_pods(
     client: &Client,
     namespace: &str,
     stateful_sets: &BTreeMap<String, StatefulSet>,
@@ -37,18 +37,19 @@ pub(crate) async fn refused_pods(
         let about = format!("involvedObject.kind=StatefulSet,involvedObject.name={name}");
         let events = match api.list(&ListParams::default().fields(&about)).await {
             Ok(events) => events.items,
-            // Installed by somebody who gives no such right: the status says less.
+            // Without permission to list Events, the status has less detail.
             Err(kube::Error::Api(status)) if status.code == 403 => return Ok(pods),
             Err(error) => return Err(error),
         };
-        pods.extend(refused(events));
+        pods.extend(rejected(events));
     }
     Ok(pods)
 }
 
-/// The pods that a StatefulSet could not make when it last tried, with why, from its Events.
+/// Extracts from a StatefulSet's Events the pods whose last creation attempt failed, with the
+/// errors.
 #[must_use]
-pub(crate) fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
+pub(crate) fn rejected(events: Vec<Event>) -> BTreeMap<String, String> {
     let mut last: BTreeMap<String, (Option<Time>, Option<String>)> = BTreeMap::new();
     for event in events {
         // As in "create Pod events-0 in StatefulSet events failed error: pods …".
@@ -67,32 +68,33 @@ pub(crate) fn refused(events: Vec<Event>) -> BTreeMap<String, String> {
     last.into_iter().filter_map(|(pod, (_, why))| Some((pod, why?))).collect()
 }
 
-/// Why claims get no disk, by name.
+/// Returns provisioning errors by PVC name.
 ///
 /// # Errors
-/// The API server did not answer.
-pub(crate) async fn refused_claims(
+///
+/// Fails if an API request fails.
+pub(crate) async fn claim_errors(
     client: &Client,
     namespace: &str,
     claims: &BTreeMap<String, PersistentVolumeClaim>,
 ) -> kube::Result<BTreeMap<String, String>> {
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);
-    let mut said = BTreeMap::new();
+    let mut errors = BTreeMap::new();
     let waiting = claims.iter().filter(|(_, claim)| never_bound(claim));
     for (name, _) in waiting.take(CLAIMS_MAX) {
         let about = format!("involvedObject.kind=PersistentVolumeClaim,involvedObject.name={name}");
         let events = match api.list(&ListParams::default().fields(&about)).await {
             Ok(events) => events.items,
-            // Installed by somebody who gives no such right: the status says less.
-            Err(kube::Error::Api(status)) if status.code == 403 => return Ok(said),
+            // Without permission to list Events, the status has less detail.
+            Err(kube::Error::Api(status)) if status.code == 403 => return Ok(errors),
             Err(error) => return Err(error),
         };
-        said.extend(why(events).map(|why| (name.clone(), why)));
+        errors.extend(why(events).map(|why| (name.clone(), why)));
     }
-    Ok(said)
+    Ok(errors)
 }
 
-/// What was said last.
+/// Returns the message of the latest failure Event.
 fn why(events: Vec<Event>) -> Option<String> {
     let is_failure =
         |event: &Event| event.reason.as_deref().is_some_and(|it| REASONS.contains(&it));
@@ -110,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_reason_counts() {
+    fn uses_latest_failure() {
         let event = |reason: &str, second: u8, message: &str| -> Event {
             let at = format!("2026-11-21T12:00:0{second}Z");
             let event = json!({

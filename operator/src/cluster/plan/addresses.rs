@@ -1,8 +1,8 @@
-//! Where clients outside of Kubernetes reach brokers: pure.
+//! Computes the brokers' external addresses. No I/O.
 //!
-//! Ports of Kubernetes nodes and load balancers are made by Kubernetes, and a pod cannot ask for
-//! them. The operator writes the addresses of a broker on its pod, and the broker waits for that
-//! before it registers.
+//! Kubernetes allocates node ports and load balancers, and a pod cannot query them. The operator
+//! annotates each pod with its addresses, and the broker waits for the annotation before it
+//! registers.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -23,18 +23,18 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
 use crate::k8s::pods::Phase;
 
-/// Why a broker is restarted when it advertises outdated addresses.
-const MOVED: &str = "its addresses for clients changed";
-/// How long a broker is kept waiting for a load balancer. Without its address it serves clients
-/// inside of Kubernetes, and is restarted when it has one.
-const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
-/// How long a broker surely still reads what is written: it waits for a minute.
-const READS: SignedDuration = SignedDuration::from_secs(50);
-/// How many brokers `bootstrap.servers` names.
+/// Restart reason for a broker that advertises outdated addresses.
+const MOVED: &str = "its advertised addresses changed";
+/// How long a broker waits for a load balancer. It then serves in-cluster clients only, and is
+/// restarted once the address exists.
+const LOAD_BALANCER_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
+/// Container age up to which the broker is certain to read the annotation. It waits for one minute.
+const ANNOTATION_DEADLINE: SignedDuration = SignedDuration::from_secs(50);
+/// Maximum number of brokers in `bootstrap.servers`.
 const BOOTSTRAP_MAX: usize = 3;
 
-/// Host and port by which clients outside of Kubernetes reach a broker, if they are known.
-fn outside(
+/// Returns a broker's external host and port, if known.
+fn external_address(
     cluster: &Cluster,
     listener: &Listener,
     (id, pool): (i32, &Pool),
@@ -63,8 +63,8 @@ fn outside(
     }
 }
 
-/// The host of a load balancer. Some have several, which come and go with Kubernetes nodes. The
-/// host that the pod advertises is preferred, so that the broker need not restart.
+/// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers
+/// the advertised host to avoid a restart.
 fn balancer(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<String> {
     let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
     let name = listeners::name_of(listener);
@@ -86,7 +86,7 @@ fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
     observed.hosts.get(node).cloned().or_else(own)
 }
 
-/// The address by which a Kubernetes node is reached from the farthest.
+/// Returns a Kubernetes node's external IP, or else its internal IP.
 #[must_use]
 pub(crate) fn of_node(node: &Host) -> Option<String> {
     let addresses = node.status.as_ref()?.addresses.as_ref()?;
@@ -97,7 +97,7 @@ pub(crate) fn of_node(node: &Host) -> Option<String> {
 
 /// Whether addresses of Kubernetes nodes are needed.
 #[must_use]
-pub(crate) fn are_those_of_nodes(cluster: &Cluster) -> bool {
+pub(crate) fn needs_node_addresses(cluster: &Cluster) -> bool {
     let mut listeners = cluster.listeners.iter();
     listeners.any(|it| it.reach() == ListenerType::NodePort && it.host.is_none())
 }
@@ -109,10 +109,11 @@ fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) 
     let mut is_complete = true;
     let mut all = Vec::new();
     for (name, port) in listeners::of_pool(cluster, pool) {
-        let listener = listeners::for_clients(cluster, &name).filter(|it| listeners::is_learnt(it));
-        let learnt = listener.and_then(|it| outside(cluster, it, (id, pool), observed));
-        is_complete &= listener.is_none() || learnt.is_some();
-        let (host, port) = learnt.unwrap_or_else(|| {
+        let listener =
+            listeners::for_clients(cluster, &name).filter(|it| listeners::has_dynamic_address(it));
+        let dynamic = listener.and_then(|it| external_address(cluster, it, (id, pool), observed));
+        is_complete &= listener.is_none() || dynamic.is_some();
+        let (host, port) = dynamic.unwrap_or_else(|| {
             let (host, port) = listeners::address(cluster, (&name, port), (&number, &pod));
             (host, port.into())
         });
@@ -121,7 +122,7 @@ fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) 
     (all.join(","), is_complete)
 }
 
-/// Whether a list of addresses has this one.
+/// Whether the comma-separated list contains `address`.
 fn has(all: &str, address: &str) -> bool {
     all.split(',').any(|it| it == address)
 }
@@ -131,45 +132,45 @@ fn joined(host: &str, port: i64) -> String {
 }
 
 /// The brokers that wait for their addresses, with their pools.
-fn learners(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
-    cluster.nodes().filter(move |(_, pool)| listeners::learns_addresses(cluster, pool))
+fn dynamic_brokers(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
+    cluster.nodes().filter(move |(_, pool)| listeners::has_dynamic_addresses(cluster, pool))
 }
 
-/// Addresses that pods wait for.
+/// Returns the actions that annotate waiting pods with their addresses.
 #[must_use]
 pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
         let is_placed = pod.spec.as_ref()?.node_name.is_some();
-        let ends = pod.metadata.deletion_timestamp.is_some();
-        // A pod of another spec may have other listeners, and would not start with these.
+        let is_terminating = pod.metadata.deletion_timestamp.is_some();
+        // A pod from another revision may have other listeners and would fail to start.
         let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
         let config = pod.annotations().get(CONFIG)?;
-        let is_alike = config.lines().any(|line| line == sockets);
+        let same_listeners = config.lines().any(|line| line == sockets);
         if has_addresses
             || !is_placed
-            || ends
-            || !is_alike
+            || is_terminating
+            || !same_listeners
             || pods::has_started(pod, BROKER_CONTAINER)
         {
             return None;
         }
         let age = pods::runs_for(pod, BROKER_CONTAINER, observed.at).unwrap_or_default();
         let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
-        let is_due = is_complete || age >= PATIENCE;
-        (is_due && age < READS).then(|| Action::SetAddresses {
+        let is_due = is_complete || age >= LOAD_BALANCER_TIMEOUT;
+        (is_due && age < ANNOTATION_DEADLINE).then(|| Action::SetAddresses {
             pod: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
             addresses,
         })
     };
-    learners(cluster).filter_map(action).collect()
+    dynamic_brokers(cluster).filter_map(action).collect()
 }
 
 /// Marks brokers for a restart if they advertise outdated addresses.
-pub(crate) fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
-    for (id, pool) in learners(cluster) {
+pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) {
+    for (id, pool) in dynamic_brokers(cluster) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
         if pod.phase != Phase::Ready || pod.outdated.is_some() {
@@ -184,9 +185,9 @@ pub(crate) fn learn(nodes: &mut [Node], cluster: &Cluster, observed: &Observed) 
     }
 }
 
-/// `bootstrap.servers` for clients outside of Kubernetes, if any address is known. While a pod is
-/// made again, it has no Kubernetes node, and so no address: the previous value is kept. A client
-/// that begins with an address inside of Kubernetes would never find the cluster.
+/// Returns the external `bootstrap.servers`, if any address is known. A pod being recreated has no
+/// node address, so the previous value is kept: an in-cluster address would be useless to external
+/// clients.
 #[must_use]
 pub(crate) fn bootstrap(
     cluster: &Cluster,
@@ -194,45 +195,47 @@ pub(crate) fn bootstrap(
     observed: &Observed,
 ) -> Option<String> {
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
-    let all: Vec<_> = brokers.map(|broker| outside(cluster, listener, broker, observed)).collect();
+    let all: Vec<_> =
+        brokers.map(|broker| external_address(cluster, listener, broker, observed)).collect();
     let mut known: Vec<String> =
         all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
-    let is_away = listener.reach() == ListenerType::NodePort && known.len() < all.len();
-    let still_leads =
+    let is_incomplete = listener.reach() == ListenerType::NodePort && known.len() < all.len();
+    let is_usable =
         |previous: &&String| known.is_empty() || known.iter().any(|address| has(previous, address));
-    let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_away);
-    if let Some(previous) = previous.filter(still_leads) {
+    let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_incomplete);
+    if let Some(previous) = previous.filter(is_usable) {
         return Some(previous.clone());
     }
     known.truncate(BOOTSTRAP_MAX);
     (!known.is_empty()).then(|| known.join(","))
 }
 
-/// The hosts that clients outside of Kubernetes connect to, as certificates name them.
+/// Returns the external hosts as certificate SANs.
 #[must_use]
 pub(crate) fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> {
     let domains = cluster.listeners.iter().filter_map(listeners::domain);
     let domains = domains.map(|domain| format!("*.{domain}"));
-    let learnt = broker_services::all(cluster).into_iter();
-    let learnt = learnt.filter(|(listener, ..)| listeners::is_learnt(listener));
-    let learnt = learnt.filter_map(|(listener, id, pool)| {
-        let (host, _) = outside(cluster, listener, (id, pool), observed)?;
-        // An address has one form in a certificate.
+    let dynamic = broker_services::all(cluster).into_iter();
+    let dynamic = dynamic.filter(|(listener, ..)| listeners::has_dynamic_address(listener));
+    let dynamic = dynamic.filter_map(|(listener, id, pool)| {
+        let (host, _) = external_address(cluster, listener, (id, pool), observed)?;
+        // Certificates store IP addresses in canonical form.
         Some(host.parse::<IpAddr>().map_or(host, |address| address.to_string()))
     });
-    domains.chain(learnt).collect()
+    domains.chain(dynamic).collect()
 }
 
-/// Which load balancers have no address, in words.
+/// Describes the first load balancer that has no address.
 #[must_use]
 pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let balanced = broker_services::all(cluster).into_iter();
     let mut balanced = balanced.filter(|(it, ..)| it.reach() == ListenerType::LoadBalancer);
-    let (listener, id, _) = balanced
-        .find(|(listener, id, pool)| outside(cluster, listener, (*id, pool), observed).is_none())?;
+    let (listener, id, _) = balanced.find(|(listener, id, pool)| {
+        external_address(cluster, listener, (*id, pool), observed).is_none()
+    })?;
     Some(format!(
-        "listener {} is not reached from outside yet: Service {} has no load balancer, which the \
-         platform has to make",
+        "listener {} is not reachable externally yet: Service {} has no load balancer; waiting \
+         for the platform to provision one",
         listener.name,
         broker_services::name(cluster, listener, id)
     ))

@@ -1,22 +1,21 @@
-//! Brokers that are to go, or are drained, get no new replicas: pure.
+//! Cordons brokers that are being removed or drained. No I/O.
 //!
-//! Otherwise a broker could get replicas after the operator has looked what it holds, and they
-//! would be lost with it. A mark on the disk says that the operator cordoned the broker. So a
-//! broker that stays or comes back gets replicas again, and a cordon of somebody else is left
-//! alone.
+//! Otherwise a broker could receive replicas after the operator found it empty, and they would be
+//! lost. A PVC annotation records that the operator set the cordon. A broker that stays or returns
+//! is thus uncordoned, and cordons set by users are left alone.
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::scale::{keep, surplus};
 use super::step::{Action, Request, Step};
-use crate::cluster::resources::{DRAINED, GOES, LEAVING};
+use crate::cluster::resources::{DRAINED, LEAVING, REMOVING};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
-use crate::cluster::state::volumes::was_to_go;
+use crate::cluster::state::volumes::is_marked_for_removal;
 
-/// Keeps brokers that are to go until they get no new replicas. Answers with what is waited for.
+/// Retains leaving brokers until they are cordoned. Returns a status message while waiting.
 pub(crate) fn hold(
     cluster: &mut Cluster,
     observed: &Observed,
@@ -25,7 +24,8 @@ pub(crate) fn hold(
     let mut waits = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
         let leaving = surplus(pool, observed);
-        let is_marked = |id: i32| observed.claims.get(&pool.claim(id)).is_none_or(was_to_go);
+        let is_marked =
+            |id: i32| observed.claims.get(&pool.claim(id)).is_none_or(is_marked_for_removal);
         let cordoned = live.is_some_and(|live| live.cordoned) && leaving.clone().all(is_marked);
         if leaving.is_empty() || cordoned {
             continue;
@@ -34,24 +34,23 @@ pub(crate) fn hold(
         keep(pool, leaving, &mut cluster.voters);
     }
     (!waits.is_empty())
-        .then(|| format!("brokers {} go as soon as they get no new replicas", waits.join(", ")))
+        .then(|| format!("waiting for brokers {} to be cordoned before removal", waits.join(", ")))
 }
 
-/// What has to be done so that brokers that are to go or are drained get no new replicas, and all
-/// others do.
+/// Returns the steps that cordon leaving and drained brokers and uncordon the rest.
 #[must_use]
 pub(crate) fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Step> {
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return Vec::new() };
     let disk = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
-    let (go, stay): (Vec<_>, Vec<_>) =
+    let (to_cordon, others): (Vec<_>, Vec<_>) =
         cluster.nodes().filter_map(disk).partition(|(id, _)| cluster.is_cordoned(*id));
-    // The controllers do not know a broker that never started. It leaves like the others.
+    // A broker that never started is not registered, but is removed like the others.
     let is_known = |(id, _): &&(i32, &PersistentVolumeClaim)| live.brokers.contains_key(id);
-    let due = |id: i32| if cluster.leaving.contains(&id) { GOES } else { DRAINED };
+    let due = |id: i32| if cluster.leaving.contains(&id) { REMOVING } else { DRAINED };
     let unmarked: Vec<_> =
-        go.iter().filter(|(id, claim)| mark_of(claim) != Some(due(*id))).collect();
+        to_cordon.iter().filter(|(id, claim)| mark_of(claim) != Some(due(*id))).collect();
     let marked: Vec<_> =
-        stay.iter().filter(is_known).filter(|(_, claim)| mark_of(claim).is_some()).collect();
+        others.iter().filter(is_known).filter(|(_, claim)| mark_of(claim).is_some()).collect();
     let mark = |claim: &PersistentVolumeClaim, mark: Option<&'static str>| {
         Step::Kubernetes(Action::MarkLeaving { name: claim.name_any(), mark })
     };
@@ -62,7 +61,7 @@ pub(crate) fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
     let mut steps: Vec<Step> =
         unmarked.iter().map(|(id, claim)| mark(claim, Some(due(*id)))).collect();
     if !unmarked.is_empty() || !live.cordoned {
-        steps.extend(cordon(go.iter().filter(is_known).map(|(id, _)| *id).collect(), true));
+        steps.extend(cordon(to_cordon.iter().filter(is_known).map(|(id, _)| *id).collect(), true));
     }
     steps.extend(cordon(marked.iter().map(|(id, _)| *id).collect(), false));
     steps.extend(marked.iter().map(|(_, claim)| mark(claim, None)));

@@ -1,7 +1,7 @@
-//! What a cluster is to be now, on its way from what there is to the spec: pure.
+//! Computes the desired state for the current reconciliation. No I/O.
 //!
-//! Not everything that a spec asks for can be at once: brokers hold replicas, controllers vote, and
-//! node ids or names are taken. Only a target is built, and planned for.
+//! A spec cannot always be applied at once: brokers hold replicas, controllers are voters, and node
+//! IDs or names may be in use. Resources and plans are built from this intermediate state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,103 +21,111 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::rendered::Rendered;
 use crate::kafka::Assignment;
 
-/// What a cluster is to be now.
+/// The desired state for the current reconciliation.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Target {
-    /// The cluster, with the nodes that it has to have now.
+    /// The cluster, with the nodes that it currently needs.
     pub cluster: Cluster,
-    /// Its objects in Kubernetes.
+    /// The desired Kubernetes objects.
     pub objects: Vec<Rendered>,
-    /// Why brokers that are to go or are drained keep replicas until somebody does something, with
-    /// the reason for programs.
+    /// Condition reason and message if user action is needed to move replicas off leaving or
+    /// drained brokers.
     pub held: Option<(&'static str, String)>,
-    /// What is not as the spec says yet, and will be by itself.
+    /// Pending changes that need no user action.
     pub waits: Vec<String>,
-    /// Why a pool or a listener is not as the spec says.
-    pub left_out: Option<Conflict>,
-    /// The partitions that leave drained brokers now, with the replicas that they are to have.
+    /// The conflict that excludes a pool or listener.
+    pub excluded: Option<Conflict>,
+    /// Reassignments that move partitions off drained brokers.
     pub moves: BTreeMap<String, Assignment>,
 }
 
-/// What a cluster is to be now.
+/// Computes the desired state.
 ///
 /// # Errors
-/// Nothing of it can be as the spec says.
+///
+/// Fails if a conflict blocks the whole spec.
 pub(crate) fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
-    let Possible { mut cluster, left_out, .. } = possible(spec, observed, live)?;
-    if facts.uncertified {
+    let FeasibleSpec { mut cluster, excluded, .. } = feasible(spec, observed, live)?;
+    if facts.lacks_certificates {
         cluster.stage = Stage::Open;
     }
-    let left_out = left_out.or(tls_migration::leave_out(&mut cluster, observed, live)?);
+    let excluded = excluded.or(tls_migration::exclude_conflicting(&mut cluster, observed, live)?);
     cluster.leaving = scale::leaving(&cluster, observed);
     cluster.quorum_formed |= quorum::formed_before(observed);
     // A pool that waits for its node ids has no nodes that could be kept.
     let mut waits: Vec<String> = scale::wait_for_ids(&mut cluster, observed).into_iter().collect();
-    // Brokers that have to stay need not be cordoned before they go.
+    // Brokers retained for their replicas do not also wait for the cordon.
     let held = scale::hold(&mut cluster, observed, live);
     waits.extend(cordon::hold(&mut cluster, observed, live));
     let Drain { moves, waits: drains, held: stuck } =
         drain::next(&cluster, live, &facts.placements);
     waits.extend(drains);
-    // Until the first quorum is formed, the controllers are those that it was begun with, whatever
-    // the steps above keep.
+    // Until the quorum first forms, keep the initial controllers regardless of the steps above.
     voters::hold(&mut cluster, observed, live);
     cluster.disruptions = disruptions(&cluster, observed, live);
     let objects = build(&cluster);
     let held = held.map(|why| ("BrokersHoldReplicas", why));
     let held = held.or(stuck.map(|why| ("DrainImpossible", why)));
-    Ok(Target { cluster, objects, held, waits, left_out, moves })
+    Ok(Target { cluster, objects, held, waits, excluded, moves })
 }
 
-/// What cannot wait until the brokers have answered: without it some do not start, and then the
-/// others may take long to answer.
+/// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
+/// which can delay the others' responses.
 ///
 /// # Errors
-/// As [`target`].
+///
+/// See [`target`].
 pub(crate) fn first(spec: &Spec, observed: &Observed) -> Result<Vec<Step>, Conflict> {
-    let Possible { cluster, abandoned, .. } = possible(spec, observed, None)?;
+    let FeasibleSpec { cluster, abandoned, .. } = feasible(spec, observed, None)?;
     let racks = racks::missing(&cluster, observed);
     let addresses = addresses::missing(&cluster, observed);
     Ok(abandoned.into_iter().chain(racks).chain(addresses).map(Step::Kubernetes).collect())
 }
 
-/// Whether nodes have to be restarted, and which brokers are to get no new replicas, as far as is
-/// known: the brokers are asked for more then.
+/// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
+/// queries.
 #[must_use]
-pub(crate) fn outlook(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32>) {
+pub(crate) fn pending_changes(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32>) {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
-    let Ok(Possible { cluster, .. }) = possible(spec, observed, live) else {
+    let Ok(FeasibleSpec { cluster, .. }) = feasible(spec, observed, live) else {
         return Default::default();
     };
     let mut nodes = nodes(&cluster, observed);
-    racks::learn(&mut nodes, &cluster, observed, live);
-    addresses::learn(&mut nodes, &cluster, observed);
+    racks::mark_outdated(&mut nodes, &cluster, observed, live);
+    addresses::mark_outdated(&mut nodes, &cluster, observed);
     let restarts = facts.rolling || nodes.iter().any(roll::is_outdated);
     (restarts, &scale::leaving(&cluster, observed) | &cluster.drained)
 }
 
-/// What of a spec can be at all.
-struct Possible {
+/// The part of a spec that can be applied.
+struct FeasibleSpec {
     cluster: Cluster,
-    /// The steps that take away what is left of pools that the spec no longer has.
+    /// Actions that delete the leftovers of removed pools.
     abandoned: Vec<Action>,
-    /// Why a pool is not as the spec says.
-    left_out: Option<Conflict>,
+    /// The conflict that excludes a pool.
+    excluded: Option<Conflict>,
 }
 
-fn possible(spec: &Spec, observed: &Observed, live: Option<&Live>) -> Result<Possible, Conflict> {
+fn feasible(
+    spec: &Spec,
+    observed: &Observed,
+    live: Option<&Live>,
+) -> Result<FeasibleSpec, Conflict> {
     let mut cluster = spec.cluster().clone();
     cluster.stage = tls_migration::stage(&cluster, observed, live);
     image_history::carry_over(&mut cluster, observed);
     let (abandoned, stays) = unbound_claims::abandoned(&cluster, observed)?;
-    let left_out =
-        if abandoned.is_empty() { pools::leave_out(&mut cluster, observed)? } else { None };
-    Ok(Possible { cluster, abandoned, left_out: left_out.or(stays) })
+    let excluded = if abandoned.is_empty() {
+        pools::exclude_conflicting(&mut cluster, observed)?
+    } else {
+        None
+    };
+    Ok(FeasibleSpec { cluster, abandoned, excluded: excluded.or(stays) })
 }
 
-/// How many nodes a drain may take away: none while replicas are missing, or a controller that does
-/// not vote with the newest metadata yet. Where that cannot be seen, it stays as it is.
+/// Returns how many pods may be evicted: none while a partition is under-replicated or a controller
+/// is not a caught-up voter. Keeps the current value if the Kafka state is unknown.
 fn disruptions(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> i32 {
     match live {
         _ if cluster.nodes().count() == 1 => 1,
@@ -137,7 +145,7 @@ mod tests {
     use crate::cluster::fixtures::{running, three};
 
     #[test]
-    fn nothing_is_drained_while_a_replica_or_a_voter_is_missing() {
+    fn allows_no_eviction_while_replica_or_voter_is_missing() {
         let cluster = three();
         let observed = running(&cluster);
         let allowed = |live: &Live| disruptions(&cluster, &observed, Some(live));
@@ -146,7 +154,7 @@ mod tests {
         let mut short = well.clone();
         short.partitions[0].isr.pop();
         assert_eq!(allowed(&short), 0);
-        // Ready with an empty disk, and not a voter yet; a voter that is behind.
+        // A ready node with an empty volume that is not a voter yet, and a lagging voter.
         let (mut joins, mut behind) = (well.clone(), well);
         joins.quorum.voters.remove(&2);
         behind.quorum.voters.insert(2, false);

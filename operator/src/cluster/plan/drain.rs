@@ -1,7 +1,6 @@
-//! Brokers that somebody drains: pure. They get no new replicas (see [`cordon`](super::cordon)),
-//! and those that they have move to other brokers, some partitions at a time.
+//! Moves replicas off drained brokers in batches. No I/O. See also [`cordon`](super::cordon).
 //!
-//! A partition keeps the number of its replicas, and to the placement of its KafkaTopic.
+//! Each partition keeps its replication factor and respects the placement of its KafkaTopic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,43 +12,43 @@ use crate::cluster::state::live::Live;
 use crate::kafka::{Assignment, Partition};
 use crate::placement::{Brokers, EligibleBrokers, settle};
 
-/// Most partitions that move at a time.
+/// Maximum number of concurrent reassignments.
 const MOVING_MAX: usize = 50;
 
-/// What becomes of the replicas of drained brokers.
+/// The next batch and the status of a drain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Drain {
-    /// The partitions that move now, with the replicas that they are to have.
+    /// Reassignments to start now.
     pub moves: BTreeMap<String, Assignment>,
-    /// How far it is, until it is done.
+    /// Progress message while the drain is incomplete.
     pub waits: Option<String>,
-    /// Why the rest cannot move, and what to do.
+    /// The reason the drain is blocked, and the remedy.
     pub held: Option<String>,
 }
 
 /// Whether partitions can leave drained brokers now.
 #[must_use]
 pub(crate) fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
-    let Some(live) = live.filter(|live| room(live) > 0) else { return false };
+    let Some(live) = live.filter(|live| capacity(live) > 0) else { return false };
     live.partitions.iter().any(|it| is_on_drained(it, cluster) && can_move(it, cluster))
 }
 
-/// Which brokers are drained, for people.
+/// Returns the status note that lists the drained brokers.
 #[must_use]
 pub(crate) fn status_note(cluster: &Cluster) -> Option<String> {
     (!cluster.drained.is_empty())
         .then(|| format!("drained brokers get no replicas: {}", ids(cluster)))
 }
 
-/// How many partitions a drained broker still has. `None` while it has none and may get some: the
-/// controllers hear of its drain with its next heartbeat.
+/// Returns the number of partitions on a drained broker, or `None` if it is empty but not yet
+/// cordoned. The cordon reaches the controllers with the next heartbeat.
 #[must_use]
 pub(crate) fn partitions_left(id: i32, live: &Live) -> Option<usize> {
     let left = live.partitions.iter().filter(|it| it.replicas.contains(&id)).count();
     (left > 0 || live.cordoned).then_some(left)
 }
 
-/// What becomes of the replicas of drained brokers next.
+/// Plans the next batch of reassignments.
 #[must_use]
 pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placements) -> Drain {
     let Some(live) = live else { return Drain::default() };
@@ -58,7 +57,7 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placemen
     if left == 0 {
         let is_open = !cluster.drained.is_empty() && !live.cordoned;
         let waits = is_open.then(|| {
-            format!("brokers {} are drained as soon as they get no new replicas", ids(cluster))
+            format!("draining brokers {}: waiting for the cordon to take effect", ids(cluster))
         });
         return Drain { waits, ..Drain::default() };
     }
@@ -67,20 +66,20 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placemen
         topics.entry(&partition.topic).or_default().push(partition);
     }
     topics.retain(|_, partitions| partitions.iter().any(|it| is_on_drained(it, cluster)));
-    let mut room = room(live);
+    let mut capacity = capacity(live);
     let mut moves = BTreeMap::new();
     let mut stuck = Vec::new();
     for (topic, partitions) in topics {
-        if room == 0 {
+        if capacity == 0 {
             break;
         }
         let eligible = eligible(cluster, live, placements.get(topic));
-        let Some(found) = of_topic(&partitions, cluster, &eligible) else {
+        let Some(found) = topic_moves(&partitions, cluster, &eligible) else {
             stuck.push(topic);
             continue;
         };
-        let found: Assignment = found.into_iter().take(room).collect();
-        room -= found.len();
+        let found: Assignment = found.into_iter().take(capacity).collect();
+        capacity -= found.len();
         if !found.is_empty() {
             moves.insert(topic.to_owned(), found);
         }
@@ -88,34 +87,34 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placemen
     let ids = ids(cluster);
     let held = stuck.first().map(|topic| {
         format!(
-            "brokers {ids} cannot be drained: {} topics, such as {topic}, have no other broker \
-             that may take their replicas. Add brokers, or end it with `barnabas uncordon`",
+            "brokers {ids} cannot be drained: {} topics, such as {topic}, have no other eligible \
+             broker. Add brokers, or cancel the drain with `barnabas uncordon`",
             stuck.len()
         )
     });
-    let waits = format!("brokers {ids} are drained: {left} partitions are left on them");
+    let waits = format!("draining brokers {ids}: {left} partitions are left");
     Drain { moves, waits: Some(waits), held }
 }
 
 /// How many more partitions may move now.
-fn room(live: &Live) -> usize {
+fn capacity(live: &Live) -> usize {
     let moving = live.partitions.iter().filter(|partition| !partition.adding.is_empty());
     MOVING_MAX.saturating_sub(moving.count())
 }
 
 /// The partitions of a topic that can move now. `None` if there are not enough brokers for them.
-fn of_topic(
+fn topic_moves(
     all: &[&Partition],
     cluster: &Cluster,
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
-    // Those that have as many replicas are placed together, and spread over the brokers.
-    let mut alike: BTreeMap<usize, Vec<Partition>> = BTreeMap::new();
+    // Place partitions with the same replication factor together, to spread them evenly.
+    let mut by_factor: BTreeMap<usize, Vec<Partition>> = BTreeMap::new();
     for partition in all.iter().filter(|partition| can_move(partition, cluster)) {
-        alike.entry(partition.replicas.len()).or_default().push((*partition).clone());
+        by_factor.entry(partition.replicas.len()).or_default().push((*partition).clone());
     }
     let mut moves = Assignment::new();
-    for (replicas, partitions) in alike {
+    for (replicas, partitions) in by_factor {
         let mut settled = settle(&partitions, replicas, eligible)?;
         let moved = partitions.iter().filter(|partition| is_on_drained(partition, cluster));
         moves.extend(moved.filter_map(|partition| settled.remove_entry(&partition.index)));
@@ -132,7 +131,8 @@ fn is_on_drained(partition: &Partition, cluster: &Cluster) -> bool {
     partition.replicas.iter().any(|id| cluster.drained.contains(id))
 }
 
-/// Whether a partition is not being moved, and lacks no replica but those that are to go.
+/// Whether a partition has a leader, is not being reassigned, and is in sync except on drained
+/// brokers.
 fn can_move(partition: &Partition, cluster: &Cluster) -> bool {
     partition.leader.is_some()
         && partition.adding.is_empty()
@@ -141,9 +141,9 @@ fn can_move(partition: &Partition, cluster: &Cluster) -> bool {
 
 /// The brokers that may take replicas of a topic.
 fn eligible(cluster: &Cluster, live: &Live, placement: Option<&Placement>) -> EligibleBrokers {
-    let serve = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
-    let serve = serve.filter(|(id, _)| !cluster.is_cordoned(**id));
-    let brokers: Brokers = serve.map(|(id, broker)| (*id, broker.rack.clone())).collect();
+    let active = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
+    let active = active.filter(|(id, _)| !cluster.is_cordoned(**id));
+    let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
     let (pools, racks) = placement.map(|it| (&it.pools[..], &it.racks[..])).unwrap_or_default();
     let is_named = |pool: &&Pool| pools.contains(&pool.name);
     let mut members: BTreeSet<i32> = if pools.is_empty() {
@@ -182,13 +182,13 @@ mod tests {
     }
 
     #[test]
-    fn annotations_say_which_brokers_are_drained() {
+    fn annotations_select_drained_brokers() {
         let cluster = cluster(|raw| {
             let all = [("0", "false"), ("1", "true"), ("x", "true")];
             let all = all.map(|(id, value)| (format!("{DRAIN}{id}"), value.to_owned()));
             raw.metadata.annotations = Some(all.into());
         });
-        assert_eq!(cluster.drained, BTreeSet::from([1]), "also one that is to go");
+        assert_eq!(cluster.drained, BTreeSet::from([1]), "includes a broker being removed");
         assert_eq!(status_note(&cluster).unwrap(), "drained brokers get no replicas: 1");
     }
 
@@ -214,15 +214,15 @@ mod tests {
         assert_eq!((left(3, false), left(3, true)), (None, Some(0)));
         assert_eq!(left(1, false), Some(3));
         let early = drain(&[3], |live| live.cordoned = false);
-        let waits = "brokers 3 are drained as soon as they get no new replicas".to_owned();
+        let waits = "draining brokers 3: waiting for the cordon to take effect".to_owned();
         assert_eq!(early, Drain { waits: Some(waits), ..Drain::default() });
         assert_eq!(drain(&[], |live| live.cordoned = false), Drain::default());
     }
 
     #[test]
-    fn what_moves_or_lacks_another_replica_waits() {
+    fn skips_reassigning_and_under_replicated_partitions() {
         let drain = drain(&[1], |live| {
-            // The first is on its way, and the second has lost one more.
+            // The first partition is being reassigned, and the second is under-replicated.
             live.partitions[0].replicas.push(3);
             live.partitions[0].adding = vec![3];
             live.partitions[1].isr = vec![1, 2];

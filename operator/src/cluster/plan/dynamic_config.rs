@@ -1,11 +1,11 @@
 //! Plans changes to the cluster-wide dynamic broker configs. No I/O.
 
 use crate::cluster::spec::Cluster;
-use crate::cluster::spec::defaults::{MIN_ISR, THROTTLES, of_brokers};
+use crate::cluster::spec::defaults::{MIN_ISR, THROTTLES, for_broker_count};
 use crate::cluster::state::live::Live;
 use crate::kafka::ConfigChange;
 
-/// What has to be set for all brokers of a running cluster.
+/// Returns the required changes to the cluster-wide broker configs.
 #[must_use]
 pub(crate) fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
     let mut change = ConfigChange::new();
@@ -14,11 +14,11 @@ pub(crate) fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
     for name in THROTTLES.iter().filter(|name| live.defaults.get(**name) != rate.as_ref()) {
         change.insert((*name).to_owned(), rate.clone());
     }
-    // Brokers do not start if this is no number.
+    // Brokers do not start with a non-numeric value.
     let Ok(wanted) = min_isr(cluster).parse::<usize>() else { return change };
     let found = live.defaults.get(MIN_ISR).and_then(|value| value.parse::<usize>().ok());
     let raised = found.is_none_or(|found| wanted > found);
-    if found != Some(wanted) && (!raised || holds(wanted, live)) {
+    if found != Some(wanted) && (!raised || stays_writable(wanted, live)) {
         change.insert(MIN_ISR.to_owned(), Some(wanted.to_string()));
     }
     change
@@ -27,14 +27,14 @@ pub(crate) fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
 /// The cluster's `min.insync.replicas`: the user's, or the one that suits the number of brokers.
 fn min_isr(cluster: &Cluster) -> String {
     let user = cluster.config.get(MIN_ISR).cloned();
-    user.or_else(|| of_brokers(cluster).remove(MIN_ISR)).unwrap_or_else(|| "1".to_owned())
+    user.or_else(|| for_broker_count(cluster).remove(MIN_ISR)).unwrap_or_else(|| "1".to_owned())
 }
 
-/// Whether every partition can be produced to with that minimum, which counts up to the number of
-/// a partition's replicas.
-fn holds(min: usize, live: &Live) -> bool {
-    let serve = live.brokers.values().filter(|broker| !broker.fenced).count();
-    serve >= min && live.partitions.iter().all(|p| p.isr.len() >= p.min_isr(min))
+/// Whether every partition stays writable with this minimum, which is capped at its replication
+/// factor.
+fn stays_writable(min: usize, live: &Live) -> bool {
+    let unfenced = live.brokers.values().filter(|broker| !broker.fenced).count();
+    unfenced >= min && live.partitions.iter().all(|p| p.isr.len() >= p.min_isr(min))
 }
 
 #[cfg(test)]
@@ -54,7 +54,7 @@ mod tests {
         ConfigChange::from([(MIN_ISR.to_owned(), Some(min_isr.to_owned()))])
     }
 
-    fn asked_for(min_isr: i64, brokers: i32) -> Cluster {
+    fn with_user_min_isr(min_isr: i64, brokers: i32) -> Cluster {
         cluster(|raw| {
             raw.spec.node_pools[0].replicas = brokers;
             let value = serde_json::from_str(&min_isr.to_string()).unwrap();
@@ -67,15 +67,15 @@ mod tests {
         assert_eq!(change(&three(), Some(&with("1"))), set("2"));
         assert_eq!(change(&three(), Some(&with("2"))), ConfigChange::new());
         assert_eq!(change(&cluster(|_| {}), Some(&with("2"))), set("1"));
-        // Before anything was written about it.
+        // The config has never been set.
         assert_eq!(change(&three(), Some(&well())), set("2"));
     }
 
     #[test]
-    fn the_users_minimum_counts_whatever_the_number_of_brokers() {
-        assert_eq!(change(&asked_for(3, 3), Some(&with("2"))), set("3"));
-        assert_eq!(change(&asked_for(1, 3), Some(&with("2"))), set("1"));
-        assert_eq!(change(&asked_for(2, 1), Some(&with("2"))), ConfigChange::new());
+    fn user_min_isr_overrides_default() {
+        assert_eq!(change(&with_user_min_isr(3, 3), Some(&with("2"))), set("3"));
+        assert_eq!(change(&with_user_min_isr(1, 3), Some(&with("2"))), set("1"));
+        assert_eq!(change(&with_user_min_isr(2, 1), Some(&with("2"))), ConfigChange::new());
     }
 
     #[test]
@@ -85,7 +85,7 @@ mod tests {
         assert_eq!(change(&three(), Some(&live)), ConfigChange::new());
         live.partitions[1].isr = vec![1, 0];
         assert_eq!(change(&three(), Some(&live)), set("2"));
-        // A partition with one replica is not waited for: one is all that it can have.
+        // A partition with a single replica does not block the change.
         live.partitions[1].replicas = vec![1];
         live.partitions[1].isr = vec![1];
         assert_eq!(change(&three(), Some(&live)), set("2"));
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn moving_replicas_are_throttled_as_long_as_the_spec_says_so() {
+    fn replication_throttle_follows_spec() {
         let throttled = cluster(|raw| raw.spec.replication_throttle = Some(1_000_000));
         let set = change(&throttled, Some(&with("1")));
         assert_eq!(set.len(), 2);
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_set_while_nobody_could_write_it_down() {
+    fn sets_nothing_without_active_controller() {
         let mut live = with("1");
         live.quorum.leader = None;
         assert_eq!(change(&three(), Some(&live)), ConfigChange::new());

@@ -1,13 +1,13 @@
-//! What StatefulSets remember of their images: pure.
+//! The history of default images recorded on StatefulSets. No I/O.
 
 use crate::cluster::spec::Cluster;
 use crate::cluster::spec::image::{ARCHITECTURE, defaults, of, own_architecture};
 use crate::cluster::state::observed::Observed;
 
-/// How many images are remembered: a roll may be overtaken by the next upgrade.
+/// Number of images recorded, since another upgrade may start during a rolling update.
 const DEFAULTS_MAX: usize = 4;
 
-/// Takes over from the StatefulSets what their images were, and where they run.
+/// Copies the image history and the architecture selector from the existing StatefulSets.
 pub(crate) fn carry_over(cluster: &mut Cluster, observed: &Observed) {
     for pool in &mut cluster.pools {
         let Some(set) = observed.stateful_sets.get(&pool.full_name) else { continue };
@@ -16,12 +16,13 @@ pub(crate) fn carry_over(cluster: &mut Cluster, observed: &Observed) {
         };
         let image = of(pod);
         if image == Some(&cluster.image) {
-            let place = pod.node_selector.as_ref().and_then(|nodes| nodes.get(ARCHITECTURE));
-            pool.own_architecture = place.is_some_and(|place| place == own_architecture());
+            let architecture = pod.node_selector.as_ref().and_then(|nodes| nodes.get(ARCHITECTURE));
+            pool.own_architecture =
+                architecture.is_some_and(|architecture| architecture == own_architecture());
         }
         let mut images = defaults(set);
         if images.is_empty() && !cluster.image_given {
-            // Of an operator that remembered none.
+            // Earlier releases recorded no history.
             images.extend(image.cloned());
         }
         if !cluster.image_given {
@@ -50,7 +51,7 @@ mod tests {
         cluster(|raw| raw.spec.image = image.map(str::to_owned))
     }
 
-    /// The StatefulSet of `with_image(None)` as the operator of the first release made it.
+    /// The StatefulSet of `with_image(None)` as rendered by the first release.
     fn of_first_release() -> Value {
         let snapshot = "c0544891e4f86477130f96183547974ec6920500:\
                         operator/src/cluster/build/snapshot.yaml";
@@ -63,7 +64,7 @@ mod tests {
 
     #[test]
     #[ignore = "needs git and the history of the repository"]
-    fn an_upgrade_from_the_first_release_restarts_nobody_whose_image_stays() {
+    fn upgrade_from_first_release_keeps_pod_template() {
         let before = of_first_release();
         let mut observed = running(&with_image(None));
         let set = serde_json::from_value(before.clone()).unwrap();
@@ -77,25 +78,25 @@ mod tests {
         }
     }
 
-    /// Where the pods of a cluster may run, after what there is.
-    fn place(mut cluster: Cluster, observed: &Observed) -> Option<String> {
+    /// Returns the architecture that the pods select, given the observed state.
+    fn architecture(mut cluster: Cluster, observed: &Observed) -> Option<String> {
         carry_over(&mut cluster, observed);
         let pool = &cluster.pools[0];
         node_selector(&pool.template, pool.own_architecture).remove(ARCHITECTURE)
     }
 
     #[test]
-    fn brokers_run_where_their_image_does() {
+    fn selects_architecture_of_default_image() {
         let own = Some(own_architecture().to_owned());
         let nothing = Observed::default();
-        assert_eq!(place(with_image(None), &nothing), own);
-        assert_eq!(place(with_image(Some("mine")), &nothing), None);
-        let says = cluster(|raw| {
+        assert_eq!(architecture(with_image(None), &nothing), own);
+        assert_eq!(architecture(with_image(Some("mine")), &nothing), None);
+        let explicit = cluster(|raw| {
             let selector = [(ARCHITECTURE.to_owned(), "riscv64".to_owned())].into();
             raw.spec.node_pools[0].template.get_or_insert_default().node_selector = selector;
         });
-        assert_eq!(place(says, &nothing).as_deref(), Some("riscv64"));
-        let says = cluster(|raw| {
+        assert_eq!(architecture(explicit, &nothing).as_deref(), Some("riscv64"));
+        let explicit = cluster(|raw| {
             let terms = json!({"nodeAffinity": {
                 "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{
                     "matchExpressions": [{"key": ARCHITECTURE, "operator": "Exists"}],
@@ -104,21 +105,21 @@ mod tests {
             let affinity = serde_json::from_value(terms).unwrap();
             raw.spec.node_pools[0].template.get_or_insert_default().affinity = Some(affinity);
         });
-        assert_eq!(place(says, &nothing), None);
+        assert_eq!(architecture(explicit, &nothing), None);
     }
 
     #[test]
-    fn nobody_is_restarted_for_the_place_alone() {
-        // An earlier operator did not say where; the image is the same.
+    fn architecture_selector_alone_causes_no_restart() {
+        // An earlier release set no selector, and the image is unchanged.
         let mut old = running(&with_image(None));
         let set = old.stateful_sets.get_mut("events-brokers").unwrap();
         let template = set.spec.as_mut().unwrap().template.spec.as_mut().unwrap();
         template.node_selector = None;
-        assert_eq!(place(with_image(None), &old), None);
-        // Somebody names the image that the brokers have, to keep it.
+        assert_eq!(architecture(with_image(None), &old), None);
+        // The user pins the current image.
         let running = running(&with_image(None));
         let named = with_image(Some("barnabas/broker:test"));
-        assert_eq!(place(named, &running), Some(own_architecture().to_owned()));
+        assert_eq!(architecture(named, &running), Some(own_architecture().to_owned()));
     }
 
     #[test]
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn images_are_remembered_that_the_spec_did_not_name() {
+    fn records_only_default_images() {
         let images = |cluster: &Cluster, observed: &Observed| {
             let mut cluster = cluster.clone();
             carry_over(&mut cluster, observed);
@@ -143,7 +144,7 @@ mod tests {
         upgraded.image = "barnabas/broker:newer".to_owned();
         let both = ["barnabas/broker:newer", "barnabas/broker:test"];
         assert_eq!(images(&upgraded, &before), both);
-        // The operator before this one remembered nothing.
+        // The previous release recorded no history.
         let mut older = before;
         older.stateful_sets.get_mut("events-brokers").unwrap().metadata.annotations = None;
         assert_eq!(images(&upgraded, &older), both);

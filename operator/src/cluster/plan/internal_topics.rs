@@ -1,8 +1,8 @@
-//! The topics in which brokers keep groups, transactions and share groups: pure.
+//! Raises the replication factor of the internal topics. No I/O.
 //!
-//! Each is made when somebody first needs it, with as many replicas as there are brokers for then.
-//! A cluster that grew would lose what it keeps with the first broker; so it gets more replicas,
-//! and never fewer.
+//! Each topic is created on first use, with a factor that suits the broker count at that time.
+//! After a scale-up, losing the first broker would lose the data, so the factor is raised. It is
+//! never lowered.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,31 +14,31 @@ use crate::cluster::state::live::Live;
 use crate::kafka::{Assignment, Partition};
 use crate::placement::{Brokers, EligibleBrokers, settle};
 
-/// Their names, and the configs that say how many replicas they have.
+/// The internal topics and their replication factor configs.
 const TOPICS: [(&str, &str); 3] = [
     ("__consumer_offsets", OFFSETS_REPLICAS),
     ("__share_group_state", SHARES_REPLICAS),
     ("__transaction_state", TRANSACTIONS_REPLICAS),
 ];
 
-/// Where the replicas should be, of partitions that have too few. Nothing of a topic moves while a
-/// replica of it is missing, or a broker that is needed for it does not serve.
+/// Returns assignments for partitions with too few replicas. Skips a topic while it is
+/// under-replicated or a required broker is unavailable.
 #[must_use]
 pub(crate) fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, Assignment> {
     let live = live.filter(|live| live.quorum.leader.is_some());
     let Some(live) = live else { return BTreeMap::new() };
-    let serve = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
-    let serve = serve.filter(|(id, _)| !cluster.is_cordoned(**id));
-    let brokers: Brokers = serve.map(|(id, broker)| (*id, broker.rack.clone())).collect();
+    let active = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
+    let active = active.filter(|(id, _)| !cluster.is_cordoned(**id));
+    let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
     let eligible = EligibleBrokers::new(&brokers, None, &BTreeSet::new());
     let more = TOPICS.iter().filter_map(|(topic, config)| {
         let wanted = defaults::internal_replicas(cluster, config)?;
-        Some(((*topic).to_owned(), short_of(topic, wanted, live, &eligible)?))
+        Some(((*topic).to_owned(), expand_topic(topic, wanted, live, &eligible)?))
     });
     more.collect()
 }
 
-fn short_of(
+fn expand_topic(
     topic: &str,
     wanted: usize,
     live: &Live,
@@ -75,7 +75,7 @@ mod tests {
         live
     }
 
-    /// How many replicas each topic is to have, of those that get more.
+    /// Returns the new replication factor of each topic that grows.
     fn replicas(cluster: &Cluster, live: &Live) -> Vec<(String, usize)> {
         let short = short(cluster, Some(live)).into_iter();
         short.map(|(topic, more)| (topic, more[&0].len())).collect()
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_moves_in_troubled_times() {
+    fn adds_no_replicas_while_cluster_is_unhealthy() {
         assert!(replicas(&three(), &with_internal(&[0, 1], &[0])).is_empty());
         let mut live = with_internal(&[0], &[0]);
         live.brokers.get_mut(&2).unwrap().fenced = true;

@@ -1,4 +1,4 @@
-//! The nodes of a cluster as their pods show them: pure.
+//! Derives node state from pods. No I/O.
 
 use barnabas_crds::cluster::{NodeState, NodeStatus};
 use k8s_openapi::api::core::v1::Pod;
@@ -15,7 +15,7 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::Phase;
 use crate::k8s::pods::{has_started, phase};
 
-/// Every node that the cluster is to have, by id.
+/// Returns all desired nodes, ordered by ID.
 #[must_use]
 pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
     let node = |(id, pool): (i32, &crate::cluster::spec::Pool)| {
@@ -27,7 +27,9 @@ pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
                 name: pod.name_any(),
                 uid: pod.uid().unwrap_or_default(),
                 phase: phase(pod, BROKER_CONTAINER, observed.at),
-                outdated: outdated.map(|(set, _)| why(cluster, set, pod)).or(asked(pod)),
+                outdated: outdated
+                    .map(|(set, _)| why(cluster, set, pod))
+                    .or(requested_restart(pod)),
             }
         });
         Node {
@@ -35,20 +37,20 @@ pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
             broker: pool.broker,
             controller: pool.controller,
             pool: pool.name.clone(),
-            refused: observed.refused_pods.contains_key(&pool.pod(id)),
+            rejected: observed.rejected_pods.contains_key(&pool.pod(id)),
             pod,
         }
     };
     cluster.nodes().map(node).collect()
 }
 
-/// Why a pod that runs the spec has to be replaced all the same.
-fn asked(pod: &Pod) -> Option<&'static str> {
-    let asks = pod.annotations().get(RESTART).is_some_and(|value| value == "true");
-    asks.then_some("somebody asked for its restart")
+/// Returns the restart reason if the pod has the restart annotation.
+fn requested_restart(pod: &Pod) -> Option<&'static str> {
+    let is_requested = pod.annotations().get(RESTART).is_some_and(|value| value == "true");
+    is_requested.then_some("a restart was requested")
 }
 
-/// The nodes for the status.
+/// Builds the node list of the status.
 #[must_use]
 pub(crate) fn statuses(
     cluster: &Cluster,
@@ -86,7 +88,7 @@ fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
     }
 }
 
-/// Whether the controllers keep clients away from a broker that runs.
+/// Whether a running broker is fenced.
 #[must_use]
 pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
     let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
@@ -100,7 +102,7 @@ mod tests {
     use crate::cluster::fixtures::{running, three};
 
     #[test]
-    fn a_node_is_restarted_when_somebody_asks_for_it() {
+    fn restart_annotation_marks_node_outdated() {
         let cluster = three();
         let mut observed = running(&cluster);
         let mut restarts = |value: &str| {

@@ -1,8 +1,7 @@
-//! Observed and desired objects in, ordered actions out: pure. Which pod is restarted, and when, is
-//! decided by [`roll`](super::roll).
+//! Diffs observed and desired objects into ordered actions. No I/O. [`roll`](super::roll) decides
+//! pod restarts.
 //!
-//! What destroys something (a pod, a StatefulSet without its pods) is an action of its own, and
-//! comes only from what was observed.
+//! Every deletion is a separate action and targets only an observed object.
 
 use std::cmp::Ordering;
 
@@ -16,9 +15,9 @@ use super::step::{Action, RESTARTED};
 use super::unbound_claims::requested;
 use super::{resize, unbound_claims};
 use crate::cluster::conflict::Conflict;
-use crate::cluster::ownership::belongs;
+use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::broker_services::LISTENER;
-use crate::cluster::resources::pod::{ASKED, CONFIG};
+use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
 use crate::cluster::resources::{routes, stage_of};
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Cluster, Pool, Stage};
@@ -26,34 +25,35 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::quantity;
 use crate::k8s::rendered::{APPLIED, Rendered};
 
-/// The steps from what is to what should be.
+/// Returns the actions that lead from the observed to the desired objects.
 ///
 /// # Errors
-/// An object of the same name belongs to somebody else.
+///
+/// Fails if an object of the same name has another owner.
 pub(crate) fn changes(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,
 ) -> Result<Vec<Action>, Conflict> {
     let mut actions: Vec<Action> = drop_policy(cluster, observed).into_iter().collect();
-    actions.extend(drop_ways(cluster, wanted, observed));
-    // Pools are created in the order of their names. If two clusters want the same names, the one
-    // that creates the first object gets all of them.
+    actions.extend(delete_external_objects(cluster, wanted, observed));
+    // Create pools in name order. If two clusters compete for names, the one that creates the first
+    // object gets them all.
     let mut wanted: Vec<&Rendered> = wanted.iter().collect();
     let is_of_pool = |it: &Rendered| matches!(it.api.kind.as_str(), "ConfigMap" | "StatefulSet");
     wanted.sort_by_key(|object| is_of_pool(object).then_some(&object.name));
     for rendered in wanted {
         let Some(live) = observed.object(rendered) else {
             let is_set = rendered.api.kind == "StatefulSet";
-            let is_its = |pool: &&Pool| is_set && pool.full_name == rendered.name;
-            let pool = cluster.pools.iter().find(is_its);
-            if pool.is_none_or(|pool| in_the_way(pool, observed).is_none()) {
+            let is_match = |pool: &&Pool| is_set && pool.full_name == rendered.name;
+            let pool = cluster.pools.iter().find(is_match);
+            if pool.is_none_or(|pool| blocking_leftover(pool, observed).is_none()) {
                 actions.push(Action::Apply(rendered.clone().only_if_new()));
                 actions.extend(pool.and_then(|pool| keep_restarted(pool, observed)));
             }
             continue;
         };
-        belongs(cluster, &rendered.title(), live)?;
+        check_owner(cluster, &rendered.title(), live)?;
         if !live["metadata"]["deletionTimestamp"].is_null() {
             continue;
         }
@@ -68,17 +68,22 @@ pub(crate) fn changes(
     Ok(actions)
 }
 
-/// Deletes the NetworkPolicy if the spec leaves connections to the platform.
+/// Deletes the NetworkPolicy if the spec disables it.
 fn drop_policy(cluster: &Cluster, observed: &Observed) -> Option<Action> {
     let live = observed.objects.get(&("NetworkPolicy".to_owned(), cluster.name.clone()))?;
-    let is_ours = belongs(cluster, "NetworkPolicy", live).is_ok();
+    let is_ours = check_owner(cluster, "NetworkPolicy", live).is_ok();
     let uid = live["metadata"]["uid"].as_str()?.to_owned();
     (!cluster.network_policy && is_ours)
         .then(|| Action::DropPolicy { name: cluster.name.clone(), uid })
 }
 
-/// Deletes what led to listeners and brokers that there are no more: load balancers cost money.
-fn drop_ways(cluster: &Cluster, wanted: &[Rendered], observed: &Observed) -> Vec<Action> {
+/// Deletes the Services and routes of removed listeners and brokers, since load balancers cost
+/// money.
+fn delete_external_objects(
+    cluster: &Cluster,
+    wanted: &[Rendered],
+    observed: &Observed,
+) -> Vec<Action> {
     let gone = |((kind, name), live): (&(String, String), &Value)| {
         let metadata = &live["metadata"];
         let is_wanted = wanted.iter().any(|it| it.api.kind == *kind && it.name == *name);
@@ -86,23 +91,23 @@ fn drop_ways(cluster: &Cluster, wanted: &[Rendered], observed: &Observed) -> Vec
         if stays || !metadata["labels"][LISTENER].is_string() {
             return None;
         }
-        belongs(cluster, name, live).ok()?;
+        check_owner(cluster, name, live).ok()?;
         let service = ApiResource::erase::<Service>(&());
         let api = routes().into_iter().chain([service]).find(|api| api.kind == *kind)?;
         let uid = metadata["uid"].as_str()?.to_owned();
-        Some(Action::DropWay { api, name: name.clone(), uid })
+        Some(Action::DeleteExternalObject { api, name: name.clone(), uid })
     };
-    // Routes first: they are looked for only where there are Services.
+    // Delete routes first, because they are only listed while Services exist.
     let is_service = |((kind, _), _): &(&(String, String), &Value)| kind == "Service";
     let (services, others): (Vec<_>, Vec<_>) = observed.objects.iter().partition(is_service);
     others.into_iter().chain(services).filter_map(gone).collect()
 }
 
-/// A pod or disk of an earlier cluster that has to be gone before the pool's StatefulSet is
-/// created. Until then Kubernetes would refuse the new pods, and the StatefulSet controller would
-/// retry with pauses that grow to 16 minutes.
+/// Returns a pod or PVC of an earlier cluster that must be deleted before the pool's StatefulSet is
+/// created. Otherwise pod creation fails and the StatefulSet controller backs off for up to 16
+/// minutes.
 #[must_use]
-pub(crate) fn in_the_way<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
+pub(crate) fn blocking_leftover<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
     let lacks = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
     let names = pool.node_ids().filter(lacks).flat_map(|id| [pool.pod(id), pool.claim(id)]);
     names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
@@ -126,9 +131,10 @@ fn stateful_set(
     };
     let mut actions = resize::steps(pool, observed);
     // If the spec is the one that was applied last, the API server caused the difference.
-    let other_disks = asks_for_other_disks(set, rendered);
-    if !is_last_applied(rendered, live) && other_disks {
-        // Its pods keep running. The next pass creates the StatefulSet again, and it adopts them.
+    let templates_differ = claim_templates_differ(set, rendered);
+    if !is_last_applied(rendered, live) && templates_differ {
+        // The pods keep running. The next reconciliation recreates the StatefulSet, which adopts
+        // them.
         let (name, uid) = (rendered.name.clone(), set.uid().unwrap_or_default());
         actions.push(Action::Replace { name, uid, successor: rendered.clone() });
         return actions;
@@ -136,7 +142,7 @@ fn stateful_set(
     if differs(rendered, live, observed) {
         actions.push(Action::Apply(rendered.clone()));
     }
-    if !other_disks {
+    if !templates_differ {
         actions.extend(unbound_claims::wrong(pool, set, observed));
     }
     actions
@@ -150,13 +156,13 @@ pub(crate) fn current_revision(set: &StatefulSet) -> Option<&str> {
     seen.then_some(status.update_revision.as_deref()).flatten()
 }
 
-/// Whether a pod was made from a revision of its StatefulSet.
+/// Whether a pod is at this StatefulSet revision.
 #[must_use]
 pub(crate) fn runs(pod: &Pod, revision: &str) -> bool {
     pod.labels().get("controller-revision-hash").is_some_and(|running| running == revision)
 }
 
-/// Why a pod that runs an older revision has to be replaced.
+/// Returns the restart reason for a pod at an older revision.
 #[must_use]
 pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
     let template = set.spec.as_ref().map(|spec| &spec.template);
@@ -165,22 +171,22 @@ pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static s
         annotations.get(name)
     };
     let differs = |name: &str| wanted(name) != pod.annotations().get(name);
-    let wants = template.and_then(|template| image::of(template.spec.as_ref()?));
+    let desired_image = template.and_then(|template| image::of(template.spec.as_ref()?));
     let runs = pod.spec.as_ref().and_then(image::of);
     let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
     // The user's part of the spec is unchanged, so the operator caused the difference.
-    let upgraded = !differs(ASKED);
+    let upgraded = !differs(SETTINGS_FINGERPRINT);
     let stage = |config: Option<&String>| config.map_or(Stage::Open, |config| stage_of(config));
-    let turn = stage(wanted(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
-    match (wants != runs, upgraded) {
+    let direction = stage(wanted(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
+    match (desired_image != runs, upgraded) {
         (true, true) if !cluster.image_given && was_default => {
-            "the operator was upgraded, and its image with it"
+            "the operator was upgraded, which changed the default image"
         }
         (true, _) => "its image changed",
-        (false, true) if differs(RESTARTED) => "kubectl rollout restart asked for it",
-        (false, true) => match turn {
-            Ordering::Greater => "nodes go over to mutual TLS among themselves",
-            Ordering::Less => "nodes go back to plaintext among themselves",
+        (false, true) if differs(RESTARTED) => "kubectl rollout restart was run",
+        (false, true) => match direction {
+            Ordering::Greater => "inter-node traffic is switching to mutual TLS",
+            Ordering::Less => "inter-node traffic is switching back to plaintext",
             Ordering::Equal => "the operator was upgraded",
         },
         (false, false) if differs(CONFIG) => "its configuration changed",
@@ -188,17 +194,16 @@ pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static s
     }
 }
 
-/// Whether an object has to be applied: its fields are no longer what the operator wants, or the
-/// operator wants fewer fields than it applied last.
+/// Whether an object must be applied, because it has drifted or the desired fields have changed.
 fn differs(rendered: &Rendered, live: &Value, observed: &Observed) -> bool {
     !is_last_applied(rendered, live)
-        || was_changed(rendered, live) && !observed.is_settled(rendered)
+        || has_drifted(rendered, live) && !observed.is_settled(rendered)
 }
 
-/// Whether the object differs from what the operator applied last: somebody changed it by hand, or
-/// admission changes it each time.
+/// Whether the object has drifted since the last apply, through a manual edit or mutating
+/// admission.
 #[must_use]
-pub(crate) fn was_changed(rendered: &Rendered, live: &Value) -> bool {
+pub(crate) fn has_drifted(rendered: &Rendered, live: &Value) -> bool {
     is_last_applied(rendered, live) && !holds(live, &rendered.value)
 }
 
@@ -225,7 +230,7 @@ fn holds(live: &Value, wanted: &Value) -> bool {
     }
 }
 
-/// What the API server leaves out.
+/// Whether the API server omits this value.
 fn empty(wanted: &Value) -> bool {
     match wanted {
         Value::Null => true,
@@ -237,7 +242,7 @@ fn empty(wanted: &Value) -> bool {
 }
 
 /// Whether the claim templates differ, which cannot be changed.
-fn asks_for_other_disks(set: &StatefulSet, wanted: &Rendered) -> bool {
+fn claim_templates_differ(set: &StatefulSet, wanted: &Rendered) -> bool {
     let wanted = serde_json::from_value::<StatefulSet>(wanted.value.clone());
     let template = |set: &StatefulSet| {
         let claim = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?.clone();

@@ -1,20 +1,21 @@
-//! Which pools can be as the spec says: pure.
+//! Detects node pools that conflict with existing objects. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::conflict::Conflict;
-use crate::cluster::ownership::belongs;
+use crate::cluster::ownership::check_owner;
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::state::volumes::stayed;
 
-/// Leaves out pools whose names are taken, and those that are made again and cannot have all nodes
-/// that they had. Answers with why.
+/// Excludes pools whose names are taken, and recreated pools whose node IDs no longer match their
+/// PVCs. Returns the first conflict.
 ///
 /// # Errors
-/// The cluster has no other pool that runs: nothing is begun that would have to be undone. Or the
-/// pool has controllers that run and vote: they would be taken out of the quorum.
-pub(crate) fn leave_out(
+///
+/// Fails if no other pool is running, to avoid creating a partial cluster. Also fails if a
+/// conflicting pool has running voters, which would be removed from the quorum.
+pub(crate) fn exclude_conflicting(
     cluster: &mut Cluster,
     observed: &Observed,
 ) -> Result<Option<Conflict>, Conflict> {
@@ -42,28 +43,28 @@ pub(crate) fn leave_out(
     Ok(Some(first))
 }
 
-/// Whose the objects of a pool are, if they are not the cluster's: two clusters can have pools that
-/// make the same names.
+/// Returns a conflict if a pool's objects have another owner. Pools of two clusters can yield the
+/// same object names.
 fn taken(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Conflict> {
     ["ConfigMap", "StatefulSet"].into_iter().find_map(|kind| {
         let live = observed.objects.get(&(kind.to_owned(), pool.full_name.clone()))?;
-        belongs(cluster, &format!("{kind} {}", pool.full_name), live).err()
+        check_owner(cluster, &format!("{kind} {}", pool.full_name), live).err()
     })
 }
 
-/// What is in the way of a pool that has disks. Its ids have no gaps: it would get hundreds of
-/// nodes, those of another pool, or not those that have the data, if they begin elsewhere now.
+/// Returns a conflict if a pool's ID range no longer matches its PVCs. IDs are contiguous, so the
+/// pool could gain hundreds of nodes, overlap another pool, or miss the nodes with data.
 fn renumbered(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Conflict> {
     let ids = observed.claims.keys().filter_map(|name| pool.node_of_claim(name));
     let ids: BTreeSet<i32> = ids.collect();
-    let begins_there = pool.node_ids().any(|id| ids.contains(&id));
+    let overlaps = pool.node_ids().any(|id| ids.contains(&id));
     let own = observed.reach(pool);
     let is_shared = ids.first() != Some(&pool.first_node_id)
         && cluster.pools.iter().filter(|other| other.name != pool.name).any(|other| {
             let other = observed.reach(other);
             own.start < other.end && other.start < own.end
         });
-    let is_lost = |id: &i32| *id < pool.first_node_id || !begins_there || is_shared;
+    let is_lost = |id: &i32| *id < pool.first_node_id || !overlaps || is_shared;
     let id = stayed(pool, &observed.claims).find(is_lost)?;
     let first = ids.first().copied().unwrap_or(id);
     Some(Conflict::Renumbered { disk: pool.claim(id), pool: pool.name.clone(), first })
@@ -81,32 +82,32 @@ mod tests {
     use crate::cluster::state::volumes::tests::disks;
 
     #[test]
-    fn a_pool_whose_ids_begin_elsewhere_is_not_made_of_disks_that_it_cannot_have() {
-        let in_reach_of = |first: i32, marks: &[&[&str]]| {
+    fn rejects_pool_whose_ids_do_not_match_its_pvcs() {
+        let with_first_id = |first: i32, marks: &[&[&str]]| {
             let mut cluster = three();
             let claims = disks(&cluster.pools[0], marks);
             cluster.pools[0].first_node_id = first;
-            leave_out(&mut cluster, &Observed { claims, ..Observed::default() })
+            exclude_conflicting(&mut cluster, &Observed { claims, ..Observed::default() })
         };
         let votes: &[&str] = &[QUORUM_FORMED, VOTES_IN];
         let gone: &[&str] = &[QUORUM_FORMED, LEAVING];
-        assert_eq!(in_reach_of(0, &[votes; 5]), Ok(None), "made again with fewer nodes");
-        let lower = in_reach_of(1, &[votes; 3]).unwrap_err();
+        assert_eq!(with_first_id(0, &[votes; 5]), Ok(None), "recreated with fewer nodes");
+        let lower = with_first_id(1, &[votes; 3]).unwrap_err();
         assert!(lower.to_string().contains("with firstNodeId: 0"), "{lower}");
-        assert_eq!(in_reach_of(3, &[gone; 3]), Ok(None), "they had left");
-        // Ids from 0 on, and the disks are those of nodes 100 to 102.
+        assert_eq!(with_first_id(3, &[gone; 3]), Ok(None), "the nodes had been removed");
+        // IDs start at 0, but the PVCs belong to nodes 100 to 102.
         let mut cluster = three();
         cluster.pools[0].first_node_id = 100;
         let old =
             (100..103).map(|id| (cluster.pools[0].claim(id), PersistentVolumeClaim::default()));
         let observed = Observed { claims: old.collect(), ..Observed::default() };
-        assert_eq!(leave_out(&mut cluster, &observed), Ok(None));
+        assert_eq!(exclude_conflicting(&mut cluster, &observed), Ok(None));
         cluster.pools[0].first_node_id = 0;
-        assert!(leave_out(&mut cluster, &observed).is_err());
+        assert!(exclude_conflicting(&mut cluster, &observed).is_err());
     }
 
-    /// Three nodes from id 0 on that are brokers and controllers, and `more` from another.
-    fn and_more(brokers: i32, first: i32) -> Cluster {
+    /// Combined nodes from ID 0, and a broker pool `more` from ID `first`.
+    fn with_second_pool(brokers: i32, first: i32) -> Cluster {
         cluster(|raw| {
             let pools = &mut raw.spec.node_pools;
             pools.push(pools[0].clone());
@@ -117,25 +118,26 @@ mod tests {
     }
 
     #[test]
-    fn two_pools_that_are_made_again_do_not_share_ids() {
-        let before = and_more(3, 3);
+    fn recreated_pools_do_not_share_ids() {
+        let before = with_second_pool(3, 3);
         let claim = |(id, pool): (i32, &Pool)| (pool.claim(id), PersistentVolumeClaim::default());
         let claims = before.nodes().map(claim).collect();
         let observed = Observed { claims, ..Observed::default() };
-        assert_eq!(leave_out(&mut and_more(1, 3), &observed), Ok(None));
-        let shared = leave_out(&mut and_more(1, 1), &observed).unwrap_err().to_string();
+        assert_eq!(exclude_conflicting(&mut with_second_pool(1, 3), &observed), Ok(None));
+        let shared =
+            exclude_conflicting(&mut with_second_pool(1, 1), &observed).unwrap_err().to_string();
         assert!(shared.contains("with firstNodeId: 3 in this pool"), "{shared}");
     }
 
     #[test]
     fn a_pool_whose_name_is_taken_does_not_stop_the_others() {
-        let mut wanted = and_more(3, 10);
+        let mut wanted = with_second_pool(3, 10);
         let mut observed = running(&wanted);
         let key = ("ConfigMap".to_owned(), "events-more".to_owned());
         let owners = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"];
         owners[0]["uid"] = json!("another");
         owners[0]["name"] = json!("events-m");
-        let conflict = leave_out(&mut wanted, &observed).unwrap().unwrap();
+        let conflict = exclude_conflicting(&mut wanted, &observed).unwrap().unwrap();
         assert_eq!(conflict.reason(), "NameTaken");
         let message = conflict.to_string();
         let expected = "ConfigMap events-more belongs to KafkaCluster events-m: rename this";
@@ -145,22 +147,22 @@ mod tests {
 
     #[test]
     fn controllers_do_not_lose_their_votes_because_a_name_is_taken() {
-        let mut wanted = and_more(3, 10);
+        let mut wanted = with_second_pool(3, 10);
         wanted.known_voters = wanted.voters.clone();
         let mut observed = running(&wanted);
         let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
         observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0]["uid"] =
             json!("another");
-        assert_eq!(leave_out(&mut wanted, &observed).unwrap_err().reason(), "NameTaken");
+        assert_eq!(exclude_conflicting(&mut wanted, &observed).unwrap_err().reason(), "NameTaken");
     }
 
     #[test]
-    fn a_pool_that_cannot_have_its_disks_does_not_stop_the_others() {
+    fn pvc_conflict_does_not_block_other_pools() {
         let mut observed = running(&cluster(|raw| raw.spec.node_pools[0].replicas = 3));
-        let more = &and_more(3, 10).pools[1];
+        let more = &with_second_pool(3, 10).pools[1];
         observed.claims.insert(more.claim(5), PersistentVolumeClaim::default());
-        let mut wanted = and_more(3, 10);
-        let conflict = leave_out(&mut wanted, &observed).unwrap().unwrap();
+        let mut wanted = with_second_pool(3, 10);
+        let conflict = exclude_conflicting(&mut wanted, &observed).unwrap().unwrap();
         assert_eq!(conflict.reason(), "DisksOfOtherNodes");
         assert_eq!(wanted, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
     }

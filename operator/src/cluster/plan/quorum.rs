@@ -1,7 +1,7 @@
-//! What is known about the quorum of controllers beyond its own word: pure.
+//! Records quorum membership on PVCs. No I/O.
 //!
-//! Disks outlive their resource, and are replaced. A disk that took part in the quorum carries a
-//! mark, so that a quorum is never formed a second time beside metadata that exists.
+//! PVCs outlive the resource and can be replaced. The PVC of each quorum member is annotated, so
+//! that a second quorum is never bootstrapped next to existing metadata.
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
@@ -15,21 +15,20 @@ use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::Phase;
 
-/// Whether a disk of the cluster has taken part in a quorum.
+/// Whether any PVC belonged to a quorum member.
 #[must_use]
 pub(crate) fn formed_before(observed: &Observed) -> bool {
     observed.claims.values().any(is_marked)
 }
 
-/// Changes of what disks of controllers say about whether their nodes vote, and where. A node that
-/// is behind leaves its disk as it is.
+/// Returns updates to the voter annotations of controller PVCs. Lagging voters are left unchanged.
 #[must_use]
 pub(crate) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Action> {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
     else {
         return Vec::new();
     };
-    let here = place(cluster);
+    let here = qualified_name(cluster);
     let mark = |(name, claim): (&String, &PersistentVolumeClaim)| {
         let mut controllers = cluster.pools.iter().filter(|pool| pool.controller);
         let id = controllers.find_map(|pool| pool.node_of_claim(name))?;
@@ -44,14 +43,15 @@ pub(crate) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
     observed.claims.iter().filter_map(mark).collect()
 }
 
-/// Disks that were brought from another namespace, or from a cluster of another name: the addresses
-/// of the voters are in their metadata. They would never elect anybody here or, worse, take part in
-/// the quorum that they were copied from. A single voter needs no address.
+/// Checks for PVCs restored from another namespace or cluster name. Their metadata has the old
+/// voter addresses, so the controllers would elect no leader or, worse, join the original quorum. A
+/// single voter needs no address.
 ///
 /// # Errors
-/// There are such disks.
+///
+/// Fails if there is more than one such PVC.
 pub(crate) fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
-    let here = place(cluster);
+    let here = qualified_name(cluster);
     let mut moved = observed.claims.iter().filter_map(|(name, claim)| {
         let from = claim.annotations().get(VOTES_IN)?;
         (*from != here).then(|| Conflict::Moved { disk: name.clone(), from: from.clone() })
@@ -62,13 +62,12 @@ pub(crate) fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Confl
     }
 }
 
-/// The namespace and name of a cluster, as written on its disks.
-fn place(cluster: &Cluster) -> String {
+/// The cluster's `namespace/name`, as recorded on its PVCs.
+fn qualified_name(cluster: &Cluster) -> String {
     format!("{}/{}", cluster.namespace, cluster.name)
 }
 
-/// Why the metadata cannot come back by itself, in words: more controllers have an empty disk than
-/// a quorum can spare.
+/// Returns a message if the metadata is lost because too many voters have empty volumes.
 #[must_use]
 pub(crate) fn lost(
     cluster: &Cluster,
@@ -76,8 +75,8 @@ pub(crate) fn lost(
     nodes: &[Node],
     live: Option<&Live>,
 ) -> Option<String> {
-    let serves = live.is_some_and(|live| live.quorum.leader.is_some());
-    if serves || !formed_before(observed) && !cluster.quorum_formed {
+    let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
+    if has_leader || !formed_before(observed) && !cluster.quorum_formed {
         return None;
     }
     let voters =
@@ -91,9 +90,9 @@ pub(crate) fn lost(
     let total = voters.len();
     (empty.len() > total.saturating_sub(1) / 2).then(|| {
         format!(
-            "controllers {} of {total} have new, empty disks: the cluster's metadata is lost with \
-             the old ones. Restore those disks, or delete the KafkaCluster and its \
-             PersistentVolumeClaims and create it again, empty",
+            "controllers {} of {total} have new, empty volumes: the cluster metadata was lost \
+             with the old ones. Restore those volumes, or delete the KafkaCluster and its \
+             PersistentVolumeClaims and recreate it empty",
             empty.join(", ")
         )
     })

@@ -1,7 +1,7 @@
-//! The racks of brokers: pure.
+//! Assigns racks to brokers. No I/O.
 //!
-//! A broker may not ask Kubernetes where it runs. The operator writes the zone of the pod's node on
-//! the pod as soon as it is scheduled, and the broker waits for that before it registers.
+//! Brokers may not read Nodes. The operator annotates each scheduled pod with its Node's zone, and
+//! the broker waits for the annotation before it registers.
 
 use kube::ResourceExt;
 
@@ -13,10 +13,10 @@ use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::Phase;
 
-/// Why a broker is restarted that is in no rack as far as the controllers know.
+/// Restart reason for a broker that registered without a rack.
 const LATE: &str = "it started before its rack was known";
 
-/// Racks that pods wait for.
+/// Returns the actions that annotate waiting pods with their racks.
 #[must_use]
 pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
@@ -26,7 +26,7 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
         }
         let node = pod.spec.as_ref()?.node_name.as_ref()?;
         let rack = observed.racks.get(node)?.clone();
-        // Kubernetes may have copied the label by itself, which needs no rights on nodes.
+        // Kubernetes may have copied the label to the pod, which needs no permission on Nodes.
         let rack = rack.or_else(|| pod.labels().get(&cluster.topology_key).cloned());
         Some(Action::SetRack {
             pod: pod.name_any(),
@@ -37,7 +37,7 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     waiting.filter_map(|(id, pool)| rack(observed.pods.get(&pool.pod(id))?)).collect()
 }
 
-/// Which brokers are in no rack although the spec says where racks come from, in words.
+/// Returns a message listing the brokers without a rack if `spec.rack` is set.
 #[must_use]
 pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let none = |pod: &str| {
@@ -47,19 +47,19 @@ pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let waits = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let without = waits.filter(|(id, pool)| none(&pool.pod(*id)));
     let without: Vec<String> = without.map(|(id, _)| id.to_string()).collect();
-    (cluster.rack_asked && !without.is_empty()).then(|| {
+    (cluster.rack_configured && !without.is_empty()).then(|| {
         format!(
-            "brokers {} are in no rack: their Kubernetes nodes show no label {}, which \
-             spec.rack.topologyKey names",
+            "brokers {} have no rack: their Kubernetes nodes have no label {} \
+             (spec.rack.topologyKey)",
             without.join(", "),
             cluster.topology_key
         )
     })
 }
 
-/// Marks brokers for a restart that registered without a rack because no operator was there, if
-/// their pods have the rack by now. For the only broker of a cluster its rack changes nothing.
-pub(crate) fn learn(
+/// Marks brokers for restart that registered without a rack while the operator was down and whose
+/// pods now have one. Skips single-broker clusters, where racks have no effect.
+pub(crate) fn mark_outdated(
     nodes: &mut [Node],
     cluster: &Cluster,
     observed: &Observed,
@@ -102,18 +102,18 @@ mod tests {
         }
         edit(&mut live);
         let mut nodes = nodes(cluster, &observed);
-        learn(&mut nodes, cluster, &observed, Some(&live));
+        mark_outdated(&mut nodes, cluster, &observed, Some(&live));
         let late = |node: &&Node| node.pod.as_ref().is_some_and(|p| p.outdated == Some(LATE));
         nodes.iter().filter(late).map(|node| node.id).collect()
     }
 
     #[test]
-    fn a_broker_that_started_without_the_operator_learns_its_rack() {
-        let knows = |live: &mut Live| {
+    fn restarts_broker_that_registered_without_rack() {
+        let edit = |live: &mut Live| {
             live.brokers.get_mut(&0).unwrap().rack = Some("zone-a".to_owned());
             live.brokers.get_mut(&1).unwrap().fenced = true;
         };
-        assert_eq!(restarted(&three(), "zone-a", knows), [2]);
+        assert_eq!(restarted(&three(), "zone-a", edit), [2]);
     }
 
     #[test]
@@ -132,14 +132,14 @@ mod tests {
             absent(&cluster, &observed)
         };
         let message = reported(Some("example.com/rakc"), NO_RACK).unwrap();
-        assert!(message.starts_with("brokers 0, 1 are in no rack"), "{message}");
+        assert!(message.starts_with("brokers 0, 1 have no rack"), "{message}");
         assert!(message.contains("no label example.com/rakc"), "{message}");
         assert_eq!(reported(Some("example.com/rack"), "a"), None);
-        assert_eq!(reported(None, NO_RACK), None, "a cluster in one zone is nothing to tell of");
+        assert_eq!(reported(None, NO_RACK), None, "racks are optional by default");
     }
 
     #[test]
-    fn nobody_is_restarted_who_would_learn_nothing() {
+    fn does_not_restart_if_rack_would_not_change() {
         assert!(restarted(&three(), NO_RACK, |_| {}).is_empty());
         assert!(restarted(&cluster(|_| {}), "zone-a", |_| {}).is_empty());
         let fixed = cluster(|raw| {

@@ -1,8 +1,8 @@
-//! Sizes of disks: what is asked for, what there is, and what cannot be: pure.
+//! Plans and monitors volume expansion. No I/O.
 //!
-//! A claim that asks for more than its storage can give asks for it for ever, and gets it one day,
-//! when a quota is raised. So a request goes down again with the spec, as far as Kubernetes takes
-//! it back: to anything above the disk's capacity.
+//! An unsatisfiable request stays pending and may succeed much later, when a quota is raised. The
+//! request is therefore lowered with the spec, which Kubernetes allows for any size above the
+//! current capacity.
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -15,15 +15,14 @@ use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::quantity::less;
 
-/// How long a disk may take to grow.
-const GROWING_MAX: SignedDuration = SignedDuration::from_mins(5);
+/// How long a volume expansion may take.
+const EXPANSION_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
 
-/// Conditions of a claim that say why it does not grow, the most informative first.
+/// PVC conditions that explain a pending expansion, most informative first.
 const RESIZE_CONDITIONS: [&str; 4] =
     ["ControllerResizeError", "NodeResizeError", "FileSystemResizePending", "Resizing"];
 
-/// What is the matter with the sizes of disks that somebody has to change, and the reason for
-/// programs.
+/// Returns the condition reason and message of a size problem that needs user action.
 #[must_use]
 pub(crate) fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, String)> {
     if let Some(why) = too_large(cluster, observed) {
@@ -35,13 +34,13 @@ pub(crate) fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'stati
     }
 }
 
-/// Claims of a pool that have to ask for another size.
+/// Returns the resize actions for a pool's PVCs.
 #[must_use]
 pub(crate) fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
     let differs = |claim: &&PersistentVolumeClaim| {
-        let Some(asks) = requested(claim).filter(|_| !never_bound(claim)) else { return false };
-        let can_wait = capacity(claim).is_some_and(|has| less(has, &pool.disk));
-        less(asks, &pool.disk) || can_wait && less(&pool.disk, asks)
+        let Some(request) = requested(claim).filter(|_| !never_bound(claim)) else { return false };
+        let can_lower = capacity(claim).is_some_and(|current| less(current, &pool.disk));
+        less(request, &pool.disk) || can_lower && less(&pool.disk, request)
     };
     let resize = |claim: &PersistentVolumeClaim| Action::ResizeClaim {
         name: claim.name_any(),
@@ -50,16 +49,16 @@ pub(crate) fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
     claims(pool, observed).filter(differs).map(resize).collect()
 }
 
-/// A disk that is smaller than its claim asks for.
+/// The state of a volume that is smaller than its PVC requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Growth {
-    /// It grows.
+    /// The expansion is in progress.
     Waits(String),
-    /// It does not, and somebody has to do something.
+    /// The expansion failed and needs user action.
     Fails(String),
 }
 
-/// The first disk that is to grow, in words; one that fails to goes before others.
+/// Returns the first incomplete expansion, preferring failed ones.
 #[must_use]
 pub(crate) fn growth(cluster: &Cluster, observed: &Observed) -> Option<Growth> {
     let of_pool =
@@ -70,66 +69,67 @@ pub(crate) fn growth(cluster: &Cluster, observed: &Observed) -> Option<Growth> {
 }
 
 fn grows(pool: &Pool, claim: &PersistentVolumeClaim, observed: &Observed) -> Option<Growth> {
-    let (has, asks) = capacity(claim).zip(requested(claim))?;
-    if !less(has, asks) {
+    let (current, request) = capacity(claim).zip(requested(claim))?;
+    if !less(current, request) {
         return None;
     }
     let name = claim.name_any();
-    let why = quote(claim).map(|why| format!(": {why}")).unwrap_or_default();
-    let lasts = since(claim).is_some_and(|since| observed.at.duration_since(since) > GROWING_MAX);
-    if !lasts && !is_infeasible(claim) {
-        return Some(Growth::Waits(format!("waiting for disk {name} to grow{why}")));
+    let why = resize_message(claim).map(|why| format!(": {why}")).unwrap_or_default();
+    let timed_out =
+        since(claim).is_some_and(|since| observed.at.duration_since(since) > EXPANSION_TIMEOUT);
+    if !timed_out && !is_infeasible(claim) {
+        return Some(Growth::Waits(format!("waiting for PVC {name} to expand{why}")));
     }
-    let advice = if less(has, &pool.disk) {
-        "to a size that its storage can give"
+    let advice = if less(current, &pool.disk) {
+        "to a size that the storage can provide"
     } else {
-        "to a little more, since Kubernetes takes the request back only for that"
+        "to slightly more, since Kubernetes only accepts a request above the capacity"
     };
     Some(Growth::Fails(format!(
-        "disk {name} has {} and does not grow to {}{why}; set storage.size of pool {} {advice}",
-        has.0, asks.0, pool.name
+        "PVC {name} has {} and failed to expand to {}{why}; set storage.size of pool {} {advice}",
+        current.0, request.0, pool.name
     )))
 }
 
-/// Which disks are larger than the spec asks for, after it asked for more, and what to do: none of
-/// them can shrink. Disks that something else made larger are nobody's mistake.
+/// Returns a message if the spec tries to shrink a volume. Ignores volumes that were expanded
+/// externally.
 fn too_large(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let too_large = |pool: &Pool| {
-        let asked = asked(pool, observed);
+        let largest = max_requested(pool, observed);
         let claim = claims(pool, observed).find(|claim| is_larger(claim, pool))?;
-        let has = capacity(claim).or_else(|| requested(claim))?;
-        less(&pool.disk, &asked).then(|| {
+        let current = capacity(claim).or_else(|| requested(claim))?;
+        less(&pool.disk, &largest).then(|| {
             format!(
-                "disk {} has {} and cannot shrink: set storage.size of pool {} to {} or more",
+                "PVC {} has {} and cannot shrink: set storage.size of pool {} to {} or more",
                 claim.name_any(),
-                has.0,
+                current.0,
                 pool.name,
-                asked.0
+                largest.0
             )
         })
     };
     cluster.pools.iter().find_map(too_large)
 }
 
-/// The largest size that the spec has asked for since there are disks of that size. The status
-/// remembers it, and for the first pass after a change the StatefulSet does.
+/// Returns the largest size that the spec has requested for the existing volumes. It comes from the
+/// status or, right after a change, from the StatefulSet.
 #[must_use]
-pub(crate) fn asked(pool: &Pool, observed: &Observed) -> Quantity {
+pub(crate) fn max_requested(pool: &Pool, observed: &Observed) -> Quantity {
     if !claims(pool, observed).any(|claim| is_larger(claim, pool)) {
         return pool.disk.clone();
     }
     let set = observed.stateful_sets.get(&pool.full_name).and_then(|set| set.spec.as_ref());
     let template = set.and_then(|spec| spec.volume_claim_templates.as_ref()?.first());
-    let earlier = [pool.asked_disk.as_ref(), template.and_then(requested)];
+    let earlier = [pool.max_requested_size.as_ref(), template.and_then(requested)];
     earlier.into_iter().flatten().fold(pool.disk.clone(), |largest, size| {
         if less(&largest, size) { size.clone() } else { largest }
     })
 }
 
-/// Whether a disk is larger than its pool asks for. Storage that rounds up makes it no larger.
+/// Whether a volume is larger than its pool requests, ignoring rounding by the provisioner.
 fn is_larger(claim: &PersistentVolumeClaim, pool: &Pool) -> bool {
-    requested(claim).is_some_and(|asks| less(&pool.disk, asks))
-        && capacity(claim).is_none_or(|has| less(&pool.disk, has))
+    requested(claim).is_some_and(|request| less(&pool.disk, request))
+        && capacity(claim).is_none_or(|current| less(&pool.disk, current))
 }
 
 fn claims<'a>(
@@ -139,12 +139,11 @@ fn claims<'a>(
     pool.node_ids().filter_map(move |id| observed.claims.get(&pool.claim(id)))
 }
 
-/// The size that a disk has.
 fn capacity(claim: &PersistentVolumeClaim) -> Option<&Quantity> {
     claim.status.as_ref()?.capacity.as_ref()?.get("storage")
 }
 
-/// When somebody last changed the size that a claim asks for.
+/// Returns when the PVC's requested size last changed.
 fn since(claim: &PersistentVolumeClaim) -> Option<Timestamp> {
     let size = "/f:spec/f:resources/f:requests/f:storage";
     let fields = claim.metadata.managed_fields.iter().flatten();
@@ -154,7 +153,7 @@ fn since(claim: &PersistentVolumeClaim) -> Option<Timestamp> {
     sizes.filter_map(|entry| Some(entry.time.as_ref()?.0)).max()
 }
 
-/// Whether the storage has said that it cannot do it.
+/// Whether the storage driver reported the expansion as infeasible.
 fn is_infeasible(claim: &PersistentVolumeClaim) -> bool {
     let statuses = claim
         .status
@@ -163,8 +162,8 @@ fn is_infeasible(claim: &PersistentVolumeClaim) -> bool {
     statuses.is_some_and(|status| status.ends_with("ResizeInfeasible"))
 }
 
-/// What Kubernetes says about the growth of a disk.
-fn quote(claim: &PersistentVolumeClaim) -> Option<&str> {
+/// Returns the message of the most informative resize condition.
+fn resize_message(claim: &PersistentVolumeClaim) -> Option<&str> {
     let conditions = claim.status.as_ref()?.conditions.as_ref()?;
     RESIZE_CONDITIONS.iter().find_map(|type_| {
         let condition = conditions.iter().find(|condition| condition.type_ == *type_)?;

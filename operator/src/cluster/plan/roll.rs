@@ -1,10 +1,10 @@
-//! Which node may be restarted next, if any: pure, and computed anew from live state each time, so
-//! that an operator that was killed half-way goes on where the cluster stands.
+//! Picks the next node of a rolling update. No I/O. Each decision uses only live state, so a
+//! restarted operator resumes the update.
 //!
-//! One node at a time. A node is restarted only while every replica on all other nodes is in sync:
-//! then no partition loses more than the one replica that it can spare, and the node before has
-//! caught up. Brokers go first, then controllers, the active one last, each only while the others
-//! are a majority that has the newest metadata.
+//! Nodes restart one at a time, and only while all replicas on other nodes are in sync. No
+//! partition then loses more than one replica, and the previous node has caught up. Brokers restart
+//! first, then controllers, the active one last. A controller restarts only while the other
+//! caught-up voters form a majority.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +12,18 @@ use crate::cluster::state::live::Live;
 use crate::k8s::pods::Phase;
 use crate::kafka::Partition;
 
-/// A node as its pod shows it.
+/// A Kafka node and the state of its pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub id: i32,
-    /// Whether it is a broker.
+    /// Whether the node has the broker role.
     pub broker: bool,
-    /// Whether it is a controller.
+    /// Whether the node has the controller role.
     pub controller: bool,
-    /// Name of its node pool.
+    /// Name of the node pool.
     pub pool: String,
-    /// Whether Kubernetes refuses to make its pod.
-    pub refused: bool,
-    /// Its pod, if there is one.
+    /// Whether Kubernetes rejected the creation of the pod.
+    pub rejected: bool,
     pub pod: Option<NodePod>,
 }
 
@@ -32,64 +31,63 @@ pub(crate) struct Node {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodePod {
     pub name: String,
-    /// Which one, so that a newer one is left alone.
+    /// UID precondition, which protects a recreated pod.
     pub uid: String,
-    /// What it does.
     pub phase: Phase,
-    /// Why it has to be replaced, if it has to.
+    /// The restart reason, if a restart is needed.
     pub outdated: Option<&'static str>,
 }
 
 impl NodePod {
-    fn ends(&self) -> bool {
+    fn is_terminating(&self) -> bool {
         matches!(self.phase, Phase::Stopping | Phase::Lost)
     }
 }
 
-/// The next step of a roll.
+/// The next action of a rolling update.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Next {
-    /// Every node runs the spec.
+    /// Every node is up to date.
     Done,
     /// This pod may be deleted now.
     Restart {
         /// Name of the pod.
         pod: String,
-        /// Which one.
+        /// UID of the pod.
         uid: String,
-        /// Why it is restarted.
+        /// The restart reason.
         why: &'static str,
-        /// Partitions that nobody can produce to with `acks=all` meanwhile, because they have no
-        /// replica to spare.
+        /// Number of partitions that reject `acks=all` writes during the restart for lack of a
+        /// spare replica.
         exposed: usize,
     },
     /// An earlier step is still taking effect.
     Wait(String),
-    /// Going on might make partitions unavailable.
+    /// Continuing could make partitions unavailable.
     Pause(String),
-    /// Every node runs the spec, and voters leave the quorum.
+    /// Every node is up to date, and voters are being removed.
     Leave(String),
-    /// These partitions go back to the brokers that led them before.
+    /// Run a preferred leader election for these partitions.
     Elect(Vec<(String, i32)>),
 }
 
-/// The next step. `rolling` says that a roll was going on before this pass.
+/// Returns the next action. `rolling` is whether an update was already in progress.
 #[must_use]
 pub(crate) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
     let outdated: Vec<&Node> = nodes.iter().filter(|node| is_outdated(node)).collect();
     if outdated.is_empty() && !rolling {
         return Next::Done;
     }
-    let is_updated = |pod: &NodePod| !pod.ends() && pod.outdated.is_none();
+    let is_updated = |pod: &NodePod| !pod.is_terminating() && pod.outdated.is_none();
     let updated = nodes.iter().filter(|node| node.pod.as_ref().is_some_and(is_updated));
     let progress = format!("{} of {} nodes updated", updated.count(), nodes.len());
-    if let Some(restart) = mend(nodes, live) {
+    if let Some(restart) = recover(nodes, live) {
         return restart;
     }
     let is_alone = nodes.len() == 1;
     let nodes = &relied_on(nodes, live);
-    if let Some(away) = away(nodes) {
-        return away.map_or_else(
+    if let Some(unready) = unready(nodes) {
+        return unready.map_or_else(
             |danger| Next::Pause(format!("{progress}; {danger}")),
             |wait| Next::Wait(format!("{progress}, {wait}")),
         );
@@ -98,34 +96,34 @@ pub(crate) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
         return restart(node, 0);
     }
     let Some(live) = live else {
-        let message = "the brokers do not say how the partitions stand: nothing is restarted \
-                       until they do";
+        let message = "failed to get the partition state from the brokers: restarts are paused \
+             until they respond";
         return Next::Pause(format!("{progress}; {message}"));
     };
     let step =
         if outdated.is_empty() { finish(nodes, live) } else { candidate(&outdated, nodes, live) };
     step.unwrap_or_else(|reason| match reason {
-        Reason::Soon(wait) => Next::Wait(format!("{progress}, {wait}")),
-        Reason::Danger(danger) => Next::Pause(format!("{progress}; {danger}")),
+        Blocker::Transient(wait) => Next::Wait(format!("{progress}, {wait}")),
+        Blocker::Unsafe(danger) => Next::Pause(format!("{progress}; {danger}")),
     })
 }
 
-/// The restart of a node with an old spec that serves nobody.
+/// Returns the restart of an outdated node that is not ready, if any.
 #[must_use]
-pub(crate) fn mend(nodes: &[Node], live: Option<&Live>) -> Option<Next> {
+pub(crate) fn recover(nodes: &[Node], live: Option<&Live>) -> Option<Next> {
     let relied_on = relied_on(nodes, live);
     let mut outdated = nodes.iter().filter(|node| is_outdated(node));
-    outdated.find(|node| may_go_anyway(node, &relied_on, live)).map(|node| restart(node, 0))
+    outdated.find(|node| may_restart_unready(node, &relied_on, live)).map(|node| restart(node, 0))
 }
 
-/// The nodes that have to be well before another one is restarted.
+/// The nodes that must be healthy before another node restarts.
 fn relied_on(nodes: &[Node], live: Option<&Live>) -> Vec<Node> {
     nodes.iter().filter(|node| is_relied_on(node, nodes, live)).cloned().collect()
 }
 
-/// Whether a node has to be well before another one is restarted. A node that cannot start and was
-/// never part of the cluster does not: it has no replica and no vote. It counts all the same if its
-/// container fails while nodes of its pool wait for the same spec, which would not work for them.
+/// Whether a node must be healthy before another node restarts. A node that cannot start and never
+/// joined the cluster is exempt, since it has no replicas or vote. It still blocks if its container
+/// fails and other nodes of its pool await the same spec.
 #[must_use]
 pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
     let Some(live) = live else { return true };
@@ -136,32 +134,32 @@ pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> 
     let waits = |other: &Node| other.pool == node.pool && is_outdated(other);
     is_member
         || match phase(node) {
-            None => !node.refused,
+            None => !node.rejected,
             Some(Phase::Unplaced) => false,
             Some(Phase::Stuck) => nodes.iter().any(waits),
             Some(_) => true,
         }
 }
 
-/// Why a node must not go now.
-enum Reason {
-    /// It will pass.
-    Soon(String),
-    /// It may not.
-    Danger(String),
+/// The reason a node cannot restart now.
+enum Blocker {
+    /// A transient condition.
+    Transient(String),
+    /// A condition that may persist.
+    Unsafe(String),
 }
 
-/// Whether a node may be restarted although others are not well. It does not serve, so nothing is
-/// lost with it, and the new spec may be what it needs to start.
-fn may_go_anyway(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
-    if nodes.iter().any(|other| other.pod.as_ref().is_none_or(NodePod::ends)) {
+/// Whether an unready node may restart although others are unhealthy. This costs no availability,
+/// and the new spec may fix the node.
+fn may_restart_unready(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
+    if nodes.iter().any(|other| other.pod.as_ref().is_none_or(NodePod::is_terminating)) {
         return false;
     }
     match phase(node) {
         Some(Phase::Stuck | Phase::Unplaced | Phase::Held) => true,
         Some(Phase::Starting) => match live {
             Some(live) => blocked(node, nodes, live).is_none(),
-            // No other node serves, so none can need this one.
+            // No other node is ready, so none depends on this one.
             None => !nodes.iter().any(|other| phase(other) == Some(Phase::Ready)),
         },
         _ => false,
@@ -175,7 +173,7 @@ fn phase(node: &Node) -> Option<Phase> {
 /// Whether a node has to be restarted.
 #[must_use]
 pub(crate) fn is_outdated(node: &Node) -> bool {
-    node.pod.as_ref().is_some_and(|pod| !pod.ends() && pod.outdated.is_some())
+    node.pod.as_ref().is_some_and(|pod| !pod.is_terminating() && pod.outdated.is_some())
 }
 
 fn restart(node: &Node, exposed: usize) -> Next {
@@ -183,8 +181,8 @@ fn restart(node: &Node, exposed: usize) -> Next {
     Next::Restart { pod: name.clone(), uid: uid.clone(), why, exposed }
 }
 
-/// Why a roll waits (`Ok`) or pauses (`Err`) for a node that does not serve, in words.
-fn away(nodes: &[Node]) -> Option<Result<String, String>> {
+/// Returns the wait (`Ok`) or pause (`Err`) message for the first unready node.
+fn unready(nodes: &[Node]) -> Option<Result<String, String>> {
     let serves = |node: &Node| phase(node) == Some(Phase::Ready);
     let node = nodes.iter().find(|node| !serves(node))?;
     let id = node.id;
@@ -192,36 +190,36 @@ fn away(nodes: &[Node]) -> Option<Result<String, String>> {
         None => Ok(format!("waiting for the pod of node {id}")),
         Some(Phase::Stopping) => Ok(format!("waiting for node {id} to shut down")),
         Some(Phase::Stuck | Phase::Unplaced) => Err(format!(
-            "node {id} does not come up with the new spec: no other node is restarted before it \
-             does"
+            "node {id} fails to start with the new spec: no other node is restarted until it is \
+             ready"
         )),
-        Some(Phase::Lost) => {
-            Err(format!("node {id} does not end: no other node is restarted before it is back"))
-        }
+        Some(Phase::Lost) => Err(format!(
+            "node {id} is stuck terminating: no other node is restarted until it is back"
+        )),
         Some(Phase::Starting | Phase::Held | Phase::Ready) => {
             Ok(format!("waiting for node {id} to start"))
         }
     })
 }
 
-/// All pods are new. The roll ends when all replicas are in sync and the preferred leaders lead.
-fn finish(nodes: &[Node], live: &Live) -> Result<Next, Reason> {
+/// Completes an update after the last restart: waits for full ISRs, then restores the preferred
+/// leaders.
+fn finish(nodes: &[Node], live: &Live) -> Result<Next, Blocker> {
     if let Some(wait) = behind(nodes, live, None) {
-        return Err(Reason::Soon(wait));
+        return Err(Blocker::Transient(wait));
     }
     let moved = live.not_led_by_preferred();
     Ok(if moved.is_empty() { Next::Done } else { Next::Elect(moved) })
 }
 
-/// The restart of the node that may go now, or why none may.
-fn candidate(outdated: &[&Node], nodes: &[Node], live: &Live) -> Result<Next, Reason> {
+/// Returns the next restart, or the reason that none is safe.
+fn candidate(outdated: &[&Node], nodes: &[Node], live: &Live) -> Result<Next, Blocker> {
     let rank = |node: &Node| (node.controller, live.quorum.leader == Some(node.id));
     let first = outdated.iter().map(|node| rank(node)).min().unwrap_or_default();
     let mut reason = None;
-    // A node that is behind holds up all other restarts. It goes first: the new spec may be what it
-    // needs.
+    // A lagging node blocks all other restarts. Restart it first, since the new spec may fix it.
     if let Some(node) =
-        outdated.iter().find(|n| lacks(n, live) && blocked(n, nodes, live).is_none())
+        outdated.iter().find(|n| is_lagging(n, live) && blocked(n, nodes, live).is_none())
     {
         return Ok(restart(node, exposed(node.id, live)));
     }
@@ -234,13 +232,13 @@ fn candidate(outdated: &[&Node], nodes: &[Node], live: &Live) -> Result<Next, Re
     reason.map_or(Ok(Next::Done), Err)
 }
 
-/// Why a node must not go now.
-fn blocked(node: &Node, nodes: &[Node], live: &Live) -> Option<Reason> {
+/// Returns the reason a node cannot restart now.
+fn blocked(node: &Node, nodes: &[Node], live: &Live) -> Option<Blocker> {
     if live.quorum.leader.is_none() {
-        return Some(Reason::Danger("no controller is active".to_owned()));
+        return Some(Blocker::Unsafe("no controller is active".to_owned()));
     }
     if let Some(wait) = behind(nodes, live, Some(node.id)) {
-        return Some(Reason::Soon(wait));
+        return Some(Blocker::Transient(wait));
     }
     let voters = &live.quorum.voters;
     if !node.controller {
@@ -248,47 +246,50 @@ fn blocked(node: &Node, nodes: &[Node], live: &Live) -> Option<Reason> {
     }
     let joins = |other: &&Node| other.controller && !voters.contains_key(&other.id);
     if let Some(other) = nodes.iter().find(|other| other.id != node.id && joins(other)) {
-        return Some(Reason::Soon(format!("waiting for node {} to join the quorum", other.id)));
+        return Some(Blocker::Transient(format!(
+            "waiting for node {} to join the quorum",
+            other.id
+        )));
     }
     if voters.len() <= 1 {
         return None;
     }
-    // Only voters with the newest metadata make a majority.
+    // Only caught-up voters count towards the majority.
     let others = voters.iter().filter(|(id, current)| **id != node.id && **current).count();
     (others <= voters.len() / 2).then(|| {
         let message = "without this controller there would be no majority of the voters";
-        Reason::Danger(format!("node {}: {message}", node.id))
+        Blocker::Unsafe(format!("node {}: {message}", node.id))
     })
 }
 
-/// What a node other than `but` lacks before the next restart, in words.
-fn behind(nodes: &[Node], live: &Live, but: Option<i32>) -> Option<String> {
-    let others = || nodes.iter().filter(|node| Some(node.id) != but);
+/// Describes a lagging node, ignoring the excepted one.
+fn behind(nodes: &[Node], live: &Live, except: Option<i32>) -> Option<String> {
+    let others = || nodes.iter().filter(|node| Some(node.id) != except);
     let fenced = others()
         .find(|node| node.broker && live.brokers.get(&node.id).is_none_or(|broker| broker.fenced));
     if let Some(Node { id, .. }) = fenced {
-        return Some(format!("waiting for broker {id} to serve"));
+        return Some(format!("waiting for broker {id} to be unfenced"));
     }
     if let Some(Node { id, .. }) = others().find(|node| !live.quorum.is_current(node.id)) {
         return Some(format!("waiting for node {id} to catch up with the metadata"));
     }
-    catching_up(live, but)
+    catching_up(live, except)
 }
 
-/// Whether a node is behind the others in anything.
-fn lacks(node: &Node, live: &Live) -> bool {
+/// Whether a node is fenced or lags in metadata or replication.
+fn is_lagging(node: &Node, live: &Live) -> bool {
     let fenced = || live.brokers.get(&node.id).is_none_or(|broker| broker.fenced);
     let misses = |partition: &Partition| partition.missing().any(|id| id == node.id);
     !live.quorum.is_current(node.id)
         || node.broker && (fenced() || live.under_replicated().any(misses))
 }
 
-/// Replicas on other nodes than `but` that are not in sync, in words.
-fn catching_up(live: &Live, but: Option<i32>) -> Option<String> {
+/// Describes the out-of-sync replicas, ignoring the excepted node.
+fn catching_up(live: &Live, except: Option<i32>) -> Option<String> {
     let mut brokers = BTreeSet::new();
     let mut partitions = 0;
     for partition in live.under_replicated() {
-        let missing: Vec<i32> = partition.missing().filter(|id| Some(*id) != but).collect();
+        let missing: Vec<i32> = partition.missing().filter(|id| Some(*id) != except).collect();
         partitions += usize::from(!missing.is_empty());
         brokers.extend(missing);
     }
@@ -300,7 +301,7 @@ fn catching_up(live: &Live, but: Option<i32>) -> Option<String> {
     Some(format!("{partitions} partitions of {of} {} are catching up", brokers.join(", ")))
 }
 
-/// Partitions that cannot be produced to while the node is away.
+/// Counts the partitions that fall below min ISR while the node is down.
 fn exposed(id: i32, live: &Live) -> usize {
     let needs = |partition: &&Partition| {
         let rest = partition.isr.iter().filter(|replica| **replica != id).count();

@@ -1,5 +1,5 @@
-//! Which nodes a cluster may have now: pure. Brokers that are to go stay while they hold replicas,
-//! and as long as nobody can say whether they do.
+//! Decides which nodes can be added or removed. No I/O. A broker is retained while it holds
+//! replicas or its replicas are unknown.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -8,32 +8,32 @@ use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
 
-/// Most topics that a message names.
+/// Maximum number of topics listed in a message.
 const TOPICS_NAMED: usize = 5;
 
-/// The brokers that are to go and are still there.
+/// Returns the brokers pending removal.
 #[must_use]
 pub(crate) fn leaving(cluster: &Cluster, observed: &Observed) -> BTreeSet<i32> {
     let brokers = cluster.pools.iter().filter(|pool| pool.broker);
     brokers.flat_map(|pool| surplus(pool, observed)).collect()
 }
 
-/// The nodes that a pool has and is not to have any more.
+/// Returns the IDs of a pool's nodes beyond its desired size.
 #[must_use]
 pub(crate) fn surplus(pool: &Pool, observed: &Observed) -> Range<i32> {
     let has = observed.replicas(pool).unwrap_or_default();
     pool.first_node_id + pool.replicas..pool.first_node_id + has
 }
 
-/// Leaves out new pools whose node ids are not free yet: the controllers would take a second broker
-/// with an id for the first. Answers with what the pools wait for.
+/// Excludes new pools whose node IDs are still in use, since the controllers would confuse the two
+/// brokers. Returns a status message.
 pub(crate) fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option<String> {
     let mut reasons = Vec::new();
     let all = cluster.pools.clone();
     cluster.pools.retain(|new| {
         let Some((id, pool)) = taken(new, &all, observed) else { return true };
         reasons.push(format!(
-            "pool {} waits for node id {id}, which a node of pool {} still has",
+            "pool {} is waiting for node ID {id}, which pool {} still uses",
             new.name, pool.name
         ));
         false
@@ -48,23 +48,23 @@ fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32,
     if observed.has_nodes(new) {
         return None;
     }
-    let place = pools.iter().position(|pool| pool.name == new.name)?;
+    let index = pools.iter().position(|pool| pool.name == new.name)?;
     let has = |(at, pool): (usize, &Pool), id: i32| {
-        let is_made = at < place || observed.has_nodes(pool);
-        let count = observed.replicas(pool).filter(|_| is_made).unwrap_or_default();
+        let exists = at < index || observed.has_nodes(pool);
+        let count = observed.replicas(pool).filter(|_| exists).unwrap_or_default();
         // A pod that shuts down still has its id.
         (pool.first_node_id..pool.first_node_id + count).contains(&id)
             || observed.pods.contains_key(&pool.pod(id))
     };
     let taken_by = |id: i32| {
-        let mut others = pools.iter().enumerate().filter(|(at, _)| *at != place);
+        let mut others = pools.iter().enumerate().filter(|(at, _)| *at != index);
         others.find(|other| has(*other, id)).map(|(_, pool)| (id, pool))
     };
     observed.reach(new).find_map(taken_by)
 }
 
-/// Keeps the replicas of pools that are to shrink where their last brokers are needed. Answers
-/// with why, and what to do.
+/// Blocks the scale-down of pools whose surplus brokers may hold replicas. Returns the reason and
+/// remedy.
 pub(crate) fn hold(
     cluster: &mut Cluster,
     observed: &Observed,
@@ -78,13 +78,13 @@ pub(crate) fn hold(
         }
         let leaving: BTreeSet<i32> = surplus.clone().collect();
         let reason = match live {
-            None => Some("it cannot be seen whether they hold replicas".to_owned()),
+            None => Some("their replicas are unknown. Wait until the brokers respond".to_owned()),
             Some(live) => held(&leaving, live),
         };
         if let Some(reason) = reason {
             let ids: Vec<String> = leaving.iter().map(i32::to_string).collect();
             keep(pool, surplus, &mut cluster.voters);
-            // A drain says itself how far it is.
+            // A drain reports its own progress.
             if live.is_some() && leaving.is_subset(&cluster.drained) {
                 continue;
             }
@@ -99,14 +99,13 @@ pub(crate) fn hold(
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
 
-/// Keeps the nodes of a pool that were to go. They vote as before.
+/// Retains a pool's surplus nodes, including their votes.
 pub(crate) fn keep(pool: &mut Pool, surplus: Range<i32>, voters: &mut BTreeSet<i32>) {
     pool.replicas = surplus.end - pool.first_node_id;
     voters.extend(surplus.filter(|_| pool.controller));
 }
 
-/// Brokers that the controllers still know although they are gone for good: they have no pod, are
-/// not wanted, and hold nothing.
+/// Returns the brokers to unregister: fenced, not in the spec, and without pod or replicas.
 #[must_use]
 pub(crate) fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<i32> {
     let wanted: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
@@ -121,7 +120,7 @@ pub(crate) fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Li
     live.map(gone).unwrap_or_default()
 }
 
-/// What the brokers hold, in words; `None` if they hold nothing.
+/// Describes the replicas on these brokers, if any.
 fn held(brokers: &BTreeSet<i32>, live: &Live) -> Option<String> {
     let partitions: Vec<_> = live
         .partitions

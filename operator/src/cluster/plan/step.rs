@@ -1,4 +1,6 @@
-//! What a pass does, in one order: steps in Kubernetes and steps in Kafka.
+//! The steps of a plan: Kubernetes actions and Kafka requests.
+//!
+//! Every `uid` is a precondition that protects a recreated object of the same name.
 
 use std::collections::BTreeMap;
 
@@ -12,104 +14,90 @@ use crate::kafka::{Assignment, ConfigChange, DefaultQuotaChange, InheritedQuotas
 /// Annotation that `kubectl rollout restart` sets on the pods of a StatefulSet.
 pub(crate) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
-/// One step towards the spec, in Kubernetes.
+/// A change to a Kubernetes object.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Action {
     /// Creates or changes an object.
     Apply(Rendered),
-    /// Asks for another size of a disk.
+    /// Changes the requested size of a PVC.
     ResizeClaim {
         /// Name of the claim.
         name: String,
-        /// Its new size.
+        /// The new size.
         size: Quantity,
     },
-    /// Deletes a claim that never got a disk.
+    /// Deletes a PVC that was never bound.
     DropClaim {
         /// Name of the claim.
         name: String,
-        /// Which one, so that a newer one is left alone.
         uid: String,
-        /// Its version, so that it is left alone when it gets a disk meanwhile.
+        /// Resource version precondition, in case the PVC is bound meanwhile.
         version: String,
-        /// Name and uid of the pod that waits for it: that is made again, with the claim.
+        /// Name and UID of the pending pod, which is recreated with the PVC.
         pod: Option<(String, String)>,
     },
-    /// Deletes the StatefulSet and the ConfigMap of a pool whose nodes never had a disk.
+    /// Deletes the StatefulSet and ConfigMap of a pool that never had a volume.
     DropPool {
         name: String,
-        /// Which StatefulSet, so that a newer one is left alone.
+        /// UID of the StatefulSet.
         uid: String,
     },
-    /// Deletes the NetworkPolicy of a cluster that is to have none of the operator's.
-    DropPolicy {
-        name: String,
-        /// Which one, so that a newer one is left alone.
-        uid: String,
-    },
-    /// Deletes what led clients to a broker or listener that there is no more.
-    DropWay {
-        api: ApiResource,
-        name: String,
-        /// Which one, so that a newer one is left alone.
-        uid: String,
-    },
-    /// Writes on a disk whether its node is a voter.
+    /// Deletes the operator's NetworkPolicy after the spec disables it.
+    DropPolicy { name: String, uid: String },
+    /// Deletes a Service or route of a removed broker or listener.
+    DeleteExternalObject { api: ApiResource, name: String, uid: String },
+    /// Records on a PVC whether its node is a voter.
     MarkClaim {
         /// Name of the claim.
         name: String,
-        /// Namespace and name of the KafkaCluster that it votes in, if it does.
+        /// Namespace and name of the KafkaCluster, if the node is a voter.
         votes_in: Option<String>,
     },
-    /// Writes on a disk whether its broker gets no new replicas.
+    /// Records on a PVC whether its broker is cordoned.
     MarkLeaving {
         /// Name of the claim.
         name: String,
-        /// The value of the annotation. None if the broker gets new replicas again.
+        /// The annotation value, or `None` once uncordoned.
         mark: Option<&'static str>,
     },
     /// Deletes a StatefulSet but not its pods: its claim templates cannot be changed.
     Replace {
         /// Name of the StatefulSet.
         name: String,
-        /// Which one, so that a newer one is left alone.
         uid: String,
-        /// What takes its place: it stays if Kubernetes would refuse that.
+        /// The replacement. Nothing is deleted if its dry run is rejected.
         successor: Rendered,
     },
-    /// Writes on the pods of a StatefulSet that is made again when somebody last had them
-    /// restarted. They say so already, and would be taken for outdated.
+    /// Copies the pods' `restartedAt` annotation to a recreated StatefulSet, so that they do not
+    /// appear outdated.
     KeepRestarted {
         /// Name of the StatefulSet.
         name: String,
-        /// When, as `kubectl rollout restart` wrote it.
+        /// The timestamp set by `kubectl rollout restart`.
         at: String,
     },
-    /// Deletes a pod that runs an old spec; its StatefulSet makes a new one.
+    /// Deletes an outdated pod, which its StatefulSet recreates.
     Restart {
         /// Name of the pod.
         pod: String,
-        /// Which one, so that a newer one is left alone.
         uid: String,
-        /// Why, for people.
+        /// The human-readable reason.
         why: &'static str,
-        /// Partitions that nobody can produce to with `acks=all` until it is back.
+        /// Number of partitions that reject `acks=all` writes during the restart.
         exposed: usize,
     },
-    /// Writes the rack of the Kubernetes node that a pod runs on on the pod.
+    /// Annotates a pod with the rack of its Kubernetes node.
     SetRack {
         /// Name of the pod.
         pod: String,
-        /// Which one, so that a newer one is left alone.
         uid: String,
         /// The rack; empty if the node has none.
         rack: String,
     },
-    /// Writes on a pod which addresses its broker advertises.
+    /// Annotates a pod with its broker's advertised addresses.
     SetAddresses {
         /// Name of the pod.
         pod: String,
-        /// Which one, so that a newer one is left alone.
         uid: String,
         /// The addresses, as in `advertised.listeners`.
         addresses: String,
@@ -117,35 +105,35 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    /// What is done, for people.
+    /// Describes the action for logs and Events.
     #[must_use]
     pub(crate) fn title(&self) -> String {
         match self {
             Self::Apply(rendered) => format!("applied {}", rendered.title()),
-            Self::ResizeClaim { name, size } => format!("asked for {} of disk {name}", size.0),
+            Self::ResizeClaim { name, size } => format!("requested {} for PVC {name}", size.0),
             Self::DropClaim { name, .. } => {
-                format!("deleted claim {name}, which never got a disk and is not as the spec says")
+                format!("deleted PVC {name}, which was never bound and does not match the spec")
             }
             Self::DropPool { name, .. } => {
-                format!("deleted StatefulSet {name}, whose nodes never had a disk")
+                format!("deleted StatefulSet {name}, whose nodes never had a volume")
             }
             Self::DropPolicy { name, .. } => format!("deleted NetworkPolicy {name}"),
-            Self::DropWay { api, name, .. } => format!("deleted {} {name}", api.kind),
+            Self::DeleteExternalObject { api, name, .. } => format!("deleted {} {name}", api.kind),
             Self::MarkClaim { name, votes_in: Some(_) } => {
-                format!("marked disk {name} as that of a voter")
+                format!("marked PVC {name} as belonging to a voter")
             }
             Self::MarkClaim { name, .. } => {
-                format!("marked disk {name} as that of a controller that votes no more")
+                format!("removed the voter mark from PVC {name}")
             }
             Self::MarkLeaving { name, mark: Some(_) } => {
-                format!("marked disk {name} as that of a broker that gets no new replicas")
+                format!("marked PVC {name} as belonging to a cordoned broker")
             }
             Self::MarkLeaving { name, .. } => {
-                format!("marked disk {name} as that of a broker that gets new replicas again")
+                format!("removed the cordon mark from PVC {name}")
             }
             Self::Replace { name, .. } => format!("replacing StatefulSet {name}"),
             Self::KeepRestarted { name, at } => {
-                format!("StatefulSet {name} keeps that it was restarted at {at}")
+                format!("restored restartedAt={at} on StatefulSet {name}")
             }
             Self::Restart { pod, why, exposed: 0, .. } => format!("restarting {pod}: {why}"),
             Self::Restart { pod, why, exposed, .. } => format!(
@@ -156,7 +144,7 @@ impl Action {
                 format!("the node of {pod} has no rack")
             }
             Self::SetRack { pod, rack, .. } => format!("set the rack of {pod} to {rack}"),
-            Self::SetAddresses { pod, .. } => format!("set the addresses of {pod} for clients"),
+            Self::SetAddresses { pod, .. } => format!("set the advertised addresses of {pod}"),
         }
     }
 }
@@ -164,16 +152,16 @@ impl Action {
 /// One step towards the spec.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
-    /// One that the API server is asked for.
+    /// A Kubernetes API call.
     Kubernetes(Action),
-    /// One that the brokers are asked for.
+    /// A Kafka admin request.
     Kafka(Request),
 }
 
-/// What the brokers are asked for.
+/// A Kafka admin request.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Request {
-    /// Gives partitions back to the brokers that are to lead them.
+    /// Runs a preferred leader election.
     Elect(Vec<(String, i32)>),
     /// Sets configs for all brokers, without a restart.
     SetDefaults(ConfigChange),
@@ -185,38 +173,38 @@ pub(crate) enum Request {
     },
     /// Keeps default quotas from throttling the nodes and the operator.
     ExemptFromQuotas(InheritedQuotas),
-    /// Keeps new replicas away from brokers that are to go, or lets those that stay have some.
+    /// Cordons or uncordons brokers.
     Cordon {
         brokers: Vec<i32>,
-        /// Whether they are to go.
+        /// `true` to cordon, `false` to uncordon.
         leaving: bool,
     },
-    /// Gives partitions of internal topics more replicas.
+    /// Adds replicas to partitions of internal topics.
     Replicate(BTreeMap<String, Assignment>),
     /// Moves replicas from drained brokers to others.
     Drain(BTreeMap<String, Assignment>),
-    /// Takes a controller out of the quorum.
+    /// Removes a controller from the quorum.
     RemoveVoter {
         id: i32,
-        /// The directory id of the voter's disk.
+        /// The voter's directory ID.
         directory: Uuid,
     },
-    /// Lets the controllers forget a broker that is gone for good.
+    /// Unregisters a removed broker.
     Unregister(i32),
 }
 
 impl Request {
-    /// What is done, for people.
+    /// Describes the request for logs and Events.
     #[must_use]
     pub(crate) fn title(&self) -> String {
         match self {
             Self::Elect(partitions) => {
-                format!("gave {} partitions back to their preferred leaders", partitions.len())
+                format!("elected the preferred leaders of {} partitions", partitions.len())
             }
             Self::SetDefaults(change) => {
                 let one = |(name, value): (&String, &Option<String>)| match value {
                     Some(value) => format!("set {name}={value} for all brokers"),
-                    None => format!("left {name} to its default for all brokers"),
+                    None => format!("reset {name} to its default for all brokers"),
                 };
                 change.iter().map(one).collect::<Vec<_>>().join(", ")
             }
@@ -233,19 +221,19 @@ impl Request {
             }
             Self::Cordon { brokers, leaving } => {
                 let ids: Vec<String> = brokers.iter().map(i32::to_string).collect();
-                let get = if *leaving { "get no new replicas" } else { "get new replicas again" };
-                format!("brokers {} {get}", ids.join(", "))
+                let verb = if *leaving { "cordoned" } else { "uncordoned" };
+                format!("{verb} brokers {}", ids.join(", "))
             }
             Self::Replicate(topics) => {
                 let names: Vec<&str> = topics.keys().map(String::as_str).collect();
-                format!("gave {} more replicas", names.join(", "))
+                format!("added replicas to {}", names.join(", "))
             }
             Self::Drain(topics) => {
                 let count: usize = topics.values().map(BTreeMap::len).sum();
                 format!("moving {count} partitions away from drained brokers")
             }
-            Self::RemoveVoter { id, .. } => format!("took controller {id} out of the quorum"),
-            Self::Unregister(id) => format!("let the controllers forget broker {id}"),
+            Self::RemoveVoter { id, .. } => format!("removed controller {id} from the quorum"),
+            Self::Unregister(id) => format!("unregistered broker {id}"),
         }
     }
 }

@@ -1,11 +1,11 @@
-//! How a running cluster gets from open connections among its nodes to mutual TLS, and back: pure.
+//! Migrates inter-node traffic between plaintext and mutual TLS. No I/O.
 //!
-//! Each stage takes one rolling update. Nodes of one stage understand those of the next, so clients
-//! notice nothing. How far the nodes are is seen from their configurations. A single node goes all
-//! the way at once, and a new cluster begins at its end.
+//! Each stage takes one rolling update. Adjacent stages interoperate, so clients are unaffected. A
+//! node's stage is derived from its configuration. A single node migrates in one restart, and a new
+//! cluster starts at the final stage.
 //!
-//! Brokers of the first release do not start with a configuration that has TLS. So open nodes stay
-//! open until it is known that the image can do more.
+//! Brokers of the first release fail to start with TLS configs, so nodes stay on plaintext until
+//! the image is known to support TLS.
 
 use barnabas_crds::cluster::{Listener, PLAINTEXT_NODES};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -24,36 +24,36 @@ use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
 use crate::k8s::pods::Phase;
 
-/// How far a cluster is.
+/// The state of a cluster's TLS migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// The stage that its nodes are to have now.
+    /// The currently desired stage.
     pub stage: Stage,
-    /// Whether the operator talks TLS with them.
-    pub speaks_tls: bool,
+    /// Whether the operator connects with TLS.
+    pub uses_tls: bool,
 }
 
 impl Progress {
-    /// Nobody needs a certificate.
-    pub(crate) const OPEN: Self = Self { stage: Stage::Open, speaks_tls: false };
+    /// Plaintext only, with no certificates.
+    pub(crate) const OPEN: Self = Self { stage: Stage::Open, uses_tls: false };
 }
 
-/// How far a cluster is.
+/// Returns the state of the migration.
 #[must_use]
 pub(crate) fn progress(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Progress {
     let stage = stage(cluster, observed, live);
-    let of_pods = observed.pods.values().filter_map(|pod| pod.annotations().get(CONFIG));
-    let of_pods: Vec<Stage> = of_pods.map(|config| stage_of(config)).collect();
-    let speaks_tls = match (of_pods.iter().min(), of_pods.iter().max()) {
+    let current = observed.pods.values().filter_map(|pod| pod.annotations().get(CONFIG));
+    let current: Vec<Stage> = current.map(|config| stage_of(config)).collect();
+    let uses_tls = match (current.iter().min(), current.iter().max()) {
         (_, Some(Stage::Closed)) => true,
         (Some(Stage::Open), _) => false,
-        // All of them understand both.
+        // All nodes accept both protocols.
         _ => stage >= Stage::Used,
     };
-    Progress { stage, speaks_tls }
+    Progress { stage, uses_tls }
 }
 
-/// The stage that the nodes of a cluster are to have now.
+/// Returns the currently desired stage.
 #[must_use]
 pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Stage {
     let is_open =
@@ -61,52 +61,53 @@ pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
     let wanted = if is_open { Stage::Open } else { Stage::Closed };
     let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
     if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
-        // There is nobody whom this node has to understand: one restart is enough.
+        // A node without peers needs only one restart.
         return wanted;
     }
     let next = next(wanted, stages(observed));
-    if next > Stage::Understood && has_just_come(next.before(), observed) {
+    if next > Stage::Understood && has_just_reached(next.before(), observed) {
         return next.before();
     }
     next
 }
 
-/// Whether all nodes have a stage, and the last of them still starts: it would be restarted at once
-/// for the next one.
-fn has_just_come(stage: Stage, observed: &Observed) -> bool {
+/// Whether all nodes have reached `stage` but one is still starting. Advancing would restart it
+/// immediately.
+fn has_just_reached(stage: Stage, observed: &Observed) -> bool {
     let starts = |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == Phase::Starting;
     stages(observed).all(|it| it == stage) && observed.pods.values().any(starts)
 }
 
-/// Whether the nodes of a cluster would start with TLS, as far as that is known.
+/// Whether the image is known to support TLS.
 fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> bool {
     let runs = |image: Option<&String>| image == Some(&cluster.image);
-    let has_begun = |(image, stage): (Option<&String>, Stage)| {
-        // Nodes that speak TLS could not talk to one that does not understand it.
+    let has_started = |(image, stage): (Option<&String>, Stage)| {
+        // Nodes that connect with TLS could not reach a plaintext-only node.
         stage > Stage::Understood || stage == Stage::Understood && runs(image)
     };
-    if seen(observed).any(has_begun) {
+    if seen(observed).any(has_started) {
         return true;
     }
     if seen(observed).next().is_some() && seen(observed).all(|(image, _)| runs(image)) {
         return live.is_some_and(|live| !live.lacks_tls);
     }
-    image::is_named_with_tls(&cluster.image)
+    image::tag_supports_tls(&cluster.image)
 }
 
-/// Whether a cluster that cannot get certificates can go on as it is.
+/// Whether the cluster can keep running without certificates.
 #[must_use]
-pub(crate) fn does_without(cluster: &Cluster, observed: &Observed) -> bool {
+pub(crate) fn can_run_without_certificates(cluster: &Cluster, observed: &Observed) -> bool {
     let stages: Vec<Stage> = stages(observed).collect();
     !cluster.has_tls() && !stages.is_empty() && stages.iter().all(|stage| *stage == Stage::Open)
 }
 
-/// Leaves out listeners with TLS where the spec names an image of a release that knows none: a node
-/// that is restarted with them would not come back. Answers with why.
+/// Excludes TLS listeners if the spec's image lacks TLS support, since restarted nodes would fail.
+/// Returns the conflict.
 ///
 /// # Errors
-/// There is no other listener.
-pub(crate) fn leave_out(
+///
+/// Fails if no listener would remain.
+pub(crate) fn exclude_conflicting(
     cluster: &mut Cluster,
     observed: &Observed,
     live: Option<&Live>,
@@ -126,54 +127,54 @@ pub(crate) fn leave_out(
     Ok(Some(conflict))
 }
 
-/// Says that nodes talk plaintext and how that ends, if it does not end by a rolling update that is
-/// due. Those that cannot get certificates have a [`Conflict`] that says so.
+/// Returns a note that inter-node traffic is plaintext, unless a migration is due. Certificate
+/// failures are reported as a [`Conflict`] instead.
 #[must_use]
 pub(crate) fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
-    let is_open = of_pods(&facts.observed).any(|(_, stage)| stage == Stage::Open);
-    if !is_open || cluster.stage != Stage::Open || facts.uncertified {
+    let is_open = pod_stages(&facts.observed).any(|(_, stage)| stage == Stage::Open);
+    if !is_open || cluster.stage != Stage::Open || facts.lacks_certificates {
         return None;
     }
     let end = if cluster.plaintext_nodes {
-        format!("somebody removes the annotation {PLAINTEXT_NODES}")
+        format!("the annotation {PLAINTEXT_NODES} is removed")
     } else if facts.live.as_ref().is_some_and(|live| live.lacks_tls) {
-        "they have a newer image, since theirs knows no TLS".to_owned()
+        "the nodes run a newer image that supports TLS".to_owned()
     } else {
-        "the operator has asked them whether they know TLS".to_owned()
+        "the operator has confirmed that the nodes support TLS".to_owned()
     };
-    Some(format!("the nodes talk plaintext among themselves until {end}"))
+    Some(format!("inter-node traffic is plaintext until {end}"))
 }
 
-/// Whether all nodes that there are have certificates.
+/// Whether all existing nodes have certificates.
 #[must_use]
-pub(crate) fn are_certified(observed: &Observed) -> bool {
+pub(crate) fn have_certificates(observed: &Observed) -> bool {
     let stages: Vec<Stage> = stages(observed).collect();
     !stages.is_empty() && !stages.contains(&Stage::Open)
 }
 
-/// The stages of all nodes that there are, or may come while this pass lasts. A template that the
-/// pods would not understand does not count: an operator of an older release may have written it,
-/// and it is about to be replaced.
+/// Returns the stages of all pods and pod templates. Ignores a template that is incompatible with
+/// the pods: an older operator may have written it, and it is about to be replaced.
 fn stages(observed: &Observed) -> impl Iterator<Item = Stage> {
-    let pods: Vec<Stage> = of_pods(observed).map(|(_, stage)| stage).collect();
+    let pods: Vec<Stage> = pod_stages(observed).map(|(_, stage)| stage).collect();
     let is_near = |set: &Stage| pods.iter().all(|pod| (set.before()..=set.after()).contains(pod));
-    let sets: Vec<Stage> = of_sets(observed).map(|(_, stage)| stage).filter(is_near).collect();
+    let sets: Vec<Stage> =
+        template_stages(observed).map(|(_, stage)| stage).filter(is_near).collect();
     pods.into_iter().chain(sets)
 }
 
 /// The images and stages of all pods and templates.
 fn seen(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
-    of_pods(observed).chain(of_sets(observed))
+    pod_stages(observed).chain(template_stages(observed))
 }
 
-fn of_pods(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
+fn pod_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
     observed.pods.values().filter_map(|pod| {
         let config = pod.annotations().get(CONFIG)?;
         Some((pod.spec.as_ref().and_then(image::of), stage_of(config)))
     })
 }
 
-fn of_sets(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
+fn template_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
     observed.stateful_sets.values().filter_map(|set| {
         let template = &set.spec.as_ref()?.template;
         Some((template.spec.as_ref().and_then(image::of), stage_of(config_of(set)?)))
@@ -185,7 +186,7 @@ fn config_of(set: &StatefulSet) -> Option<&String> {
     template.annotations.as_ref()?.get(CONFIG)
 }
 
-/// The next stage on the way to the wanted one. Nodes that are behind are waited for.
+/// Returns the next stage towards `wanted`, waiting for nodes at earlier stages.
 fn next(wanted: Stage, seen: impl Iterator<Item = Stage>) -> Stage {
     let (first, last) = seen.fold((None, None), |(first, last): (Option<Stage>, _), stage| {
         let first = first.map_or(stage, |first| first.min(stage));
@@ -208,13 +209,13 @@ pub(crate) mod tests {
     use crate::cluster::fixtures::{cluster, running, three};
 
     #[test]
-    fn nodes_of_neighbouring_stages_only_run_together() {
+    fn only_adjacent_stages_run_together() {
         for (wanted, mut stage) in [(Stage::Closed, Stage::Open), (Stage::Open, Stage::Closed)] {
             let mut rolls = 0;
             while stage != wanted {
                 let target = next(wanted, [stage; 3].into_iter());
                 assert!(target == stage.after() || target == stage.before());
-                // Half-way through the rolling update nothing else begins.
+                // The stage does not advance during a rolling update.
                 assert_eq!(next(wanted, [stage, target, target].into_iter()), target);
                 stage = target;
                 rolls += 1;
@@ -225,7 +226,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_single_node_is_restarted_once_and_talked_to_as_it_is() {
+    fn single_node_migrates_in_one_restart() {
         let open = Cluster { plaintext_nodes: true, ..cluster(|_| {}) };
         let tls = cluster(|raw| raw.spec.listeners[0].tls = Some(true));
         let tls = Cluster { stage: Stage::Closed, ..tls };
@@ -234,8 +235,8 @@ pub(crate) mod tests {
             let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
             let pod = observed.pods.values_mut().next().unwrap();
             pod.annotations_mut().insert(CONFIG.to_owned(), config);
-            let speaks_tls = before.stage == Stage::Closed;
-            let expected = Progress { stage: after.stage, speaks_tls };
+            let uses_tls = before.stage == Stage::Closed;
+            let expected = Progress { stage: after.stage, uses_tls };
             assert_eq!(progress(after, &observed, None), expected);
         }
         let grows = cluster(|raw| {
@@ -246,7 +247,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_image_of_a_release_without_tls_gets_no_listener_that_it_would_not_start_with() {
+    fn excludes_tls_listeners_for_image_without_tls() {
         let wanted = |is_open: bool, image: &str| {
             let mut cluster = cluster(|raw| {
                 raw.spec.image = Some(image.to_owned());
@@ -263,20 +264,23 @@ pub(crate) mod tests {
         let (old, new) = (Live { lacks_tls: true, ..well() }, well());
         let image = "barnabas/broker:test";
         let mut held = wanted(true, image);
-        let why = leave_out(&mut held, &observed, Some(&old)).unwrap().unwrap();
+        let why = exclude_conflicting(&mut held, &observed, Some(&old)).unwrap().unwrap();
         assert_eq!(why.reason(), "ImageTooOld");
         assert_eq!((held.stage, held.listeners.len()), (Stage::Open, 1));
-        assert_eq!(leave_out(&mut wanted(false, image), &observed, Some(&old)), Err(why));
-        let goes_on = |mut cluster: Cluster, live: &Live| {
-            leave_out(&mut cluster, &observed, Some(live)) == Ok(None)
+        assert_eq!(exclude_conflicting(&mut wanted(false, image), &observed, Some(&old)), Err(why));
+        let proceeds = |mut cluster: Cluster, live: &Live| {
+            exclude_conflicting(&mut cluster, &observed, Some(live)) == Ok(None)
                 && cluster.stage == Stage::Understood
         };
-        assert!(goes_on(wanted(true, image), &new));
-        assert!(goes_on(wanted(true, "barnabas/broker:next"), &old), "a newer one is on its way");
+        assert!(proceeds(wanted(true, image), &new));
+        assert!(
+            proceeds(wanted(true, "barnabas/broker:next"), &old),
+            "the image is being upgraded"
+        );
     }
 
     #[test]
-    fn a_cluster_that_wants_tls_goes_through_all_stages() {
+    fn enabling_tls_runs_all_stages() {
         let mut wanted = cluster(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.node_pools[0].replicas = 3;
@@ -289,7 +293,7 @@ pub(crate) mod tests {
         }
     }
 
-    /// What the API server has once `cluster` runs, with the configurations of its pods.
+    /// The Kubernetes state of a running `cluster`, including the pods' config annotations.
     pub(crate) fn rolled(cluster: &Cluster) -> Observed {
         let mut observed = running(cluster);
         let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
@@ -310,14 +314,14 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_template_of_an_older_operator_takes_no_node_back_to_plaintext() {
+    fn older_operator_template_does_not_revert_to_plaintext() {
         let mut observed = rolled(&Cluster { stage: Stage::Closed, ..three() });
         observed.stateful_sets = running(&three()).stateful_sets;
         assert_eq!(stage(&three(), &observed, None), Stage::Closed);
     }
 
     #[test]
-    fn nodes_get_tls_as_soon_as_it_is_known_that_their_image_has_it() {
+    fn migrates_once_image_is_known_to_support_tls() {
         let of = |image: &str| Cluster { image: image.to_owned(), ..three() };
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
         let new = |cluster: &Cluster| stage(cluster, &Observed::default(), None);
@@ -326,29 +330,33 @@ pub(crate) mod tests {
         assert_eq!(new(&pinned), Stage::Closed);
         assert_eq!(stage(&ours, &running(&other), None), Stage::Understood, "an upgrade");
         assert_eq!(stage(&other, &running(&ours), None), Stage::Open, "it may be an old image");
-        // The name says nothing about an image that runs: somebody may have replaced it.
+        // The tag of a running image proves nothing, since it may have been overwritten.
         for cluster in [&ours, &other] {
-            let asked = |live: Option<&Live>| stage(cluster, &running(cluster), live);
+            let stage_with = |live: Option<&Live>| stage(cluster, &running(cluster), live);
             let old = Live { lacks_tls: true, ..well() };
-            assert_eq!((asked(None), asked(Some(&old))), (Stage::Open, Stage::Open));
-            assert_eq!(asked(Some(&well())), Stage::Understood);
+            assert_eq!((stage_with(None), stage_with(Some(&old))), (Stage::Open, Stage::Open));
+            assert_eq!(stage_with(Some(&well())), Stage::Understood);
         }
-        let begun = running(&Cluster { stage: Stage::Understood, ..other.clone() });
-        assert_eq!(stage(&other, &begun, None), Stage::Used, "nobody has to answer any more");
-        assert_eq!(stage(&of("broker:old"), &begun, None), Stage::Open, "it is taken back");
+        let started = running(&Cluster { stage: Stage::Understood, ..other.clone() });
+        assert_eq!(stage(&other, &started, None), Stage::Used, "no broker response is needed");
+        assert_eq!(
+            stage(&of("broker:old"), &started, None),
+            Stage::Open,
+            "the migration is reverted"
+        );
     }
 
     #[test]
-    fn nodes_that_are_to_go_back_to_an_old_release_talk_plaintext_again() {
-        let goes_back = |raw: &mut KafkaCluster| {
+    fn plaintext_annotation_reverts_migration() {
+        let downgrade = |raw: &mut KafkaCluster| {
             raw.spec.node_pools[0].replicas = 3;
             raw.annotations_mut().insert(PLAINTEXT_NODES.to_owned(), "true".to_owned());
         };
         let closed = running(&Cluster { stage: Stage::Closed, ..three() });
         assert_eq!(stage(&three(), &closed, None), Stage::Closed);
-        assert_eq!(stage(&cluster(goes_back), &closed, None), Stage::Used);
+        assert_eq!(stage(&cluster(downgrade), &closed, None), Stage::Used);
         let secure = cluster(|raw| {
-            goes_back(raw);
+            downgrade(raw);
             raw.spec.listeners[0].tls = Some(true);
         });
         assert_eq!(stage(&secure, &closed, None), Stage::Closed, "clients need certificates");

@@ -1,9 +1,8 @@
-//! Which controllers vote: pure.
+//! Plans changes to the voter set. No I/O.
 //!
-//! A controller that is new makes itself a voter as soon as it has the metadata, and one that lost
-//! its disk takes the place of the voter that it was
-//! (`controller.quorum.auto.join.enable`). What nobody does by itself is to leave: a voter whose
-//! pod just went would count for every majority, for ever.
+//! With `controller.quorum.auto.join.enable`, a new controller adds itself once caught up, and one
+//! that lost its volume replaces its old entry. Removal is not automatic: a deleted controller
+//! would count towards every majority forever.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -22,14 +21,14 @@ use crate::k8s::pods::Phase;
 /// The next change of the voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
-    /// Who votes is who should.
+    /// No change is needed.
     Nothing,
-    /// Voters have to leave, and cannot yet.
+    /// Voters must be removed, but that is not yet safe.
     Wait(String),
-    /// This voter may leave now.
+    /// This voter can be removed now.
     Remove {
         id: i32,
-        /// The directory id of the voter's disk.
+        /// The voter's directory ID.
         directory: Uuid,
     },
 }
@@ -52,9 +51,8 @@ pub(crate) fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Liv
     }
 }
 
-/// Each controller writes the list of the first voters on its disk. So their number must not change
-/// before they have formed a quorum. Without a ConfigMap that has the list, the disks show how many
-/// they are.
+/// Fixes the controller count until the quorum forms, because each controller persists the initial
+/// voters. Without a ConfigMap that lists them, the count comes from the PVCs.
 fn pin(cluster: &mut Cluster, observed: &Observed) {
     let maps = observed.objects.iter().filter(|((kind, _), _)| kind == "ConfigMap");
     let first: BTreeSet<i32> = maps.flat_map(|(_, map)| voters_of(map)).collect();
@@ -71,9 +69,9 @@ fn pin(cluster: &mut Cluster, observed: &Observed) {
     }
 }
 
-/// Explains a stalled start of more controllers than the spec has. According to the disks they are
-/// voters, and voters cannot leave before the quorum has a leader. A cluster that had a leader
-/// before gets no such advice: that is an outage.
+/// Explains a stalled start with more controllers than the spec has. Their PVCs mark them as
+/// voters, which cannot be removed without a leader. Skipped if the cluster had a leader before,
+/// since that is an outage.
 #[must_use]
 pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> Health {
     let surplus = cluster.nodes().filter(|(id, pool)| {
@@ -85,19 +83,19 @@ pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>
     if health.stalled.is_some() && never && !surplus.is_empty() {
         let _ = write!(
             health.message,
-            "; controllers {} are not in the spec, but the disks say that they vote: they leave \
-             once a controller is active. Let all of them start or, to begin again without the \
-             data, delete the KafkaCluster and its PersistentVolumeClaims and create it anew",
+            "; controllers {} are not in the spec, but their PVCs mark them as voters: they are \
+             removed once a controller is active. Let all of them start or, to start over \
+             without the data, delete the KafkaCluster and its PersistentVolumeClaims and \
+             recreate it",
             surplus.join(", ")
         );
     }
     health
 }
 
-/// Whether controllers vote that the spec does not have. While nobody can be asked, the voters are
-/// those of the last status.
+/// Whether any voter is not in the spec. Uses the last status if the brokers do not respond.
 #[must_use]
-pub(crate) fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
+pub(crate) fn has_surplus(cluster: &Cluster, live: Option<&Live>) -> bool {
     if !cluster.quorum_formed {
         return false;
     }
@@ -107,8 +105,8 @@ pub(crate) fn have_to_leave(cluster: &Cluster, live: Option<&Live>) -> bool {
     }
 }
 
-/// The voter that leaves next. Voters that are behind leave first, and the active controller leaves
-/// last. They leave one at a time, and only while a majority of the others has the newest metadata.
+/// Picks the next voter to remove: lagging voters first, the active controller last. Removes one at
+/// a time, and only while a majority of the rest is caught up.
 #[must_use]
 pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Change {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
@@ -133,14 +131,15 @@ pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Ch
     if let Some(absent) = absent {
         let ids: Vec<String> = surplus.iter().map(|(id, _)| id.to_string()).collect();
         return Change::Wait(format!(
-            "controllers {} leave the quorum once controller {absent} takes part in it",
+            "controllers {} will be removed from the quorum once controller {absent} is a \
+             caught-up voter",
             ids.join(", ")
         ));
     }
     let rest = || voters.iter().filter(|(other, _)| **other != id);
     if rest().filter(|(_, current)| **current).count() * 2 <= rest().count() {
-        let message = "without it, controllers that are behind would be half of the quorum";
-        return Change::Wait(format!("controller {id} cannot leave yet: {message}"));
+        let message = "at least half of the remaining voters are lagging";
+        return Change::Wait(format!("controller {id} cannot be removed yet: {message}"));
     }
     let directory = live.quorum.directories.get(&id).copied().unwrap_or_default();
     Change::Remove { id, directory }

@@ -12,7 +12,7 @@ use warp::Filter;
 use warp::http::{Method, StatusCode};
 
 use super::super::fixtures::{ID, cluster, resource, running, three};
-use super::super::status::{Seen, health};
+use super::super::status::{StatusInputs, health};
 use super::super::{Admins, Certificates, Defaults, Failures, Views};
 use super::*;
 use crate::cluster::plan::nodes::nodes;
@@ -27,18 +27,21 @@ use crate::metrics::Metrics;
 use crate::pki::{Authorities, Identity};
 
 #[test]
-fn a_cluster_that_is_worked_on_is_looked_at_soon_however_many_nodes_it_has() {
+fn requeues_soon_while_reconciling() {
     let starts = Health::reconciling("Starting", "broker 0 is starting");
-    assert_eq!(again(&cluster(|_| {}), &starts), SOON);
-    assert_eq!(again(&three(), &starts), SOON);
+    assert_eq!(again(&cluster(|_| {}), &starts), REQUEUE_WAITING);
+    assert_eq!(again(&three(), &starts), REQUEUE_WAITING);
 }
 
 #[test]
-fn what_does_not_change_is_looked_at_more_seldom() {
-    let pause = |second: u64| patient(SOON, Duration::from_secs(second));
-    assert_eq!([pause(0), pause(1), pause(50)], [CHANGING, SOON, SOON * 5]);
-    assert_eq!(pause(86_400), AT_REST);
-    assert_eq!(patient(AGAIN, Duration::from_secs(86_400)), AGAIN);
+fn backs_off_while_unchanged() {
+    let pause = |second: u64| patient(REQUEUE_WAITING, Duration::from_secs(second));
+    assert_eq!(
+        [pause(0), pause(1), pause(50)],
+        [REQUEUE_CHANGING, REQUEUE_WAITING, REQUEUE_WAITING * 5]
+    );
+    assert_eq!(pause(86_400), REQUEUE_IDLE);
+    assert_eq!(patient(RESYNC_INTERVAL, Duration::from_secs(86_400)), RESYNC_INTERVAL);
 }
 
 #[test]
@@ -47,31 +50,34 @@ fn a_single_node_at_rest_causes_no_work() {
     let observed = running(&cluster);
     let nodes = nodes(&cluster, &observed);
     for live in [None, Some(well())] {
-        let seen = Seen { observed: &observed, nodes: &nodes, live: live.as_ref() };
+        let seen = StatusInputs { observed: &observed, nodes: &nodes, live: live.as_ref() };
         let health = health(&cluster, &seen, &[], &Next::Done);
-        assert_eq!(again(&cluster, &health), AGAIN);
+        assert_eq!(again(&cluster, &health), RESYNC_INTERVAL);
     }
-    assert_eq!(again(&cluster, &Health::stalled("Unschedulable", "no node takes it")), LATER);
+    assert_eq!(
+        again(&cluster, &Health::stalled("Unschedulable", "no node is available")),
+        REQUEUE_STALLED
+    );
 }
 
-/// What was asked of an API server: method, path and body.
-type Asked = Arc<Mutex<Vec<(Method, String, Value)>>>;
+/// Recorded API requests: method, path and body.
+type Requests = Arc<Mutex<Vec<(Method, String, Value)>>>;
 
-/// An API server that has nothing and answers writes as `answer` says.
-async fn serve<F>(answer: F) -> (Arc<Context>, Asked)
+/// Starts an empty mock API server that handles writes with the given function.
+async fn serve<F>(response: F) -> (Arc<Context>, Requests)
 where
     F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
 {
-    serve_objects(BTreeMap::new(), answer).await
+    serve_objects(BTreeMap::new(), response).await
 }
 
-/// The same with some objects, each by the end of its path, and lists of them.
-async fn serve_objects<F>(objects: BTreeMap<String, Value>, answer: F) -> (Arc<Context>, Asked)
+/// Like [`serve`], with objects and lists keyed by path suffix.
+async fn serve_objects<F>(objects: BTreeMap<String, Value>, response: F) -> (Arc<Context>, Requests)
 where
     F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
 {
-    let asked = Asked::default();
-    let log = Arc::clone(&asked);
+    let requests = Requests::default();
+    let log = Arc::clone(&requests);
     let all = warp::method().and(warp::path::full()).and(warp::body::bytes()).map(
         move |method: Method, path: warp::path::FullPath, body: bytes::Bytes| {
             let path = path.as_str().to_owned();
@@ -89,7 +95,7 @@ where
                 Method::GET => {
                     (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"}))
                 }
-                _ => answer(&path, &body),
+                _ => response(&path, &body),
             };
             log.lock().unwrap().push((method, path, body));
             let code = StatusCode::from_u16(code).unwrap();
@@ -115,7 +121,7 @@ where
         metrics: Metrics::new().unwrap(),
         client,
     };
-    (Arc::new(context), asked)
+    (Arc::new(context), requests)
 }
 
 /// A resource without a status, as the watch has it.
@@ -130,17 +136,17 @@ fn failure(code: u16, message: &str) -> (u16, Value) {
 }
 
 #[tokio::test]
-async fn a_cluster_id_that_another_pass_has_written_is_not_replaced() {
-    let (context, asked) = serve(|_, _| failure(409, "the object has been modified")).await;
-    assert_eq!(reconcile(read(), context).await.unwrap(), Action::requeue(SOON));
-    let asked = asked.lock().unwrap();
-    let writes: Vec<_> = asked.iter().filter(|(method, ..)| method != Method::GET).collect();
+async fn does_not_overwrite_concurrently_stored_cluster_id() {
+    let (context, requests) = serve(|_, _| failure(409, "the object has been modified")).await;
+    assert_eq!(reconcile(read(), context).await.unwrap(), Action::requeue(REQUEUE_WAITING));
+    let requests = requests.lock().unwrap();
+    let writes: Vec<_> = requests.iter().filter(|(method, ..)| method != Method::GET).collect();
     let [(_, path, body)] = writes.as_slice() else { panic!("{writes:?}") };
     assert!(path.ends_with("/kafkaclusters/events/status"), "{path}");
     assert_eq!(body["metadata"]["resourceVersion"], "7");
 }
 
-/// A resource of which the status was written, or another object that was.
+/// Responds to a write with the updated object.
 fn written(path: &str, body: &Value) -> (u16, Value) {
     if !path.ends_with("/status") {
         return (200, body.clone());
@@ -152,8 +158,8 @@ fn written(path: &str, body: &Value) -> (u16, Value) {
 }
 
 #[tokio::test]
-async fn what_admission_denies_is_reported_whatever_its_code() {
-    let (context, asked) = serve(|path, body| {
+async fn reports_admission_denial_with_any_code() {
+    let (context, requests) = serve(|path, body| {
         if !path.ends_with("/status") {
             return failure(400, "admission webhook denied the request: no team label");
         }
@@ -162,8 +168,8 @@ async fn what_admission_denies_is_reported_whatever_its_code() {
     .await;
     let next = reconcile(read(), context).await.unwrap();
     assert_eq!(next, Action::requeue(Duration::from_secs(2)));
-    let asked = asked.lock().unwrap();
-    let statuses = asked.iter().filter(|(_, path, _)| path.ends_with("/status"));
+    let requests = requests.lock().unwrap();
+    let statuses = requests.iter().filter(|(_, path, _)| path.ends_with("/status"));
     let statuses: Vec<&Value> = statuses.map(|(_, _, body)| body).collect();
     let [first, last] = statuses.as_slice() else { panic!("{statuses:?}") };
     assert_eq!(first["status"]["clusterId"], last["status"]["clusterId"]);
@@ -171,12 +177,12 @@ async fn what_admission_denies_is_reported_whatever_its_code() {
     let stalled = &last["status"]["conditions"][1];
     assert_eq!((&stalled["type"], &stalled["reason"]), (&json!("Stalled"), &json!("Refused")));
     assert!(stalled["message"].as_str().unwrap().ends_with("no team label"), "{stalled}");
-    let mut events = asked.iter().filter(|(_, path, _)| path.starts_with("/apis/events"));
+    let mut events = requests.iter().filter(|(_, path, _)| path.starts_with("/apis/events"));
     let is_warning = |event: &Value| event["type"] == "Warning" && event["reason"] == "Refused";
-    assert!(events.any(|(_, _, event)| is_warning(event)), "{asked:?}");
+    assert!(events.any(|(_, _, event)| is_warning(event)), "{requests:?}");
 }
 
-/// What an API server has of a cluster that runs, each object by the end of its path.
+/// The objects of a running cluster, keyed by path suffix.
 fn objects(wanted: &Cluster) -> BTreeMap<String, Value> {
     let observed = running(wanted);
     let object = |it: &Rendered| {
@@ -194,7 +200,7 @@ fn objects(wanted: &Cluster) -> BTreeMap<String, Value> {
 }
 
 /// A resource whose cluster has its id.
-fn begun(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
+fn with_cluster_id(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
     let mut raw = (*read()).clone();
     let status = KafkaClusterStatus { cluster_id: Some(ID.to_owned()), ..Default::default() };
     raw.status = Some(status);
@@ -204,66 +210,66 @@ fn begun(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
 
 #[tokio::test]
 async fn a_cluster_at_rest_is_read_once_until_something_changes() {
-    let (context, asked) = serve_objects(objects(&cluster(|_| {})), written).await;
-    let raw = begun(|_| {});
+    let (context, requests) = serve_objects(objects(&cluster(|_| {})), written).await;
+    let raw = with_cluster_id(|_| {});
     let reads = async || {
-        asked.lock().unwrap().clear();
+        requests.lock().unwrap().clear();
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
-        let asked = asked.lock().unwrap();
+        let requests = requests.lock().unwrap();
         let (reads, writes): (Vec<_>, Vec<_>) =
-            asked.iter().partition(|(method, ..)| method == Method::GET);
+            requests.iter().partition(|(method, ..)| method == Method::GET);
         let is_report = |path: &str| path.ends_with("/status") || path.starts_with("/apis/events");
         assert!(writes.iter().all(|(_, path, _)| is_report(path)), "{writes:?}");
         reads.len()
     };
     assert_eq!((reads().await, reads().await), (11, 0));
-    context.views.outdate(&key_of(&raw));
+    context.views.invalidate(&key_of(&raw));
     assert_eq!((reads().await, reads().await), (11, 0));
 }
 
 #[tokio::test]
-async fn the_history_of_fields_is_not_kept() {
+async fn does_not_cache_managed_fields() {
     let mut objects = objects(&cluster(|_| {}));
     let history = json!([{"manager": "kubelet", "operation": "Update"}]);
     let set = objects.get_mut("statefulsets/events-brokers").unwrap();
     set["metadata"]["managedFields"] = history.clone();
     objects.get_mut("pods").unwrap()["items"][0]["metadata"]["managedFields"] = history;
     let (context, _) = serve_objects(objects, written).await;
-    let raw = begun(|_| {});
+    let raw = with_cluster_id(|_| {});
     reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
     let kept = format!("{:?}", context.views.last(&key_of(&raw), &raw).unwrap());
     assert!(kept.contains("events-brokers-0") && !kept.contains("kubelet"), "{kept}");
 }
 
 #[tokio::test]
-async fn a_status_names_brokers_without_the_rack_that_the_spec_promises() {
+async fn status_lists_brokers_without_rack() {
     let with_rack = |raw: &mut KafkaCluster| {
         raw.spec.rack = Some(Rack { topology_key: "example.com/rakc".to_owned() });
     };
     let mut objects = objects(&cluster(with_rack));
     let pod = &mut objects.get_mut("pods").unwrap()["items"][0];
     pod["metadata"]["annotations"] = json!({RACK: NO_RACK});
-    let (context, asked) = serve_objects(objects, written).await;
-    reconcile(begun(with_rack), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let (_, _, body) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
-    let message = "brokers 0 are in no rack: their Kubernetes nodes show no label example.com/rakc";
+    let (context, requests) = serve_objects(objects, written).await;
+    reconcile(with_cluster_id(with_rack), context).await.unwrap();
+    let requests = requests.lock().unwrap();
+    let (_, _, body) = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let message = "brokers 0 have no rack: their Kubernetes nodes have no label example.com/rakc";
     assert!(body["status"].to_string().contains(message), "{body}");
 }
 
-/// The kinds that are applied to an empty API server that refuses objects of one kind, and the last
-/// condition of the status.
-async fn applied_without(refused: &'static str) -> (Vec<String>, Value) {
-    let (context, asked) = serve(move |path, body| {
-        if path.contains(refused) {
+/// Reconciles against an empty API server that rejects one kind. Returns the applied kinds and the
+/// last condition.
+async fn applied_without(rejected: &'static str) -> (Vec<String>, Value) {
+    let (context, requests) = serve(move |path, body| {
+        if path.contains(rejected) {
             return failure(403, "denied by a policy");
         }
         written(path, body)
     })
     .await;
     reconcile(read(), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let patches = || asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    let requests = requests.lock().unwrap();
+    let patches = || requests.iter().filter(|(method, ..)| method == Method::PATCH);
     let status = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     let conditions = status.2["status"]["conditions"].as_array().unwrap();
     let kinds = patches().map(|(_, _, body)| body["kind"].as_str().unwrap().to_owned());
@@ -271,12 +277,12 @@ async fn applied_without(refused: &'static str) -> (Vec<String>, Value) {
 }
 
 #[tokio::test]
-async fn a_refused_object_holds_up_only_what_uses_it() {
+async fn rejected_object_blocks_only_its_dependents() {
     let set = "StatefulSet".to_owned();
     let (applied, condition) = applied_without("poddisruptionbudgets").await;
     assert!(applied.contains(&set), "{applied:?}");
     let message = condition["message"].as_str().unwrap();
-    assert!(message.ends_with("applied PodDisruptionBudget events: refused: denied by a policy"));
+    assert!(message.ends_with("applied PodDisruptionBudget events: rejected: denied by a policy"));
     assert_eq!(condition["type"], "Reconciling", "the cluster has not failed: {condition}");
     let (applied, condition) = applied_without("networkpolicies").await;
     assert!(!applied.contains(&set), "{applied:?}");
@@ -285,8 +291,8 @@ async fn a_refused_object_holds_up_only_what_uses_it() {
 }
 
 #[tokio::test]
-async fn whoever_finds_a_name_taken_writes_nothing_else() {
-    let (context, asked) = serve(|path, body| {
+async fn stops_writing_after_create_conflict() {
+    let (context, requests) = serve(|path, body| {
         if path.contains("configmaps") {
             return failure(409, "the object has been modified");
         }
@@ -295,32 +301,32 @@ async fn whoever_finds_a_name_taken_writes_nothing_else() {
     .await;
     let next = reconcile(read(), context).await.unwrap();
     assert_eq!(next, Action::requeue(Duration::from_secs(2)));
-    let asked = asked.lock().unwrap();
-    let patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
+    let requests = requests.lock().unwrap();
+    let patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
     let kinds: Vec<&Value> = patches.map(|(_, _, body)| &body["kind"]).collect();
     let [.., before_last, last] = kinds.as_slice() else { panic!("{kinds:?}") };
     assert_eq!((*before_last, *last), (&json!("ConfigMap"), &json!("KafkaCluster")));
 }
 
 #[tokio::test]
-async fn certificates_are_there_before_the_pods_that_need_them_and_keys_stay_in_secrets() {
-    let (context, asked) = serve(written).await;
-    let raw = begun(|raw| {
+async fn writes_certificates_before_pods_and_keys_only_to_secrets() {
+    let (context, requests) = serve(written).await;
+    let raw = with_cluster_id(|raw| {
         raw.spec.listeners[0].tls = Some(true);
         let status = raw.status.get_or_insert_default();
         status.certificate_expires = Some("2026-11-21T00:00:00Z".to_owned());
     });
     reconcile(raw, Arc::clone(&context)).await.unwrap();
     assert!(context.admins.reach().trust(&key_of(&resource())).is_some());
-    let asked = asked.lock().unwrap();
-    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    let requests = requests.lock().unwrap();
+    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
     let first = |kind: &str| patches.iter().position(|(_, _, body)| body["kind"] == kind);
     assert!(first("Secret").unwrap() < first("StatefulSet").unwrap());
     let (_, _, patch) = patches.last().unwrap();
     let expires = patch["status"]["certificateExpires"].as_str().unwrap();
     assert!(expires.ends_with("T00:00:00Z"), "{expires}");
-    let mut reasons = asked.iter().map(|(_, _, body)| &body["reason"]);
-    assert!(reasons.any(|reason| reason == "CertificateReplaced"), "{asked:?}");
+    let mut reasons = requests.iter().map(|(_, _, body)| &body["reason"]);
+    assert!(reasons.any(|reason| reason == "CertificateReplaced"), "{requests:?}");
     let metric = "expiration_timestamp_seconds{cluster=\"events\",namespace=\"kafka\"} ";
     assert!(context.metrics.text().contains(metric), "{}", context.metrics.text());
     let others = patches.iter().filter(|(_, _, body)| body["kind"] != "Secret");
@@ -329,10 +335,10 @@ async fn certificates_are_there_before_the_pods_that_need_them_and_keys_stay_in_
     }
 }
 
-/// The last status, and the pods' template, of what was written.
-fn status_and_template(asked: &Asked) -> (String, String) {
-    let asked = asked.lock().unwrap();
-    let patches = || asked.iter().filter(|(method, ..)| method == Method::PATCH);
+/// Returns the last written status and pod template.
+fn status_and_template(requests: &Requests) -> (String, String) {
+    let requests = requests.lock().unwrap();
+    let patches = || requests.iter().filter(|(method, ..)| method == Method::PATCH);
     let (_, _, set) = patches().rfind(|(_, path, _)| path.contains("/statefulsets/")).unwrap();
     let (_, _, patch) = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     (patch["status"].to_string(), set["spec"]["template"].to_string())
@@ -340,17 +346,17 @@ fn status_and_template(asked: &Asked) -> (String, String) {
 
 #[tokio::test]
 async fn nodes_of_a_new_cluster_use_tls_whatever_its_clients_do() {
-    let (context, asked) = serve(written).await;
+    let (context, requests) = serve(written).await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(begun(ours), context).await.unwrap();
-    let (status, template) = status_and_template(&asked);
+    reconcile(with_cluster_id(ours), context).await.unwrap();
+    let (status, template) = status_and_template(&requests);
     assert!(template.contains("CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT"), "{template}");
     assert!(!template.contains("authorizer") && !template.contains("migration"), "{template}");
     assert!(status.contains("certificateExpires"), "{status}");
 }
 
 #[tokio::test]
-async fn nodes_of_another_cluster_do_not_take_these_back_to_plaintext() {
+async fn foreign_stateful_set_does_not_revert_tls() {
     let more = |raw: &mut KafkaCluster| {
         let pools = &mut raw.spec.node_pools;
         pools.push(pools[0].clone());
@@ -362,31 +368,34 @@ async fn nodes_of_another_cluster_do_not_take_these_back_to_plaintext() {
     theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
     let mut objects = objects(&Cluster { stage: Stage::Closed, ..three() });
     objects.insert(name.to_owned(), theirs);
-    let (context, asked) = serve_objects(objects, written).await;
-    reconcile(begun(more), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let mut patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
-    assert!(!patches.any(|(_, path, _)| path.contains("/statefulsets/")), "{asked:?}");
+    let (context, requests) = serve_objects(objects, written).await;
+    reconcile(with_cluster_id(more), context).await.unwrap();
+    let requests = requests.lock().unwrap();
+    let mut patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
+    assert!(!patches.any(|(_, path, _)| path.contains("/statefulsets/")), "{requests:?}");
 }
 
 #[tokio::test]
-async fn nodes_that_cannot_get_certificates_go_on_as_they_are() {
+async fn nodes_stay_on_plaintext_without_certificates() {
     let mut objects = objects(&cluster(|_| {}));
-    let somebodys = json!({"metadata": {"name": "events-tls"}, "data": {}});
-    objects.insert("secrets/events-tls".to_owned(), somebodys);
-    let (context, asked) = serve_objects(objects, written).await;
+    let foreign = json!({"metadata": {"name": "events-tls"}, "data": {}});
+    objects.insert("secrets/events-tls".to_owned(), foreign);
+    let (context, requests) = serve_objects(objects, written).await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(begun(ours), Arc::clone(&context)).await.unwrap();
-    let (status, template) = status_and_template(&asked);
+    reconcile(with_cluster_id(ours), Arc::clone(&context)).await.unwrap();
+    let (status, template) = status_and_template(&requests);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
-    assert!(status.contains("Secret events-tls exists and belongs to nobody"), "{status}");
-    assert!(context.admins.reach().trust(&key_of(&resource())).is_some(), "topics go on, too");
+    assert!(
+        status.contains("Secret events-tls exists and is not managed by the operator"),
+        "{status}"
+    );
+    assert!(context.admins.reach().trust(&key_of(&resource())).is_some(), "topics still reconcile");
 }
 
 #[tokio::test]
-async fn a_refused_secret_stops_no_cluster_that_runs_without() {
-    let (context, asked) = serve_objects(objects(&cluster(|_| {})), |path, body| {
+async fn rejected_secret_does_not_block_plaintext_cluster() {
+    let (context, requests) = serve_objects(objects(&cluster(|_| {})), |path, body| {
         if path.contains("/secrets/") {
             return failure(403, "exceeded quota: secrets");
         }
@@ -394,81 +403,84 @@ async fn a_refused_secret_stops_no_cluster_that_runs_without() {
     })
     .await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(begun(ours), context).await.unwrap();
-    let (status, template) = status_and_template(&asked);
+    reconcile(with_cluster_id(ours), context).await.unwrap();
+    let (status, template) = status_and_template(&requests);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
     assert!(status.contains("exceeded quota: secrets"), "{status}");
 }
 
 #[tokio::test]
-async fn that_a_namespace_ends_is_no_trouble_with_certificates() {
-    let (context, asked) = serve(|path, body| {
+async fn terminating_namespace_is_not_a_certificate_error() {
+    let (context, requests) = serve(|path, body| {
         if path.ends_with("/status") {
             return written(path, body);
         }
-        let (code, mut answer) = failure(403, "it is being terminated");
-        answer["details"] = json!({"causes": [{"reason": "NamespaceTerminating"}]});
-        (code, answer)
+        let (code, mut response) = failure(403, "it is being terminated");
+        response["details"] = json!({"causes": [{"reason": "NamespaceTerminating"}]});
+        (code, response)
     })
     .await;
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    reconcile(begun(with_tls), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    assert!(asked.iter().any(|(_, path, _)| path.contains("/secrets/")));
-    assert!(!asked.iter().any(|(_, _, body)| body.to_string().contains("Stalled")), "{asked:?}");
+    reconcile(with_cluster_id(with_tls), context).await.unwrap();
+    let requests = requests.lock().unwrap();
+    assert!(requests.iter().any(|(_, path, _)| path.contains("/secrets/")));
+    assert!(
+        !requests.iter().any(|(_, _, body)| body.to_string().contains("Stalled")),
+        "{requests:?}"
+    );
 }
 
 #[tokio::test]
-async fn damaged_certificates_of_nodes_that_run_hold_up_nothing_else() {
+async fn corrupt_ca_secret_does_not_block_running_nodes() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
     let mut objects = objects(&wanted);
     let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
-    let damaged = json!({
+    let corrupt = json!({
         "metadata": {"ownerReferences": [wanted.owner]},
         "data": {"nodes-ca.key": ByteString(key.into())},
     });
-    objects.insert("secrets/events-authorities".to_owned(), damaged);
+    objects.insert("secrets/events-authorities".to_owned(), corrupt);
     objects.remove("services/events-bootstrap").unwrap();
-    let (context, asked) = serve_objects(objects, written).await;
-    reconcile(begun(with_tls), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    let (context, requests) = serve_objects(objects, written).await;
+    reconcile(with_cluster_id(with_tls), context).await.unwrap();
+    let requests = requests.lock().unwrap();
+    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
     assert!(patches.iter().any(|(_, _, body)| body["kind"] == "Service"), "{patches:?}");
     let (_, _, patch) = patches.last().unwrap();
     assert!(
-        patch["status"].to_string().contains("Secret events-authorities is damaged"),
+        patch["status"].to_string().contains("Secret events-authorities is corrupt"),
         "{patch}"
     );
 }
 
 #[tokio::test]
 async fn a_cluster_that_is_created_again_gets_certificates_of_its_own() {
-    let (context, asked) = serve(written).await;
+    let (context, requests) = serve(written).await;
     for uid in ["one", "two"] {
-        asked.lock().unwrap().clear();
-        let raw = begun(|raw| {
+        requests.lock().unwrap().clear();
+        let raw = with_cluster_id(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.metadata.uid = Some(uid.to_owned());
         });
         reconcile(raw, Arc::clone(&context)).await.unwrap();
-        let asked = asked.lock().unwrap();
-        let mut patches = asked.iter().filter(|(method, ..)| method == Method::PATCH);
+        let requests = requests.lock().unwrap();
+        let mut patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
         assert!(patches.any(|(_, path, _)| path.ends_with("/secrets/events-tls")), "{uid}");
     }
 }
 
 /// A resource whose listener has the certificate of the Secret `web`.
 fn with_certificate() -> Arc<KafkaCluster> {
-    begun(|raw| {
+    with_cluster_id(|raw| {
         raw.spec.listeners[0].tls = Some(true);
         raw.spec.listeners[0].certificate = Some("web".to_owned());
     })
 }
 
-/// A certificate that a company made at this time, and the Secret `web` with it.
-fn made_by_others(at: i64) -> (Identity, BTreeMap<String, Value>) {
+/// A certificate issued by an external CA at time `at`, and its Secret `web`.
+fn custom_certificate(at: i64) -> (Identity, BTreeMap<String, Value>) {
     let mut company = Authorities::default();
     company.renew("company", at).unwrap();
     let hosts = ["events-bootstrap.kafka.svc", "*.events-brokers.kafka.svc"].map(str::to_owned);
@@ -484,44 +496,44 @@ fn made_by_others(at: i64) -> (Identity, BTreeMap<String, Value>) {
 }
 
 #[tokio::test]
-async fn a_listener_does_not_wait_for_the_certificate_that_somebody_else_makes() {
-    let (context, asked) = serve(written).await;
+async fn listener_does_not_wait_for_custom_certificate() {
+    let (context, requests) = serve(written).await;
     reconcile(with_certificate(), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let patches: Vec<_> = asked.iter().filter(|(method, ..)| method == Method::PATCH).collect();
-    let is_of_nodes = |path: &str| path.ends_with("/secrets/events-tls");
-    let (_, _, secret) = patches.iter().find(|(_, path, _)| is_of_nodes(path)).unwrap();
+    let requests = requests.lock().unwrap();
+    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
+    let is_node_secret = |path: &str| path.ends_with("/secrets/events-tls");
+    let (_, _, secret) = patches.iter().find(|(_, path, _)| is_node_secret(path)).unwrap();
     assert!(secret["data"]["node.pem"].is_string());
     assert_eq!(secret["data"]["listener-clients.pem"], secret["data"]["node.pem"]);
     assert!(patches.iter().any(|(_, _, body)| body["kind"] == "StatefulSet"));
     let status = patches.last().unwrap().2["status"].to_string();
-    let why = "Secret web, with the certificate of listener clients, does not exist";
+    let why = "Secret web (certificate of listener clients) does not exist";
     assert!(status.contains(why), "{status}");
 }
 
 #[tokio::test]
-async fn a_status_says_when_the_certificate_that_somebody_else_makes_ends() {
-    let (own, objects) = made_by_others(Timestamp::now().as_second());
-    let (context, asked) = serve_objects(objects, written).await;
+async fn status_reports_custom_certificate_expiry() {
+    let (own, objects) = custom_certificate(Timestamp::now().as_second());
+    let (context, requests) = serve_objects(objects, written).await;
     reconcile(with_certificate(), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let (_, _, patch) = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let requests = requests.lock().unwrap();
+    let (_, _, patch) = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     let expires = own.expires().unwrap().to_string();
     assert_eq!(patch["status"]["listeners"][0]["certificateExpires"], expires, "{patch}");
 }
 
 #[tokio::test]
-async fn a_certificate_that_ends_soon_is_reported_once() {
+async fn reports_expiring_certificate_once() {
     let (now, year) = (Timestamp::now().as_second(), 365 * 24 * 60 * 60);
-    // It has five days left.
-    let (_, objects) = made_by_others(now - year + 5 * 24 * 60 * 60);
-    let (context, asked) = serve_objects(objects, written).await;
+    // The certificate expires in five days.
+    let (_, objects) = custom_certificate(now - year + 5 * 24 * 60 * 60);
+    let (context, requests) = serve_objects(objects, written).await;
     let raw = with_certificate();
     for _ in 0..2 {
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
     }
-    let asked = asked.lock().unwrap();
-    let events: Vec<&Value> = asked
+    let requests = requests.lock().unwrap();
+    let events: Vec<&Value> = requests
         .iter()
         .map(|(_, _, body)| body)
         .filter(|body| body["reason"] == "CertificateExpires")
@@ -530,8 +542,8 @@ async fn a_certificate_that_ends_soon_is_reported_once() {
     assert!(event["note"].as_str().unwrap().contains("by listener: clients "), "{event}");
 }
 
-/// The Secret with the authorities of a cluster, of which somebody wants new ones.
-fn authorities_to_replace(wanted: &Cluster) -> (String, Value) {
+/// A cluster's CA Secret, annotated for replacement.
+fn cas_to_replace(wanted: &Cluster) -> (String, Value) {
     let now = Timestamp::now().as_second();
     let text = |text: &str| ByteString(text.into());
     let mut data = BTreeMap::new();
@@ -549,24 +561,24 @@ fn authorities_to_replace(wanted: &Cluster) -> (String, Value) {
 }
 
 #[tokio::test]
-async fn the_date_by_which_clients_need_a_new_authority_is_reported() {
+async fn reports_ca_rollover_deadline() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
     let mut objects = objects(&wanted);
-    objects.extend([authorities_to_replace(&wanted)]);
-    let (context, asked) = serve_objects(objects, written).await;
-    reconcile(begun(with_tls), Arc::clone(&context)).await.unwrap();
-    let asked = asked.lock().unwrap();
+    objects.extend([cas_to_replace(&wanted)]);
+    let (context, requests) = serve_objects(objects, written).await;
+    reconcile(with_cluster_id(with_tls), Arc::clone(&context)).await.unwrap();
+    let requests = requests.lock().unwrap();
     let last = |end: &str| {
-        let found = asked.iter().rfind(|(how, at, _)| how == Method::PATCH && at.ends_with(end));
+        let found = requests.iter().rfind(|(how, at, _)| how == Method::PATCH && at.ends_with(end));
         found.unwrap().2.clone()
     };
     let authorities = last("/secrets/events-authorities");
-    let said = authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
-    let (_, since) = said.unwrap().split_once(" since ").unwrap();
+    let annotation = authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
+    let (_, since) = annotation.unwrap().split_once(" since ").unwrap();
     let signs = since.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(14 * 24);
     let expected = format!("need the new ca.crt before {}, when", &signs.to_string()[..10]);
-    let renewal = asked.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
+    let renewal = requests.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
     let (_, _, event) = renewal.unwrap();
     assert_eq!(event["type"], "Warning");
     assert!(event["note"].as_str().unwrap().contains(&expected), "{event}");
@@ -582,20 +594,21 @@ async fn the_date_by_which_clients_need_a_new_authority_is_reported() {
 }
 
 #[tokio::test]
-async fn people_have_authorities_replaced_by_an_annotation() {
+async fn annotation_triggers_ca_replacement() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    let objects = BTreeMap::from([authorities_to_replace(&cluster(with_tls))]);
-    let (context, asked) = serve_objects(objects, written).await;
-    reconcile(begun(with_tls), context).await.unwrap();
-    let asked = asked.lock().unwrap();
+    let objects = BTreeMap::from([cas_to_replace(&cluster(with_tls))]);
+    let (context, requests) = serve_objects(objects, written).await;
+    reconcile(with_cluster_id(with_tls), context).await.unwrap();
+    let requests = requests.lock().unwrap();
     let written = |end: &str| {
-        let found = asked.iter().find(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
+        let found =
+            requests.iter().find(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
         found.unwrap().2.clone()
     };
     let authorities = written("/secrets/events-authorities");
-    let said = &authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
-    let said = said.as_str().unwrap();
-    assert!(said.starts_with("trusted since 2"), "{said}");
+    let annotation = &authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
+    let annotation = annotation.as_str().unwrap();
+    assert!(annotation.starts_with("trusted since 2"), "{annotation}");
     for key in ["nodes-ca.crt", "clients-ca.crt"] {
         let trusted = written("/secrets/events-tls")["data"][key].clone();
         let trusted: ByteString = serde_json::from_value(trusted).unwrap();
@@ -605,7 +618,7 @@ async fn people_have_authorities_replaced_by_an_annotation() {
 }
 
 #[tokio::test]
-async fn certificates_lead_to_the_authority_that_the_spec_names() {
+async fn certificates_chain_to_custom_ca() {
     let key = KeyPair::generate().unwrap();
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -615,32 +628,32 @@ async fn certificates_lead_to_the_authority_that_the_spec_names() {
     let secret = json!({"metadata": {"name": "company"}, "data": data});
     let there = BTreeMap::from([("secrets/company".to_owned(), secret)]);
     for (objects, is_there) in [(there, true), (BTreeMap::new(), false)] {
-        let (context, asked) = serve_objects(objects, written).await;
-        let raw = begun(|raw| {
+        let (context, requests) = serve_objects(objects, written).await;
+        let raw = with_cluster_id(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.authority = Some("company".to_owned());
         });
         reconcile(raw, context).await.unwrap();
-        let asked = asked.lock().unwrap();
+        let requests = requests.lock().unwrap();
         let last = |end: &str| {
             let found =
-                asked.iter().rfind(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
+                requests.iter().rfind(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
             found.unwrap().2.clone()
         };
-        let shown = last("/secrets/events-tls")["data"]["node.pem"].clone();
-        let shown: ByteString = serde_json::from_value(shown).unwrap();
-        assert_eq!(String::from_utf8(shown.0).unwrap().ends_with(&company), is_there);
+        let served = last("/secrets/events-tls")["data"]["node.pem"].clone();
+        let served: ByteString = serde_json::from_value(served).unwrap();
+        assert_eq!(String::from_utf8(served.0).unwrap().ends_with(&company), is_there);
         let status = last("/status")["status"].clone();
         let expires = &status["listeners"][0]["certificateExpires"];
         assert_eq!(expires.as_str(), is_there.then_some("4096-01-01T00:00:00Z"), "{status}");
-        let why = "Secret company, with the authority of the cluster, does not exist: create it";
+        let why = "Secret company (cluster CA) does not exist: create it";
         assert_eq!(status.to_string().contains(why), !is_there, "{status}");
     }
 }
 
 #[tokio::test]
-async fn a_definition_that_is_older_than_the_operator_gets_the_status_that_it_knows() {
-    let (context, asked) = serve(|path, body| {
+async fn omits_status_fields_unknown_to_older_crd() {
+    let (context, requests) = serve(|path, body| {
         let status = &body["status"];
         if path.ends_with("/status") && status["listeners"][0].get("openTo").is_some() {
             return failure(
@@ -654,9 +667,9 @@ async fn a_definition_that_is_older_than_the_operator_gets_the_status_that_it_kn
     })
     .await;
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    reconcile(begun(with_tls), context).await.unwrap();
-    let asked = asked.lock().unwrap();
-    let request = asked.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    reconcile(with_cluster_id(with_tls), context).await.unwrap();
+    let requests = requests.lock().unwrap();
+    let request = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
     let status = &request.2["status"];
     assert_eq!(status["listeners"][0]["name"], "clients", "{status}");
     assert_eq!(status["listeners"][0].get("openTo"), None);

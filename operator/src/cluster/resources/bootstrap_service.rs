@@ -1,4 +1,4 @@
-//! The Service whose address clients start from: any broker that is ready.
+//! The bootstrap Service, which routes to any ready broker.
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 

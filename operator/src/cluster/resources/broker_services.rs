@@ -1,5 +1,4 @@
-//! The Services by which clients outside of Kubernetes reach each broker: they have to connect to
-//! the leader of a partition, and to no other.
+//! Per-broker Services for external clients, which must reach each partition leader directly.
 
 use std::collections::BTreeMap;
 
@@ -10,30 +9,30 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use super::{headless_service, network_policy};
 use crate::cluster::spec::{Cluster, Pool};
 
-/// Label with the name of the listener that a Service or a route leads to.
+/// Label with the listener name of a Service or route.
 pub(crate) const LISTENER: &str = "kafka.barnabas.dev/listener";
 /// Label that Kubernetes puts on the pods of a StatefulSet.
 const POD: &str = "statefulset.kubernetes.io/pod-name";
-/// The ports that Kubernetes nodes have for Services, as nearly every cluster has them.
+/// The default NodePort range of Kubernetes.
 const NODE_PORTS: std::ops::RangeInclusive<i32> = 30_000..=32_767;
 
-/// The name of the Service that leads to a broker.
+/// Returns the name of a broker's Service.
 pub(crate) fn name(cluster: &Cluster, listener: &Listener, id: i32) -> String {
     format!("{}-{id}-{}", cluster.name, listener.name)
 }
 
-/// The listeners that have a Service for each broker, with each broker.
+/// Returns every combination of external listener and broker.
 pub(crate) fn all(cluster: &Cluster) -> Vec<(&Listener, i32, &Pool)> {
-    let is_outside = |listener: &&Listener| listener.reach() != ListenerType::Internal;
+    let is_external = |listener: &&Listener| listener.reach() != ListenerType::Internal;
     let mut all = Vec::new();
-    for listener in cluster.listeners.iter().filter(is_outside) {
+    for listener in cluster.listeners.iter().filter(is_external) {
         let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
         all.extend(brokers.map(|(id, pool)| (listener, id, pool)));
     }
     all
 }
 
-/// The metadata of what leads to a broker.
+/// Builds the metadata of a broker's Service or route.
 pub(crate) fn metadata(
     cluster: &Cluster,
     listener: &Listener,
@@ -45,12 +44,12 @@ pub(crate) fn metadata(
     metadata
 }
 
-/// The Service that leads to a broker.
+/// Builds a broker's Service.
 pub(crate) fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Service {
     let reach = listener.reach();
     let node_port = (reach == ListenerType::NodePort).then(|| node_port(listener, id)).flatten();
     let port = headless_service::port((listener.name.clone(), listener.port));
-    // Otherwise Kubernetes may replace the address of a client by that of a node.
+    // Source filtering needs the `Local` policy, which preserves client addresses.
     let is_limited = reach != ListenerType::Sni && !listener.network_policy.is_empty();
     let ranges: Vec<String> = network_policy::ranges(listener).cloned().collect();
     let has_ranges = reach == ListenerType::LoadBalancer && !ranges.is_empty();
@@ -73,8 +72,8 @@ pub(crate) fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &P
     }
 }
 
-/// The port of the Kubernetes nodes for a broker, if the port of the listener is one of theirs:
-/// whoever forwards ports to them has to know it before. Otherwise Kubernetes chooses one.
+/// Returns a fixed node port if the listener's port is in the NodePort range, so that forwarding
+/// can be set up in advance. Otherwise Kubernetes allocates one.
 fn node_port(listener: &Listener, id: i32) -> Option<i32> {
     let port = listener.port.checked_add(id)?;
     (NODE_PORTS.contains(&listener.port) && NODE_PORTS.contains(&port)).then_some(port)

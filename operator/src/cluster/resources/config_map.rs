@@ -8,9 +8,9 @@ use serde_json::Value;
 use super::quorum;
 use crate::cluster::spec::{Cluster, Pool};
 
-/// Where controllers are found.
+/// Key of the controller addresses.
 pub(super) const CONTROLLERS: &str = "controllers";
-/// The first voters; empty once they have formed the quorum.
+/// Key of the initial voters. Empty once the quorum has formed.
 pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
 
 /// The ConfigMap of a pool.
@@ -26,7 +26,7 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
     }
 }
 
-/// The ids of the voters that a pool's ConfigMap names, if it does.
+/// Returns the initial voter IDs in a pool's ConfigMap.
 pub(crate) fn voters_of(config_map: &Value) -> Vec<i32> {
     let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
     text.split(',').filter_map(|voter| voter.split_once('@')?.0.parse().ok()).collect()

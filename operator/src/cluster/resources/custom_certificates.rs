@@ -1,6 +1,6 @@
-//! Certificates and authorities that somebody else gives listeners, such as cert-manager: pure.
+//! Validates user-provided listener certificates and CAs, such as those from cert-manager. No I/O.
 //!
-//! The operator copies them into the Secret of the nodes, which read it while they run.
+//! The operator copies them into the node Secret, which nodes reload at runtime.
 
 use std::collections::BTreeMap;
 
@@ -13,82 +13,81 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use webpki_root_certs::TLS_SERVER_ROOT_CERTS;
 
-use super::{CLIENTS_CA, GIVEN, given_file, listeners, trusted_file};
+use super::{CLIENTS_CA, LISTENER_PREFIX, keystore_file, listeners, truststore_file};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::pki::{self, ChainError, Outline, Parent, Unfit};
 
 /// The keys of a Secret with a certificate, as Kubernetes and cert-manager name them.
 const CERTIFICATE: &str = "tls.crt";
 const KEY: &str = "tls.key";
-const AUTHORITIES: &str = "ca.crt";
-/// How the keys end in the Secret of the nodes that have what brokers show, and by whom clients
-/// know it.
-const SHOWN: &str = ".pem";
-const KNOWN_BY: &str = ".crt";
+const CA_CERTIFICATE: &str = "ca.crt";
+/// Key suffixes in the node Secret for a listener's keystore and its CA certificates.
+const KEYSTORE_SUFFIX: &str = ".pem";
+const CA_SUFFIX: &str = ".crt";
 /// How many seconds an issuer's clock may be ahead of the operator's.
 const CLOCK_SKEW: i64 = 60;
 
-type Texts = BTreeMap<String, String>;
+type SecretData = BTreeMap<String, String>;
 
-/// Why a certificate is not used, as the end of a sentence about its Secret.
+/// The reason a certificate is unusable. Messages complete a sentence about the Secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum Unusable {
     /// There is no Secret.
     #[error("does not exist: create it")]
     Missing,
-    /// It has not all that is needed.
+    /// A required key is missing.
     #[error("has no {0}: add it")]
     Lacks(&'static str),
-    /// A part of it is none of what it should be.
+    /// A value cannot be parsed.
     #[error("has a malformed {0}: correct it")]
     Malformed(&'static str),
-    /// The key is encrypted, or that of another certificate.
-    #[error("has a tls.key that does not fit its tls.crt, or is encrypted: correct it")]
-    OtherKey,
-    /// Clients would refuse it.
-    #[error("has a certificate that has ended: replace it")]
+    /// The private key is encrypted or does not match the certificate.
+    #[error("has a tls.key that does not match its tls.crt, or is encrypted: correct it")]
+    KeyMismatch,
+    /// The certificate has expired.
+    #[error("has an expired certificate: replace it")]
     Ended,
-    /// Its validity period starts in the future.
+    /// The validity period starts in the future.
     #[error("has a certificate that is not yet valid: wait until it is, or replace it")]
     NotYetValid,
-    /// Clients would reject its chain.
+    /// Clients would reject the chain.
     #[error(transparent)]
     Chain(#[from] ChainError),
-    /// Clients would refuse it.
-    #[error("has a certificate without {0}, where clients connect: add this name")]
+    /// The certificate does not cover a host that clients use.
+    #[error("has a certificate that does not cover {0}, which clients connect to: add this name")]
     Host(String),
-    /// It is to be an authority that vouches for others, and cannot.
+    /// The certificate cannot act as a parent CA.
     #[error(transparent)]
     Unfit(#[from] Unfit),
 }
 
-/// What brokers show at a listener.
+/// A validated user-provided listener certificate.
 #[derive(Clone, Debug)]
-pub(crate) struct Given {
-    /// The key, and the certificates for it.
-    shown: sasl::Secret,
-    /// The CA certificates that clients verify them with. Blank if the Secret has no `ca.crt`.
-    known_by: String,
-    /// Whether the certificate is from a public CA that `ca.crt` does not lead to.
+pub(crate) struct CustomCertificate {
+    /// The private key and certificate chain.
+    served: sasl::Secret,
+    /// The CA certificates that verify the chain. Blank if the Secret has no `ca.crt`.
+    ca_bundle: String,
+    /// Whether the certificate is from a public CA and `ca.crt` does not verify it.
     has_unrelated_ca: bool,
 }
 
-/// What somebody else gives listeners, by their names: none where it cannot be used.
+/// User-provided TLS material by listener name. `None` marks an unusable Secret.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AllGiven {
-    /// What brokers show.
-    pub shown: BTreeMap<String, Option<Given>>,
-    /// The authorities of clients.
+pub(crate) struct CustomTls {
+    /// Server certificates.
+    pub served: BTreeMap<String, Option<CustomCertificate>>,
+    /// Client CAs.
     pub trusted: BTreeMap<String, Option<String>>,
 }
 
-impl AllGiven {
+impl CustomTls {
     /// The warning about public certificates whose `ca.crt` does not verify them, if there are any.
     #[must_use]
     pub(crate) fn unrelated_ca_warning(&self) -> Option<String> {
         let listeners: Vec<&str> = self
-            .shown
+            .served
             .iter()
             .filter(|(_, given)| given.as_ref().is_some_and(|it| it.has_unrelated_ca))
             .map(|(listener, _)| listener.as_str())
@@ -104,32 +103,37 @@ impl AllGiven {
     }
 }
 
-/// What the operator made for all listeners.
+/// The operator-issued defaults for all listeners.
 #[derive(Clone, Copy)]
-pub(crate) struct Own<'a> {
+pub(crate) struct OperatorTls<'a> {
     /// The key and the certificate of the nodes.
-    pub shown: &'a str,
-    /// The authorities of clients.
+    pub served: &'a str,
+    /// The client CAs.
     pub trusted: &'a str,
 }
 
-/// Takes over what a Secret has, if clients that connect to these `hosts` can use it. `ca.crt` is
-/// optional: ACME issuers and `kubectl create secret tls` write none.
+/// Validates a Secret's certificate for `hosts`. `ca.crt` is optional: ACME issuers and `kubectl
+/// create secret tls` write none.
 ///
 /// # Errors
-/// Why they cannot.
-pub(crate) fn accept(found: Option<&Texts>, hosts: &[String], now: i64) -> Result<Given, Unusable> {
+///
+/// Fails if clients would reject the certificate.
+pub(crate) fn accept(
+    found: Option<&SecretData>,
+    hosts: &[String],
+    now: i64,
+) -> Result<CustomCertificate, Unusable> {
     accept_with(found, hosts, TLS_SERVER_ROOT_CERTS, now)
 }
 
 /// [`accept`] with the CAs that clients trust by default.
 fn accept_with(
-    found: Option<&Texts>,
+    found: Option<&SecretData>,
     hosts: &[String],
     public_roots: &[CertificateDer<'_>],
     now: i64,
-) -> Result<Given, Unusable> {
-    let known_by = match trust(found) {
+) -> Result<CustomCertificate, Unusable> {
+    let ca_bundle = match trust(found) {
         Err(Unusable::Lacks(_)) => "\n".to_owned(),
         other => other?,
     };
@@ -140,7 +144,7 @@ fn accept_with(
         return Err(Unusable::Host(host.clone()));
     }
     let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
-    let trusted = certificates(&known_by).unwrap_or_default();
+    let trusted = certificates(&ca_bundle).unwrap_or_default();
     let at = now.max(outline.begins);
     let has_unrelated_ca = match pki::verify_server(&chain, &trusted, at) {
         Ok(()) => false,
@@ -148,15 +152,16 @@ fn accept_with(
         Err(_) if pki::verify_server(&chain, public_roots, at).is_ok() => true,
         Err(error) => return Err(error.into()),
     };
-    let shown = sasl::Secret::new(format!("{key}\n{certificate}\n"));
-    Ok(Given { shown, known_by, has_unrelated_ca })
+    let served = sasl::Secret::new(format!("{key}\n{certificate}\n"));
+    Ok(CustomCertificate { served, ca_bundle, has_unrelated_ca })
 }
 
-/// The authority that a Secret has with its key, if it can vouch for others.
+/// Loads a parent CA and its key from a Secret.
 ///
 /// # Errors
-/// Why it cannot.
-pub(crate) fn parent(found: Option<&Texts>, now: i64) -> Result<Parent, Unusable> {
+///
+/// Fails if the CA is invalid or cannot sign intermediate CAs.
+pub(crate) fn parent(found: Option<&SecretData>, now: i64) -> Result<Parent, Unusable> {
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     checked(certificate, key, now)?;
     Ok(Parent::new(certificate, key)?)
@@ -168,7 +173,7 @@ fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> 
     let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
     let fits = |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
     if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(fits) {
-        return Err(Unusable::OtherKey);
+        return Err(Unusable::KeyMismatch);
     }
     if outline.begins > now + CLOCK_SKEW {
         return Err(Unusable::NotYetValid);
@@ -176,21 +181,22 @@ fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> 
     if outline.ends <= now { Err(Unusable::Ended) } else { Ok(outline) }
 }
 
-/// The authorities that a Secret has.
+/// Returns the CA certificates in a Secret.
 ///
 /// # Errors
-/// Why they cannot be used.
-pub(crate) fn trust(found: Option<&Texts>) -> Result<String, Unusable> {
-    let authorities = text(found, AUTHORITIES)?;
-    let all = certificates(authorities).ok_or(Unusable::Malformed(AUTHORITIES))?;
+///
+/// Fails if `ca.crt` is missing or malformed.
+pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, Unusable> {
+    let authorities = text(found, CA_CERTIFICATE)?;
+    let all = certificates(authorities).ok_or(Unusable::Malformed(CA_CERTIFICATE))?;
     let mut roots = RootCertStore::empty();
-    if !all.into_iter().all(|authority| roots.add(authority).is_ok()) {
-        return Err(Unusable::Malformed(AUTHORITIES));
+    if !all.into_iter().all(|ca| roots.add(ca).is_ok()) {
+        return Err(Unusable::Malformed(CA_CERTIFICATE));
     }
     Ok(format!("{authorities}\n"))
 }
 
-fn text<'a>(found: Option<&'a Texts>, name: &'static str) -> Result<&'a str, Unusable> {
+fn text<'a>(found: Option<&'a SecretData>, name: &'static str) -> Result<&'a str, Unusable> {
     let text = found.ok_or(Unusable::Missing)?.get(name).map(|text| text.trim());
     text.filter(|text| !text.is_empty()).ok_or(Unusable::Lacks(name))
 }
@@ -201,7 +207,7 @@ fn certificates(text: &str) -> Option<Vec<CertificateDer<'static>>> {
     all.ok().filter(|all| !all.is_empty())
 }
 
-/// Whether a name in a certificate is for a host: a `*` stands for the first part.
+/// Whether a SAN matches a host. A wildcard matches the first label.
 fn covers(name: &str, host: &str) -> bool {
     let is_same = |one: &str, other: &str| one.eq_ignore_ascii_case(other);
     let domains = name.strip_prefix("*.").zip(host.split_once('.'));
@@ -211,7 +217,7 @@ fn covers(name: &str, host: &str) -> bool {
 /// The hosts that clients of a listener connect to, as far as they follow from the spec.
 #[must_use]
 pub(crate) fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
-    if listeners::is_learnt(listener) {
+    if listeners::has_dynamic_address(listener) {
         return listener.host.iter().cloned().collect();
     }
     let name = listeners::name_of(listener);
@@ -225,59 +231,61 @@ pub(crate) fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     bootstrap.into_iter().chain(brokers).collect()
 }
 
-/// What the Secret of the nodes needs for listeners; `found` is what it has.
+/// Builds the listener entries of the node Secret. `found` is its current data.
 #[must_use]
-pub(crate) fn texts(found: &Texts, own: Own<'_>, all: &AllGiven) -> Texts {
-    // Nodes that have not been restarted yet read a file that the spec does not ask for any more.
-    let files = found.keys().filter(|key| key.starts_with(GIVEN) && !key.ends_with(KNOWN_BY));
-    let of_operator = |file: &String| {
-        let text = if file.ends_with(SHOWN) { own.shown } else { own.trusted };
+pub(crate) fn texts(found: &SecretData, own: OperatorTls<'_>, all: &CustomTls) -> SecretData {
+    // Nodes that have not restarted yet still read files that the spec no longer needs.
+    let files =
+        found.keys().filter(|key| key.starts_with(LISTENER_PREFIX) && !key.ends_with(CA_SUFFIX));
+    let with_default = |file: &String| {
+        let text = if file.ends_with(KEYSTORE_SUFFIX) { own.served } else { own.trusted };
         (file.clone(), text.to_owned())
     };
-    let mut texts: Texts = files.map(of_operator).collect();
+    let mut texts: SecretData = files.map(with_default).collect();
     for (listener, given) in &all.trusted {
-        let file = trusted_file(listener);
+        let file = truststore_file(listener);
         let new = given.as_ref().map(|authorities| format!("{}{authorities}", own.trusted));
         let last = |text: &String| match found.get(CLIENTS_CA) {
-            // The authorities of the operator may be others by now.
+            // The operator's CAs may have changed since.
             Some(before) => text.replacen(before.as_str(), own.trusted, 1),
             None => text.clone(),
         };
         let text = new.or_else(|| found.get(&file).map(last));
         texts.insert(file, text.unwrap_or_else(|| own.trusted.to_owned()));
     }
-    for (listener, given) in &all.shown {
-        let (file, known_by) = (given_file(listener), format!("{GIVEN}{listener}{KNOWN_BY}"));
-        let new = given.as_ref().map(|it| (it.shown.reveal().to_owned(), it.known_by.clone()));
-        let last = found.get(&file).cloned().zip(found.get(&known_by).cloned());
+    for (listener, given) in &all.served {
+        let (file, ca_bundle) =
+            (keystore_file(listener), format!("{LISTENER_PREFIX}{listener}{CA_SUFFIX}"));
+        let new = given.as_ref().map(|it| (it.served.reveal().to_owned(), it.ca_bundle.clone()));
+        let last = found.get(&file).cloned().zip(found.get(&ca_bundle).cloned());
         match new.or(last) {
-            Some((shown, authorities)) => {
-                texts.extend([(file, shown), (known_by, authorities)]);
+            Some((served, authorities)) => {
+                texts.extend([(file, served), (ca_bundle, authorities)]);
             }
             None => {
-                texts.insert(file, own.shown.to_owned());
+                texts.insert(file, own.served.to_owned());
             }
         }
     }
     texts
 }
 
-/// The authorities that clients know the brokers by at a listener, beside those of the nodes.
-/// Blank for a certificate that came without `ca.crt`.
+/// Returns the CA bundle of each listener's custom certificate. Blank if it came without `ca.crt`.
 #[must_use]
-pub(crate) fn known_by(texts: &Texts) -> Texts {
-    let listener = |key: &str| Some(key.strip_prefix(GIVEN)?.strip_suffix(KNOWN_BY)?.to_owned());
+pub(crate) fn ca_bundle(texts: &SecretData) -> SecretData {
+    let listener =
+        |key: &str| Some(key.strip_prefix(LISTENER_PREFIX)?.strip_suffix(CA_SUFFIX)?.to_owned());
     texts.iter().filter_map(|(key, text)| Some((listener(key)?, text.clone()))).collect()
 }
 
-/// The certificates that brokers show and the operator did not make, by listener.
+/// Returns the user-provided certificates in use, by listener.
 #[must_use]
-pub(crate) fn shown(texts: &Texts) -> BTreeMap<String, Outline> {
-    let shown = |listener: String| {
-        let outline = pki::outline(texts.get(&given_file(&listener))?)?;
+pub(crate) fn served(texts: &SecretData) -> BTreeMap<String, Outline> {
+    let served = |listener: String| {
+        let outline = pki::outline(texts.get(&keystore_file(&listener))?)?;
         Some((listener, outline))
     };
-    known_by(texts).into_keys().filter_map(shown).collect()
+    ca_bundle(texts).into_keys().filter_map(served).collect()
 }
 
 #[cfg(test)]

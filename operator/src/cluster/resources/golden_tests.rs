@@ -1,7 +1,7 @@
 //! Pins pod fingerprints. If a value changes, an operator upgrade restarts every broker: fix the
 //! code, not the expected value.
 
-use super::pod::{ASKED, template};
+use super::pod::{SETTINGS_FINGERPRINT, template};
 use crate::cluster::fixtures::{cluster, separate, three};
 use crate::cluster::spec::{Cluster, Stage};
 
@@ -41,7 +41,9 @@ nodePools:
 ";
 
 fn fingerprint(cluster: &Cluster) -> String {
-    template(cluster, &cluster.pools[0]).metadata.unwrap().annotations.unwrap()[ASKED].clone()
+    template(cluster, &cluster.pools[0]).metadata.unwrap().annotations.unwrap()
+        [SETTINGS_FINGERPRINT]
+        .clone()
 }
 
 #[test]

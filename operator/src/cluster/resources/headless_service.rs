@@ -6,8 +6,8 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
 use crate::cluster::spec::Cluster;
 
-/// The headless Service. It names pods that are not ready too: brokers find each other while they
-/// start.
+/// Builds the headless Service. It includes unready pods, so that starting brokers can resolve each
+/// other.
 pub(super) fn build(cluster: &Cluster) -> Service {
     let own = [
         ("http".to_owned(), HTTP_PORT),
@@ -28,7 +28,7 @@ pub(super) fn build(cluster: &Cluster) -> Service {
     }
 }
 
-/// A port of a Service that leads to the same port of a pod.
+/// A Service port with the same target port.
 pub(super) fn port((name, port): (String, i32)) -> ServicePort {
     ServicePort {
         name: Some(name),

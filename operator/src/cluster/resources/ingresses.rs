@@ -1,5 +1,4 @@
-//! The Ingresses by which a controller passes connections on to single brokers, by the names in
-//! their TLS handshakes.
+//! Per-broker Ingresses with TLS passthrough, routed by SNI.
 
 use barnabas_crds::cluster::Listener;
 use k8s_openapi::api::networking::v1::{
@@ -10,8 +9,8 @@ use k8s_openapi::api::networking::v1::{
 use super::{broker_services, listeners};
 use crate::cluster::spec::{Cluster, Pool};
 
-/// Annotations that keep controllers from decrypting: the first is that of ingress-nginx, which
-/// Traefik understands, too, the second that of the controllers with HAProxy.
+/// Annotations that enable TLS passthrough: the first for ingress-nginx and Traefik, the second for
+/// HAProxy-based controllers.
 const PASSTHROUGH: [&str; 2] =
     ["nginx.ingress.kubernetes.io/ssl-passthrough", "ingress.kubernetes.io/ssl-passthrough"];
 
@@ -27,7 +26,7 @@ pub(super) fn build(
         name: broker_services::name(cluster, listener, id),
         port: Some(ServiceBackendPort { name: None, number: Some(listener.port) }),
     };
-    // Kafka's protocol has no paths. Controllers pass TLS through for this one only.
+    // Kafka has no paths, but controllers only pass TLS through for `/`.
     let path = HTTPIngressPath {
         backend: IngressBackend { resource: None, service: Some(service) },
         path: Some("/".to_owned()),

@@ -10,16 +10,16 @@ use crate::cluster::spec::{Cluster, Pool};
 pub(crate) const CLUSTER: &str = "kafka.barnabas.dev/cluster";
 /// Label with the name of the node pool.
 pub(crate) const POOL: &str = "kafka.barnabas.dev/pool";
-/// Label of pods that serve clients.
+/// Pod label for the broker role.
 pub(crate) const BROKER: &str = "kafka.barnabas.dev/broker";
-/// Label of pods that vote about the metadata.
+/// Pod label for the controller role.
 pub(crate) const CONTROLLER: &str = "kafka.barnabas.dev/controller";
 
 const INSTANCE: &str = "app.kubernetes.io/instance";
 
 type Labels = BTreeMap<String, String>;
 
-/// Labels of an object; of a pool's, if one is given.
+/// Returns an object's labels, including the pool label if `pool` is set.
 pub(crate) fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     let mut labels = selected(cluster, pool);
     for (name, value) in [
@@ -33,16 +33,15 @@ pub(crate) fn all(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     labels
 }
 
-/// Labels of disks and pods. Disks have no owner, and pods none while their StatefulSet is
-/// replaced; Argo CD takes what has none for a part of the application that the instance names, and
-/// deletes what is not in git.
-pub(crate) fn of_parts(cluster: &Cluster, pool: &Pool) -> Labels {
+/// Returns the labels of PVCs and pods, without the instance label. PVCs have no owner, nor do pods
+/// while their StatefulSet is replaced. Argo CD would prune unowned objects with that label.
+pub(crate) fn without_instance(cluster: &Cluster, pool: &Pool) -> Labels {
     let mut labels = all(cluster, Some(pool));
     labels.remove(INSTANCE);
     labels
 }
 
-/// The labels that pods are selected by: they never change.
+/// Returns the immutable selector labels.
 pub(crate) fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     let mut labels = Labels::from([(CLUSTER.to_owned(), cluster.name.clone())]);
     if let Some(pool) = pool {
@@ -51,13 +50,13 @@ pub(crate) fn selected(cluster: &Cluster, pool: Option<&Pool>) -> Labels {
     labels
 }
 
-/// What the nodes of a pool are, as labels of their pods.
+/// Returns the role labels of a pool's pods.
 pub(crate) fn roles(pool: &Pool) -> Labels {
     let roles = [(BROKER, pool.broker), (CONTROLLER, pool.controller)].into_iter();
     roles.map(|(role, has)| (role.to_owned(), has.to_string())).collect()
 }
 
-/// The labels that the pods of nodes with a role, [`BROKER`] or [`CONTROLLER`], are selected by.
+/// Returns the selector labels for a role, [`BROKER`] or [`CONTROLLER`].
 pub(crate) fn of_role(cluster: &Cluster, role: &str) -> Labels {
     let mut labels = selected(cluster, None);
     labels.insert(role.to_owned(), true.to_string());
@@ -74,7 +73,7 @@ pub(crate) fn selector(cluster: &Cluster, pool: Option<&Pool>) -> LabelSelector 
     LabelSelector { match_labels: Some(selected(cluster, pool)), match_expressions: None }
 }
 
-/// The same as text.
+/// Returns [`selector`] in string form.
 #[must_use]
 pub(crate) fn selector_text(cluster: &Cluster, pool: Option<&Pool>) -> String {
     let terms: Vec<String> =

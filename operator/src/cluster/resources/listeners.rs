@@ -5,11 +5,11 @@ use barnabas_crds::cluster::{Listener, ListenerType};
 use super::{CONTROLLER_PORT, REPLICATION_PORT, headless_service};
 use crate::cluster::spec::{Cluster, Pool};
 
-/// The port of routers that go by the names in TLS handshakes.
+/// The port of SNI routers.
 const ROUTER_PORT: i32 = 443;
-/// The listener among controllers.
+/// The controller listener.
 pub(crate) const CONTROLLER: &str = "CONTROLLER";
-/// The listener among brokers.
+/// The inter-broker listener.
 pub(crate) const REPLICATION: &str = "REPLICATION";
 
 /// Kafka's name of a listener for clients.
@@ -26,20 +26,20 @@ pub(crate) fn of_pool(cluster: &Cluster, pool: &Pool) -> Vec<(String, i32)> {
     own.into_iter().chain(clients).filter(|(name, _)| has(name)).collect()
 }
 
-/// The listener for clients that has one of Kafka's names, if it is for clients.
+/// Finds a client listener by its Kafka name.
 pub(crate) fn for_clients<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a Listener> {
     cluster.listeners.iter().find(|listener| name_of(listener) == name)
 }
 
-/// Where the nodes of a pool listen: `listeners`.
+/// Returns the `listeners` config of a pool.
 pub(crate) fn sockets(cluster: &Cluster, pool: &Pool) -> String {
     let sockets =
         of_pool(cluster, pool).into_iter().map(|(name, port)| format!("{name}://:{port}"));
     sockets.collect::<Vec<_>>().join(",")
 }
 
-/// Host and port of a node at a listener, as far as they follow from the spec. `id` and `pod` are
-/// those of the node, or what the kubelet replaces by them.
+/// Returns a node's static host and port for a listener. `id` and `pod` may be variables that the
+/// kubelet expands.
 pub(crate) fn address(
     cluster: &Cluster,
     (name, port): (&str, i32),
@@ -56,17 +56,17 @@ pub(crate) fn name_in(domain: &str, id: &str) -> String {
     format!("broker-{id}.{domain}")
 }
 
-/// The domain of a listener whose brokers are distinguished by their names.
+/// Returns the domain of an SNI listener.
 pub(crate) fn domain(listener: &Listener) -> Option<&str> {
     listener.host.as_deref().filter(|_| listener.reach() == ListenerType::Sni)
 }
 
-/// Whether a listener has addresses that only Kubernetes knows.
-pub(crate) fn is_learnt(listener: &Listener) -> bool {
+/// Whether Kubernetes allocates the listener's addresses.
+pub(crate) fn has_dynamic_address(listener: &Listener) -> bool {
     matches!(listener.reach(), ListenerType::NodePort | ListenerType::LoadBalancer)
 }
 
 /// Whether the nodes of a pool wait for the operator to write their addresses on their pods.
-pub(crate) fn learns_addresses(cluster: &Cluster, pool: &Pool) -> bool {
-    pool.broker && cluster.listeners.iter().any(is_learnt)
+pub(crate) fn has_dynamic_addresses(cluster: &Cluster, pool: &Pool) -> bool {
+    pool.broker && cluster.listeners.iter().any(has_dynamic_address)
 }

@@ -1,5 +1,5 @@
-//! Who may connect to brokers: whom the spec lets to the clients' listeners, the cluster itself and
-//! the operator to the others.
+//! The brokers' NetworkPolicy. Client listeners admit the peers in the spec, and internal listeners
+//! admit the nodes and the operator.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub(super) fn build(cluster: &Cluster) -> NetworkPolicy {
     let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
         cluster.listeners.iter().partition(|listener| listener.network_policy.is_empty());
     let open: Vec<i32> = open.into_iter().map(|listener| listener.port).collect();
-    // A rule without ports would be about all of them.
+    // A rule without ports would match all ports.
     let mut rules: Vec<_> = (!open.is_empty()).then(|| rule(&open, None)).into_iter().collect();
     rules.extend(limited.into_iter().map(|it| rule(&[it.port], Some(clients(it)))));
     rules.extend([
@@ -47,7 +47,7 @@ pub(super) fn ranges(listener: &Listener) -> impl Iterator<Item = &String> {
     listener.network_policy.iter().filter(|peer| peer.contains('/'))
 }
 
-/// Who may connect to a listener.
+/// Returns the peers that may connect to a listener.
 fn clients(listener: &Listener) -> Vec<NetworkPolicyPeer> {
     let range = |cidr: &String| NetworkPolicyPeer {
         ip_block: Some(IPBlock { cidr: cidr.clone(), except: None }),

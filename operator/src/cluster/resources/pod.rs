@@ -25,19 +25,19 @@ use crate::k8s::pods::MainContainer;
 
 /// Annotation with the configuration file of a pod.
 pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
-/// Annotation with the fingerprint of what the user asked for: pods that differ in anything else
-/// were made by another version of the operator.
-pub(crate) const ASKED: &str = "kafka.barnabas.dev/asked";
+/// Annotation with the fingerprint of the user's settings. Any other difference between pods comes
+/// from the operator version.
+pub(crate) const SETTINGS_FINGERPRINT: &str = "kafka.barnabas.dev/asked";
 /// The container that runs the Kafka node.
 pub(crate) const BROKER_CONTAINER: MainContainer =
     MainContainer { name: image::CONTAINER, failure_reason: "BrokerFailed" };
-/// Name of the disk.
+/// Name of the data volume.
 pub(crate) const DATA_VOLUME: &str = "data";
 const DATA_MOUNT: &str = "/var/lib/barnabas";
-const PLACE_VOLUME: &str = "place";
-const PLACE_MOUNT: &str = "/etc/barnabas-place";
-/// What the operator writes, and what Kubernetes may have written by itself.
-const PLACE_FILES: [&str; 2] = ["rack", "label"];
+const RACK_VOLUME: &str = "place";
+const RACK_MOUNT: &str = "/etc/barnabas-place";
+/// Rack files: from the operator's annotation, and from the label that Kubernetes may have copied.
+const RACK_FILES: [&str; 2] = ["rack", "label"];
 const ADDRESSES_VOLUME: &str = "addresses";
 const ADDRESSES_MOUNT: &str = "/etc/barnabas-addresses";
 const ADDRESSES_FILE: &str = "advertised.listeners";
@@ -62,11 +62,11 @@ const GRACE_SECONDS: i64 = 120;
 pub(crate) fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
     let added = pool.template.metadata.clone().unwrap_or_default();
     let mut all_labels = added.labels;
-    all_labels.extend(labels::of_parts(cluster, pool));
+    all_labels.extend(labels::without_instance(cluster, pool));
     all_labels.extend(labels::roles(pool));
     let mut annotations = added.annotations;
     annotations.insert(CONFIG.to_owned(), properties::text(cluster, pool));
-    annotations.insert(ASKED.to_owned(), asked(cluster, pool));
+    annotations.insert(SETTINGS_FINGERPRINT.to_owned(), settings_fingerprint(cluster, pool));
     PodTemplateSpec {
         metadata: Some(ObjectMeta {
             labels: Some(all_labels),
@@ -77,14 +77,14 @@ pub(crate) fn template(cluster: &Cluster, pool: &Pool) -> PodTemplateSpec {
     }
 }
 
-/// The fingerprint of all that a spec says about a pool's pods; the image shows by itself. None of
-/// it changes without a change of the pods.
-fn asked(cluster: &Cluster, pool: &Pool) -> String {
+/// Returns the fingerprint of the user's pod settings, excluding the image. It changes only when
+/// the pod template does.
+fn settings_fingerprint(cluster: &Cluster, pool: &Pool) -> String {
     let template = &pool.template;
-    let is_apart = |affinity: &Affinity| affinity.pod_anti_affinity.is_some();
+    let has_anti_affinity = |affinity: &Affinity| affinity.pod_anti_affinity.is_some();
     let spreads = template.topology_spread_constraints.is_empty()
-        || !template.affinity.as_ref().is_some_and(is_apart);
-    let topology_key = (learns_rack(pool) || spreads).then_some(cluster.topology_key.as_str());
+        || !template.affinity.as_ref().is_some_and(has_anti_affinity);
+    let topology_key = (has_dynamic_rack(pool) || spreads).then_some(cluster.topology_key.as_str());
     pod_fingerprint::of(cluster, pool, topology_key)
 }
 
@@ -96,7 +96,7 @@ fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {
     } else {
         template.topology_spread_constraints.clone()
     };
-    let places = image::node_selector(template, pool.own_architecture);
+    let node_selector_labels = image::node_selector(template, pool.own_architecture);
     PodSpec {
         service_account_name: Some(service_account::name(cluster)),
         automount_service_account_token: Some(false),
@@ -106,7 +106,7 @@ fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {
         ),
         security_context: Some(pod_security(cluster)),
         image_pull_secrets: some(&cluster.image_pull_secrets),
-        node_selector: (!places.is_empty()).then_some(places),
+        node_selector: (!node_selector_labels.is_empty()).then_some(node_selector_labels),
         tolerations: (!template.tolerations.is_empty()).then(|| template.tolerations.clone()),
         affinity: Some(affinity(cluster, pool)),
         topology_spread_constraints: Some(spread),
@@ -133,12 +133,12 @@ fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
     };
     let properties = file(CONFIG_FILE, format!("metadata.annotations['{CONFIG}']"));
     let mut volumes = vec![volume(CONFIG_VOLUME, vec![properties])];
-    if learns_rack(pool) {
-        let written = file(PLACE_FILES[0], format!("metadata.annotations['{RACK}']"));
-        let copied = file(PLACE_FILES[1], format!("metadata.labels['{}']", cluster.topology_key));
-        volumes.push(volume(PLACE_VOLUME, vec![written, copied]));
+    if has_dynamic_rack(pool) {
+        let written = file(RACK_FILES[0], format!("metadata.annotations['{RACK}']"));
+        let copied = file(RACK_FILES[1], format!("metadata.labels['{}']", cluster.topology_key));
+        volumes.push(volume(RACK_VOLUME, vec![written, copied]));
     }
-    if listeners::learns_addresses(cluster, pool) {
+    if listeners::has_dynamic_addresses(cluster, pool) {
         let written = file(ADDRESSES_FILE, format!("metadata.annotations['{ADVERTISED}']"));
         volumes.push(volume(ADDRESSES_VOLUME, vec![written]));
     }
@@ -158,12 +158,12 @@ fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
 /// Whether a pod's broker waits for the annotation with its rack.
 pub(crate) fn waits_for_rack(pod: &Pod) -> bool {
     let volumes = pod.spec.as_ref().and_then(|spec| spec.volumes.as_ref());
-    let asks = volumes.is_some_and(|volumes| volumes.iter().any(|v| v.name == PLACE_VOLUME));
-    asks && !pod.annotations().contains_key(RACK)
+    let has_volume = volumes.is_some_and(|volumes| volumes.iter().any(|v| v.name == RACK_VOLUME));
+    has_volume && !pod.annotations().contains_key(RACK)
 }
 
 /// Whether a broker's rack is that of the node that it runs on.
-fn learns_rack(pool: &Pool) -> bool {
+fn has_dynamic_rack(pool: &Pool) -> bool {
     pool.broker && pool.rack.is_none()
 }
 
@@ -177,9 +177,9 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
     };
     let mut mounts =
         vec![mount(DATA_VOLUME, DATA_MOUNT, false), mount(CONFIG_VOLUME, CONFIG_MOUNT, true)];
-    mounts.extend(learns_rack(pool).then(|| mount(PLACE_VOLUME, PLACE_MOUNT, true)));
-    let learns = listeners::learns_addresses(cluster, pool);
-    mounts.extend(learns.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
+    mounts.extend(has_dynamic_rack(pool).then(|| mount(RACK_VOLUME, RACK_MOUNT, true)));
+    let is_dynamic = listeners::has_dynamic_addresses(cluster, pool);
+    mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
     let has_tls = cluster.stage != Stage::Open;
     mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
     let has_token = service_account::is_mounted(cluster, pool);
@@ -197,7 +197,7 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
             claims: None,
         }),
         security_context: Some(container_security()),
-        // What a broker says last becomes part of the cluster's status.
+        // The broker's final log output appears in the cluster status.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         startup_probe: Some(probe("/livez", 1, 600)),
         liveness_probe: Some(probe("/livez", 10, 6)),
@@ -227,16 +227,16 @@ fn arguments(cluster: &Cluster, pool: &Pool) -> Vec<String> {
     if pool.controller {
         arguments.push(format!("--initial-controllers=$({VOTERS})"));
     }
-    if learns_rack(pool) {
-        arguments.extend(PLACE_FILES.map(|file| format!("--rack-file={PLACE_MOUNT}/{file}")));
+    if has_dynamic_rack(pool) {
+        arguments.extend(RACK_FILES.map(|file| format!("--rack-file={RACK_MOUNT}/{file}")));
     }
-    if listeners::learns_addresses(cluster, pool) {
+    if listeners::has_dynamic_addresses(cluster, pool) {
         arguments.push(format!("--advertised-file={ADDRESSES_MOUNT}/{ADDRESSES_FILE}"));
     }
     arguments
 }
 
-/// Read anew whenever a container starts.
+/// Builds the environment, which is resolved at each container start.
 fn environment(pool: &Pool) -> Vec<EnvVar> {
     let from_map = |name: &str, key: &str| EnvVar {
         name: name.to_owned(),
@@ -330,11 +330,11 @@ fn container_security() -> SecurityContext {
     }
 }
 
-/// Over racks, then over nodes, where that is possible: a cluster in one zone has to run, too.
-/// Racks are shared out among the pods of all pools: three pools of one node each are as good as
-/// one of three. Controllers count only each other, since a zone must not take a majority of them.
+/// Spreads pods over racks, then hosts, on a best-effort basis so that single-zone clusters run.
+/// Rack spreading spans all pools. Controllers are spread separately, since no zone may hold a
+/// majority.
 fn default_spread(cluster: &Cluster, pool: &Pool) -> Vec<TopologySpreadConstraint> {
-    let alike = if pool.controller { labels::CONTROLLER } else { labels::BROKER };
+    let role = if pool.controller { labels::CONTROLLER } else { labels::BROKER };
     let over = |key: &str, selector: LabelSelector| TopologySpreadConstraint {
         max_skew: 1,
         topology_key: key.to_owned(),
@@ -342,16 +342,16 @@ fn default_spread(cluster: &Cluster, pool: &Pool) -> Vec<TopologySpreadConstrain
         label_selector: Some(selector),
         ..TopologySpreadConstraint::default()
     };
-    let racks = over(&cluster.topology_key, labels::selector_of_role(cluster, alike));
-    // Kubernetes refuses two constraints about the same label.
+    let racks = over(&cluster.topology_key, labels::selector_of_role(cluster, role));
+    // Kubernetes rejects two constraints with the same topology key.
     let hosts =
         (cluster.topology_key != HOST).then(|| over(HOST, labels::selector(cluster, Some(pool))));
     iter::once(racks).chain(hosts).collect()
 }
 
-/// Where that is possible, no two nodes of the cluster, of whatever pool, on one host, and no two
-/// of the pool in one rack: a topic may be restricted to the pool.
-/// The user's, with nodes kept apart unless that says how.
+/// Returns the user's affinity, with a default anti-affinity if it has none. The default prefers
+/// one node per host across the cluster, and one per rack within the pool, since a topic may be
+/// restricted to the pool.
 fn affinity(cluster: &Cluster, pool: &Pool) -> Affinity {
     let apart = |weight: i32, key: &str, selector: LabelSelector| WeightedPodAffinityTerm {
         weight,

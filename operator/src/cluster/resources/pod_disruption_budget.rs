@@ -1,4 +1,4 @@
-//! How many brokers a drain may take away at a time.
+//! The PodDisruptionBudget of a cluster.
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -6,12 +6,12 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::labels;
 use crate::cluster::spec::Cluster;
 
-/// One node at a time may go, and none while replicas are missing; with a single broker this lets
-/// nodes be drained. The operator's own restarts are not evictions: they have gates of their own.
+/// Allows one eviction at a time, and none while replicas are out of sync. A single-broker cluster
+/// can thus still be evicted. The operator's restarts are not evictions and have their own checks.
 ///
-/// All nodes are selected, also those of a new pool that cannot start, which count as gone. Nodes
-/// that were left out would have no protection from their start until the budget is applied again,
-/// and that may take long: the operator can be away, or the budget refused.
+/// Selects all pods, even those of a new pool that cannot start and so count as unavailable.
+/// Excluded pods would be unprotected until the next apply, which may take long if the operator is
+/// down or the update is rejected.
 pub(super) fn build(cluster: &Cluster) -> PodDisruptionBudget {
     PodDisruptionBudget {
         metadata: super::metadata(cluster, &cluster.name, None),

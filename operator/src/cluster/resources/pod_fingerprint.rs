@@ -20,7 +20,7 @@ pub(super) fn of(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> 
         cluster.image_pull_policy,
         &cluster.image_pull_secrets,
         listeners,
-        defaults::with_users(cluster),
+        defaults::with_overrides(cluster),
         topology_key,
     );
     let Resources { requests, limits } = &pool.resources;

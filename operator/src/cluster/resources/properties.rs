@@ -1,10 +1,8 @@
-//! `server.properties` of a pool's nodes: what they share. What differs from node to node is on
-//! the command line of each.
+//! The `server.properties` shared by a pool's nodes. Per-node values are command-line arguments.
 //!
-//! The file is a part of the pod, so that a container that starts anew has the configs of its pod:
-//! those of a roll that has not come to it yet, or was halted, are none of its business. Where
-//! controllers are found is not in it: a node that runs follows the quorum, and asks for it only
-//! when it starts.
+//! The file is part of the pod, so a restarted container never picks up configs from a rolling
+//! update that has not reached it. Controller addresses are left out, because a node needs them
+//! only at startup.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -14,7 +12,7 @@ use super::{DATA_DIR, security};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::spec::{defaults, tls_configs};
 
-/// The file's text; the same properties give the same text.
+/// Renders the file deterministically.
 pub(super) fn text(cluster: &Cluster, pool: &Pool) -> String {
     let mut text = String::new();
     for (name, value) in properties(cluster, pool) {
@@ -24,7 +22,7 @@ pub(super) fn text(cluster: &Cluster, pool: &Pool) -> String {
 }
 
 fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
-    let mut properties = defaults::with_users(cluster);
+    let mut properties = defaults::with_overrides(cluster);
     properties.retain(|name, _| !tls_configs::PER_LISTENER.contains(&name.as_str()));
     properties.extend(managed(cluster, pool).map(|(name, value)| (name.to_owned(), value)));
     if pool.controller {
@@ -55,7 +53,7 @@ fn managed(cluster: &Cluster, pool: &Pool) -> [(&'static str, String); 5] {
     ]
 }
 
-/// A value that a reader of Java properties gets back unchanged.
+/// Escapes a value for the Java properties format.
 fn escaped(value: &str) -> String {
     let escaped = value.replace('\\', "\\\\").replace('\n', "\\n").replace('\r', "\\r");
     match escaped.strip_prefix(' ') {

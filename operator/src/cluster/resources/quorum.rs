@@ -1,22 +1,21 @@
-//! The quorum of controllers: who votes first, and where it is found.
+//! The initial voters and bootstrap servers of the controller quorum.
 //!
-//! A quorum is made once, of controllers whose directory ids are known before they exist: each
-//! writes the same list of voters on its empty disk. Afterwards the list is empty, and a controller
-//! that has lost its disk joins the others. With the list it would come back as the voter that it
-//! was, and vote about metadata that it does not have any more.
+//! The quorum is bootstrapped once, with precomputed directory IDs: each controller writes the same
+//! voter list to its empty volume. The list is then cleared, so a controller that lost its volume
+//! joins as a new voter. Otherwise it would vote under its old identity without its metadata.
 
 use barnabas_wire::Uuid;
 
 use super::{CONTROLLER_PORT, headless_service};
 use crate::cluster::spec::Cluster;
 
-/// Where controllers are found: `controller.quorum.bootstrap.servers`.
+/// Returns `controller.quorum.bootstrap.servers`.
 pub(super) fn bootstrap_servers(cluster: &Cluster) -> String {
     let servers = controllers(cluster).into_iter().map(|(_, address)| address);
     servers.collect::<Vec<_>>().join(",")
 }
 
-/// What `--initial-controllers` is given: the first voters, none once the quorum was formed.
+/// Returns the value of `--initial-controllers`, which is empty once the quorum has formed.
 pub(super) fn initial_controllers(cluster: &Cluster) -> String {
     if cluster.quorum_formed {
         return String::new();
@@ -35,19 +34,19 @@ fn controllers(cluster: &Cluster) -> Vec<(i32, String)> {
         .collect()
 }
 
-/// The id of a controller's first disk: always the same for a node of a cluster, and of no other.
+/// Derives a controller's initial directory ID from the cluster and node IDs.
 fn directory_id(cluster_id: &str, node_id: i32) -> Uuid {
     let half = |part: &str| hash(&format!("{cluster_id}/{node_id}/{part}")).to_be_bytes();
     let mut bytes = [0; 16];
     bytes[..8].copy_from_slice(&half("high"));
     bytes[8..].copy_from_slice(&half("low"));
-    // A random UUID (version 4) to whoever looks; never one of Kafka's reserved ones.
+    // Format as a version 4 UUID, which avoids Kafka's reserved IDs.
     bytes[6] = (bytes[6] & 0x0f) | 0x40;
     bytes[8] = (bytes[8] & 0x3f) | 0x80;
     Uuid(bytes)
 }
 
-/// FNV-1a with the finish of `MurmurHash3`, which spreads the last characters over all bits.
+/// FNV-1a with the `MurmurHash3` finalizer, which spreads the last characters over all bits.
 fn hash(text: &str) -> u64 {
     let mut hash = crate::fingerprint::fnv(text);
     hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
@@ -64,7 +63,7 @@ mod tests {
 
     #[test]
     fn directory_ids_are_stable_and_differ() {
-        // Written on disks: it must never change.
+        // This value is persisted and must never change.
         assert_eq!(directory_id(ID, 0).to_string(), "shIwXHXvQeyz5DWbqF2G8w");
         let ids: BTreeSet<String> =
             (0..100).map(|node| directory_id(ID, node).to_string()).collect();
@@ -73,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn all_controllers_vote_first_and_nobody_else() {
+    fn initial_voters_are_exactly_the_controllers() {
         let voters = initial_controllers(&separate());
         let ids: Vec<&str> = voters.split(',').filter_map(|v| Some(v.split_once('@')?.0)).collect();
         assert_eq!(ids, ["0", "1", "2"]);

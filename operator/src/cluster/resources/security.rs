@@ -9,31 +9,30 @@ use super::service_account;
 use crate::cluster::spec::tls_configs;
 use crate::cluster::spec::{Cluster, Pool, Stage};
 
-/// Where a node finds keys and certificates.
+/// Mount path of the node Secret.
 pub(super) const MOUNT: &str = "/etc/barnabas-tls";
-/// The file, and the key of the Secret, with a node's key and certificate.
+/// File name and Secret key of the node's private key and certificate.
 pub(crate) const NODE: &str = "node.pem";
-/// The same with whom nodes trust.
+/// File name and Secret key of the node CAs.
 pub(crate) const NODES_CA: &str = "nodes-ca.crt";
-/// The same with whom clients are trusted by.
+/// File name and Secret key of the client CAs.
 pub(crate) const CLIENTS_CA: &str = "clients-ca.crt";
 
-/// How the files begin, and the keys of the Secret, that are for one listener.
-pub(crate) const GIVEN: &str = "listener-";
+/// Prefix of per-listener file names and Secret keys.
+pub(crate) const LISTENER_PREFIX: &str = "listener-";
 
-/// Where Kubernetes publishes the keys that sign the tokens of ServiceAccounts.
+/// The JWKS endpoint for ServiceAccount tokens.
 const ACCOUNT_KEYS: &str = "https://kubernetes.default.svc/openid/v1/jwks";
-/// Listeners for passwords have both mechanisms of SCRAM: with each new password, a user goes from
-/// one to the other.
+/// SCRAM listeners enable both mechanisms, because password rotation alternates between them.
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const MIGRATION: &str = "barnabas.migration.protocol.map";
-/// The user of a certificate that the operator made for `app` is `User:app`, as with a password.
-/// All others, those of nodes among them, have the whole subject as their name.
+/// Maps an operator-issued certificate for `app` to `User:app`, as with SCRAM. Other certificates,
+/// including the nodes', keep the full subject.
 const SHORT_NAMES: &str = "RULE:^CN=([a-zA-Z0-9._-]+)$/$1/,DEFAULT";
 
 impl Stage {
-    /// The protocol that nodes speak among themselves.
+    /// The protocol of outgoing inter-node connections.
     fn protocol(self) -> &'static str {
         match self {
             Self::Open | Self::Understood => "PLAINTEXT",
@@ -41,7 +40,7 @@ impl Stage {
         }
     }
 
-    /// The protocol that they understand besides.
+    /// The additional protocol accepted during migration.
     fn second_protocol(self) -> Option<&'static str> {
         match self {
             Self::Open | Self::Closed => None,
@@ -59,8 +58,8 @@ pub(crate) fn stage_of(config: &str) -> Stage {
         lines.find(|(found, _)| *found == name).map(|(_, value)| value)
     };
     let own = format!("{CONTROLLER}:SSL");
-    let speaks_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == own));
-    match (speaks_tls, value(MIGRATION).is_some()) {
+    let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == own));
+    match (uses_tls, value(MIGRATION).is_some()) {
         (false, false) => Stage::Open,
         (false, true) => Stage::Understood,
         (true, true) => Stage::Used,
@@ -97,15 +96,15 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     set("ssl.keystore.location".to_owned(), format!("{MOUNT}/{NODE}"));
     set("ssl.truststore.location".to_owned(), format!("{MOUNT}/{NODES_CA}"));
     if cluster.listeners.iter().any(|listener| listener.reach() != ListenerType::Internal) {
-        // Addresses outside of Kubernetes come and go.
+        // External addresses change over time.
         set("ssl.allow.san.changes".to_owned(), true.to_string());
     }
-    // By this a controller knows how brokers are asked whether they live.
+    // Controllers use this listener to probe broker liveness.
     set("inter.broker.listener.name".to_owned(), REPLICATION.to_owned());
     let own = [(CONTROLLER, pool.controller), (REPLICATION, pool.broker)];
     let own = own.into_iter().filter_map(|(name, has)| has.then_some(name));
     for name in own.clone() {
-        set(of_listener(name, "ssl.client.auth"), "required".to_owned());
+        set(listener_config(name, "ssl.client.auth"), "required".to_owned());
     }
     if let Some(second) = cluster.stage.second_protocol() {
         let map: Vec<String> = own.map(|name| format!("{name}:{second}")).collect();
@@ -113,34 +112,34 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     }
     for listener in cluster.listeners.iter().filter(|_| pool.broker) {
         let name = name_of(listener);
-        for (config, value) in given(listener) {
-            set(of_listener(&name, config), value);
+        for (config, value) in custom_certificate(listener) {
+            set(listener_config(&name, config), value);
         }
         for (config, value) in tls_configs::of_spec(&cluster.config).filter(|_| listener.has_tls())
         {
-            set(of_listener(&name, config), value.clone());
+            set(listener_config(&name, config), value.clone());
         }
         match listener.authentication_type() {
             None => {}
             Some(ListenerAuthenticationType::Tls) => {
                 let trusted = format!("{MOUNT}/{}", trusted(listener));
-                set(of_listener(&name, "ssl.truststore.location"), trusted);
-                set(of_listener(&name, "ssl.client.auth"), "required".to_owned());
-                let rules = of_listener(&name, "ssl.principal.mapping.rules");
+                set(listener_config(&name, "ssl.truststore.location"), trusted);
+                set(listener_config(&name, "ssl.client.auth"), "required".to_owned());
+                let rules = listener_config(&name, "ssl.principal.mapping.rules");
                 set(rules, SHORT_NAMES.to_owned());
             }
             Some(ListenerAuthenticationType::ServiceAccount) => {
                 for (config, value) in tokens(cluster) {
-                    set(of_listener(&name, config), value);
+                    set(listener_config(&name, config), value);
                 }
                 let allowed = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
                 set(allowed.to_owned(), ACCOUNT_KEYS.to_owned());
             }
             Some(ListenerAuthenticationType::ScramSha256) => {
-                set(of_listener(&name, MECHANISMS), "SCRAM-SHA-256,SCRAM-SHA-512".to_owned());
+                set(listener_config(&name, MECHANISMS), "SCRAM-SHA-256,SCRAM-SHA-512".to_owned());
             }
             Some(ListenerAuthenticationType::ScramSha512) => {
-                set(of_listener(&name, MECHANISMS), "SCRAM-SHA-512,SCRAM-SHA-256".to_owned());
+                set(listener_config(&name, MECHANISMS), "SCRAM-SHA-512,SCRAM-SHA-256".to_owned());
             }
         }
     }
@@ -152,36 +151,36 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     properties
 }
 
-/// The file with the key and the certificate that somebody else makes for a listener.
-pub(crate) fn given_file(listener: &str) -> String {
-    format!("{GIVEN}{listener}.pem")
+/// Returns the keystore file name for a listener's custom certificate.
+pub(crate) fn keystore_file(listener: &str) -> String {
+    format!("{LISTENER_PREFIX}{listener}.pem")
 }
 
-/// The broker properties for such a certificate. Its issuer decides which names it has.
-fn given(listener: &Listener) -> Vec<(&'static str, String)> {
+/// Returns the properties for a custom certificate, whose issuer controls its names.
+fn custom_certificate(listener: &Listener) -> Vec<(&'static str, String)> {
     if listener.certificate.is_none() {
         return Vec::new();
     }
     vec![
-        ("ssl.keystore.location", format!("{MOUNT}/{}", given_file(&listener.name))),
+        ("ssl.keystore.location", format!("{MOUNT}/{}", keystore_file(&listener.name))),
         ("ssl.allow.dn.changes", true.to_string()),
         ("ssl.allow.san.changes", true.to_string()),
     ]
 }
 
-/// The file with the authorities of clients where somebody else names one of them.
-pub(crate) fn trusted_file(listener: &str) -> String {
-    format!("{GIVEN}{listener}.clients")
+/// Returns the truststore file name for a listener with a custom client CA.
+pub(crate) fn truststore_file(listener: &str) -> String {
+    format!("{LISTENER_PREFIX}{listener}.clients")
 }
 
-/// The file with whom the clients of a listener are trusted by.
+/// Returns the name of the truststore that verifies a listener's clients.
 fn trusted(listener: &Listener) -> String {
     let authority = listener.authentication.as_ref().and_then(|it| it.authority.as_ref());
-    authority.map_or_else(|| CLIENTS_CA.to_owned(), |_| trusted_file(&listener.name))
+    authority.map_or_else(|| CLIENTS_CA.to_owned(), |_| truststore_file(&listener.name))
 }
 
-/// How a listener checks the tokens of ServiceAccounts. They have to be for this cluster: another
-/// one that is shown them cannot use them here.
+/// Returns the properties that validate ServiceAccount tokens. The audience is cluster-specific, so
+/// another cluster cannot replay them.
 fn tokens(cluster: &Cluster) -> [(&'static str, String); 5] {
     let login = format!(
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
@@ -201,8 +200,8 @@ fn tokens(cluster: &Cluster) -> [(&'static str, String); 5] {
     ]
 }
 
-/// Nodes and the operator. As long as there is a listener where nobody says who they are, clients
-/// without a name may do everything, as before; so may nodes that do not show certificates yet.
+/// Returns `super.users`: the nodes and the operator. Includes `User:ANONYMOUS` while a listener
+/// has no authentication or the TLS migration is incomplete.
 fn super_users(cluster: &Cluster) -> String {
     let names = [cluster.node_subject(), cluster.operator_subject()];
     let mut users: Vec<String> = names.iter().map(|name| format!("User:CN={name}")).collect();
@@ -212,7 +211,7 @@ fn super_users(cluster: &Cluster) -> String {
     users.join(";")
 }
 
-fn of_listener(listener: &str, config: &str) -> String {
+fn listener_config(listener: &str, config: &str) -> String {
     format!("listener.name.{}.{config}", listener.to_lowercase())
 }
 
@@ -258,13 +257,13 @@ mod tests {
     }
 
     #[test]
-    fn to_say_that_a_listener_has_no_tls_restarts_nobody() {
-        let silent = cluster(|_| {});
-        assert_eq!(cluster(|raw| raw.spec.listeners[0].tls = Some(false)), silent);
+    fn explicit_tls_false_causes_no_restart() {
+        let implicit = cluster(|_| {});
+        assert_eq!(cluster(|raw| raw.spec.listeners[0].tls = Some(false)), implicit);
     }
 
     #[test]
-    fn everybody_is_asked_who_they_are() {
+    fn all_listeners_require_authentication() {
         let cluster = secured(Stage::Closed, false);
         let text = text(&cluster, &cluster.pools[0]);
         for line in [
@@ -283,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_shows_the_certificate_that_somebody_else_makes() {
+    fn listener_serves_custom_certificate() {
         let mut cluster = secured(Stage::Closed, false);
         cluster.listeners[0].certificate = Some("example".to_owned());
         let text = text(&cluster, &cluster.pools[0]);
@@ -312,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_can_have_certificates_of_another_authority() {
+    fn listener_trusts_custom_client_ca() {
         let mut cluster = secured(Stage::Closed, false);
         let authentication = cluster.listeners[1].authentication.as_mut().unwrap();
         authentication.authority = Some("partners".to_owned());
@@ -344,11 +343,11 @@ mod tests {
     }
 
     #[test]
-    fn clients_without_a_name_keep_their_rights_while_there_is_a_listener_for_them() {
+    fn anonymous_is_super_user_while_a_listener_is_unauthenticated() {
         let may_do_all =
             |cluster: &Cluster| text(cluster, &cluster.pools[0]).contains(";User:ANONYMOUS\n");
         assert!(may_do_all(&secured(Stage::Closed, true)));
-        assert!(may_do_all(&secured(Stage::Used, false)), "nodes may have no names yet");
+        assert!(may_do_all(&secured(Stage::Used, false)), "nodes may still be anonymous");
         assert!(!may_do_all(&secured(Stage::Closed, false)));
     }
 

@@ -1,5 +1,5 @@
-//! The identity of broker pods, which has no rights. Its token is mounted only for brokers that
-//! check tokens of others: Kubernetes shows its keys to whoever has one.
+//! The brokers' ServiceAccount, which has no RBAC permissions. Its token is mounted only to fetch
+//! the JWKS for validating client tokens.
 
 use barnabas_crds::cluster::ListenerAuthenticationType;
 use k8s_openapi::api::core::v1::{
@@ -9,17 +9,17 @@ use k8s_openapi::api::core::v1::{
 
 use crate::cluster::spec::{Cluster, Pool};
 
-/// Where the token is mounted, and whom the API server is known by.
+/// Mount path of the token and the API server's CA.
 pub(super) const MOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// Name of the volume.
 pub(super) const VOLUME: &str = "account";
 /// The file with the token.
 pub(super) const TOKEN: &str = "token";
-/// The file with the authority of the API server.
+/// The file with the API server's CA.
 pub(super) const AUTHORITY: &str = "ca.crt";
-/// The ConfigMap with it, which Kubernetes puts into each namespace.
-const AUTHORITY_MAP: &str = "kube-root-ca.crt";
-/// How long a token is valid, s: the kubelet replaces it in time.
+/// The ConfigMap with that CA, which Kubernetes creates in each namespace.
+const CA_CONFIG_MAP: &str = "kube-root-ca.crt";
+/// Token lifetime in seconds. The kubelet rotates the token.
 const TOKEN_SECONDS: i64 = 3600;
 
 /// The ServiceAccount of a cluster's pods.
@@ -35,7 +35,7 @@ pub(super) fn name(cluster: &Cluster) -> String {
     format!("{}-broker", cluster.name)
 }
 
-/// Where a file of the volume is.
+/// Returns the path of a file in the volume.
 pub(super) fn file(name: &str) -> String {
     format!("{MOUNT}/{name}")
 }
@@ -56,9 +56,9 @@ pub(super) fn volume() -> Volume {
         }),
         ..VolumeProjection::default()
     };
-    let authority = VolumeProjection {
+    let ca = VolumeProjection {
         config_map: Some(ConfigMapProjection {
-            name: AUTHORITY_MAP.to_owned(),
+            name: CA_CONFIG_MAP.to_owned(),
             items: Some(vec![KeyToPath {
                 key: AUTHORITY.to_owned(),
                 path: AUTHORITY.to_owned(),
@@ -71,7 +71,7 @@ pub(super) fn volume() -> Volume {
     Volume {
         name: VOLUME.to_owned(),
         projected: Some(ProjectedVolumeSource {
-            sources: Some(vec![token, authority]),
+            sources: Some(vec![token, ca]),
             ..ProjectedVolumeSource::default()
         }),
         ..Volume::default()

@@ -1,5 +1,5 @@
-//! The StatefulSet of a node pool: it keeps names, disks and crashed pods; the operator decides
-//! when a pod is replaced by a newer one.
+//! The StatefulSet of a node pool. It provides stable names and PVCs and recreates pods. The
+//! operator controls rolling updates.
 
 use std::collections::BTreeMap;
 
@@ -51,14 +51,13 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> StatefulSet {
     }
 }
 
-/// The disk remembers whose data it holds, so that a cluster made again under the same name goes
-/// on with it.
+/// Builds the PVC template. It records the cluster ID, so that a recreated cluster reuses the data.
 fn claim(cluster: &Cluster, pool: &Pool) -> PersistentVolumeClaim {
     let size = BTreeMap::from([("storage".to_owned(), pool.disk.clone())]);
     PersistentVolumeClaim {
         metadata: ObjectMeta {
             name: Some(pod::DATA_VOLUME.to_owned()),
-            labels: Some(labels::of_parts(cluster, pool)),
+            labels: Some(labels::without_instance(cluster, pool)),
             annotations: Some(BTreeMap::from([(CLUSTER_ID.to_owned(), cluster.id.clone())])),
             ..ObjectMeta::default()
         },

@@ -13,7 +13,7 @@ use super::{RACK, build, names, properties};
 use crate::cluster::spec::Cluster;
 use crate::k8s::rendered::Rendered;
 
-/// Every object of the sample cluster, to be read by people. `UPDATE_SNAPSHOTS=1` writes it anew.
+/// Snapshot of the sample cluster's objects. `UPDATE_SNAPSHOTS=1` regenerates it.
 #[test]
 fn the_sample_renders_as_recorded() {
     let rendered = build(&cluster(|_| {}));
@@ -28,7 +28,7 @@ fn the_sample_renders_as_recorded() {
 }
 
 #[test]
-fn every_object_is_among_those_that_are_read() {
+fn every_built_object_is_observed() {
     for cluster in [cluster(|_| {}), separate()] {
         let objects = build(&cluster).into_iter().map(|object| (object.api, object.name));
         assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
@@ -69,7 +69,7 @@ fn kubernetes_can_choose_the_users_of_pods() {
 }
 
 #[test]
-fn what_may_be_without_an_owner_names_no_application() {
+fn pods_and_pvcs_have_no_instance_label() {
     let rendered = build(&cluster(|_| {}));
     let set = stateful_set(&rendered);
     let labels = |object: &Value| object["metadata"]["labels"].clone();
@@ -116,7 +116,7 @@ fn properties_survive_a_reader_of_java_properties() {
 }
 
 #[test]
-fn what_a_node_is_decides_where_it_listens() {
+fn roles_determine_listeners() {
     let cluster = separate();
     let (control, brokers) = (&cluster.pools[0], &cluster.pools[1]);
     let text = properties::text(&cluster, control);
@@ -159,9 +159,9 @@ fn topics_of_a_cluster_of_three_survive_a_broker_by_default() {
     assert!(!text.contains("min.insync.replicas"), "{text}");
 }
 
-/// Whether the pods of one pool count when a rack is chosen for one of another.
+/// Checks which pools' pods a rack spread constraint selects.
 #[test]
-fn pools_share_out_the_racks() {
+fn rack_spreading_spans_pools() {
     let counts = |cluster: &Cluster, chosen: usize, other: usize| {
         let rendered = build(cluster);
         let sets: Vec<&Value> = rendered
@@ -255,12 +255,12 @@ fn forming_the_quorum_changes_no_pod() {
 }
 
 #[test]
-fn what_was_asked_for_changes_only_where_pods_do() {
+fn fingerprint_changes_only_with_pod_template() {
     let template = |edit: &dyn Fn(&mut KafkaCluster)| {
         let rendered = build(&cluster(edit));
         let mut template = stateful_set(&rendered)["spec"]["template"].clone();
-        let asked = template["metadata"]["annotations"]["kafka.barnabas.dev/asked"].take();
-        (asked, template)
+        let fingerprint = template["metadata"]["annotations"]["kafka.barnabas.dev/asked"].take();
+        (fingerprint, template)
     };
     let before = template(&|_| {});
     let same = [
@@ -279,13 +279,13 @@ fn what_was_asked_for_changes_only_where_pods_do() {
             raw.spec.config.insert("num.partitions".to_owned(), serde_json::from_str("3").unwrap());
         }),
     ];
-    for (asked, template) in other {
-        assert!(asked != before.0 && template != before.1, "{template}");
+    for (fingerprint, template) in other {
+        assert!(fingerprint != before.0 && template != before.1, "{template}");
     }
 }
 
 #[test]
-fn a_listener_is_closed_to_all_whom_its_network_policy_does_not_name() {
+fn listener_admits_only_listed_peers() {
     let sources = |peers: &[&str]| {
         let peers: Vec<String> = peers.iter().map(|&peer| peer.to_owned()).collect();
         let rendered = build(&cluster(|raw| raw.spec.listeners[0].network_policy = peers));
@@ -328,7 +328,7 @@ fn an_operator_that_does_not_know_its_namespace_is_admitted_by_its_label() {
 }
 
 #[test]
-fn who_may_connect_and_through_what_is_no_reason_for_a_restart() {
+fn routing_and_network_policy_cause_no_restart() {
     let with = |edit: fn(&mut Listener)| {
         let rendered = build(&cluster(|raw| {
             let listener = json!({
@@ -348,7 +348,7 @@ fn who_may_connect_and_through_what_is_no_reason_for_a_restart() {
 }
 
 #[test]
-fn each_broker_has_a_service_for_clients_outside_that_is_read() {
+fn each_broker_has_external_service_and_routes() {
     let cluster = cluster(|raw| {
         raw.spec.node_pools[0].replicas = 3;
         let listener = json!({
@@ -370,7 +370,7 @@ fn each_broker_has_a_service_for_clients_outside_that_is_read() {
     let spec = &service.value["spec"];
     assert_eq!(spec["selector"]["statefulset.kubernetes.io/pod-name"], "events-brokers-2");
     assert_eq!(spec["loadBalancerSourceRanges"], json!(["203.0.113.0/24"]));
-    assert_eq!(spec["externalTrafficPolicy"], "Local", "or nobody would have an address there");
+    assert_eq!(spec["externalTrafficPolicy"], "Local", "preserves client addresses");
     let route = rendered.iter().find(|object| object.title() == "TLSRoute events-2-world").unwrap();
     let spec = &route.value["spec"];
     assert_eq!(spec["hostnames"], json!(["broker-2.kafka.example.com"]));

@@ -1,5 +1,4 @@
-//! The routes by which a Gateway passes connections on to single brokers, by the names in their TLS
-//! handshakes.
+//! Per-broker Gateway API TLSRoutes, routed by SNI.
 
 use barnabas_crds::cluster::Listener;
 use kube::core::ApiResource;
@@ -10,7 +9,7 @@ use crate::cluster::spec::{Cluster, Pool};
 use crate::fingerprint;
 use crate::k8s::rendered::{APPLIED, Rendered};
 
-/// The API of such routes, as it is since Gateway API 1.5.
+/// The TLSRoute API as of Gateway API 1.5.
 pub(super) fn api() -> ApiResource {
     let (group, version) = ("gateway.networking.k8s.io", "v1");
     ApiResource {

@@ -1,36 +1,35 @@
-//! Configs that all brokers share and that follow from how many there are: pure.
+//! Broker config defaults that depend on the broker count. No I/O.
 //!
-//! Some are read when a broker starts, from its file. `min.insync.replicas` is not: with eligible
-//! leader replicas (KIP-966) only the cluster's own value counts, which was written when the
-//! cluster was made. `plan::dynamic_config` keeps it in sync with the spec.
+//! Most are read from the config file at startup. With eligible leader replicas (KIP-966),
+//! `min.insync.replicas` is instead a cluster-level value set at creation. `plan::dynamic_config`
+//! keeps it in sync with the spec.
 
 use std::collections::BTreeMap;
 
 use super::Cluster;
 
-/// How many replicas have to be in sync for `acks=all`.
+/// Minimum ISR size for `acks=all`.
 pub(crate) const MIN_ISR: &str = "min.insync.replicas";
-/// How many replicas committed offsets have.
+/// Replication factor of the offsets topic.
 pub(crate) const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
-/// How many the state of share groups has; as many as offsets, if it is not set.
+/// Replication factor of the share group state topic. Defaults to that of the offsets topic.
 pub(crate) const SHARES_REPLICAS: &str = "share.coordinator.state.topic.replication.factor";
-/// How many the state of transactions has; as many as offsets, if it is not set.
+/// Replication factor of the transaction state topic. Defaults to that of the offsets topic.
 pub(crate) const TRANSACTIONS_REPLICAS: &str = "transaction.state.log.replication.factor";
-/// How many replicas other topics have.
+/// Default replication factor of other topics.
 const REPLICAS: &str = "default.replication.factor";
 const FACTORS: [&str; 4] = [OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS, REPLICAS];
 
-/// Configs that the operator keeps in step.
+/// Dynamic configs that the operator manages.
 pub(crate) const MANAGED: &[&str] = &[MIN_ISR, THROTTLES[0], THROTTLES[1]];
-/// What `spec.replicationThrottle` sets.
+/// The configs set by `spec.replicationThrottle`.
 pub(crate) const THROTTLES: [&str; 2] =
     ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 
-/// The default configs of brokers. Topics have three replicas, of which two have to be in sync, as
-/// soon as there are brokers for that. They never have more replicas than there are brokers: nobody
-/// could create them.
+/// Returns the default broker configs: replication factor 3 and min ISR 2, reduced for smaller
+/// clusters so that topics can be created.
 #[must_use]
-pub(crate) fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
+pub(crate) fn for_broker_count(cluster: &Cluster) -> BTreeMap<String, String> {
     let brokers = cluster.brokers();
     let replicas = brokers.clamp(1, 3).to_string();
     let mut configs = BTreeMap::from([(OFFSETS_REPLICAS.to_owned(), replicas.clone())]);
@@ -43,11 +42,11 @@ pub(crate) fn of_brokers(cluster: &Cluster) -> BTreeMap<String, String> {
     configs
 }
 
-/// The same with what the user says. No factor is larger than the cluster: such topics could not be
-/// made, and there would be no groups and no transactions.
+/// Merges the user's configs over the defaults. Caps replication factors at the broker count, or
+/// the topics for groups and transactions could not be created.
 #[must_use]
-pub(crate) fn with_users(cluster: &Cluster) -> BTreeMap<String, String> {
-    let mut configs = of_brokers(cluster);
+pub(crate) fn with_overrides(cluster: &Cluster) -> BTreeMap<String, String> {
+    let mut configs = for_broker_count(cluster);
     configs.extend(cluster.config.clone());
     let brokers = cluster.brokers();
     for (name, value) in &mut configs {
@@ -59,10 +58,10 @@ pub(crate) fn with_users(cluster: &Cluster) -> BTreeMap<String, String> {
     configs
 }
 
-/// How many replicas the internal topic should have that a config is about.
+/// Returns the effective replication factor for an internal topic's config.
 #[must_use]
 pub(crate) fn internal_replicas(cluster: &Cluster, config: &str) -> Option<usize> {
-    let configs = with_users(cluster);
+    let configs = with_overrides(cluster);
     configs.get(config).or_else(|| configs.get(OFFSETS_REPLICAS))?.parse().ok()
 }
 
@@ -72,7 +71,7 @@ mod tests {
     use crate::cluster::fixtures::cluster;
 
     #[test]
-    fn no_factor_counts_for_more_than_there_are_brokers() {
+    fn caps_replication_factors_at_broker_count() {
         let factors = |brokers: i32| {
             let cluster = cluster(|raw| {
                 raw.spec.node_pools[0].replicas = brokers;
@@ -80,7 +79,7 @@ mod tests {
                     raw.spec.config.insert(name.to_owned(), serde_json::from_str("3").unwrap());
                 }
             });
-            let configs = with_users(&cluster);
+            let configs = with_overrides(&cluster);
             FACTORS.map(|name| configs[name].clone())
         };
         assert_eq!(factors(1), ["1"; 4]);

@@ -24,7 +24,9 @@ pub(crate) fn of_spec(config: &Configs) -> impl Iterator<Item = (&'static str, &
 /// Checks that every TLS listener can complete a handshake.
 ///
 /// # Errors
-/// A listener can use none of the cipher suites: its name, and the suites that it could use.
+///
+/// Fails if a listener can use none of the cipher suites. The error has its name and its usable
+/// suites.
 pub(crate) fn check(config: &Configs, listeners: &[Listener]) -> Result<(), (String, Vec<String>)> {
     let wanted = list(config, CIPHER_SUITES);
     if wanted.is_empty() {

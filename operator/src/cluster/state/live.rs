@@ -1,4 +1,4 @@
-//! What the brokers and controllers themselves say: pure.
+//! The state reported by brokers and controllers. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -6,26 +6,26 @@ use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
 
 use crate::kafka::{Broker, DefaultQuotas, InheritedQuotas, Partition, Quorum};
 
-/// The state of a cluster by Kafka's protocol.
+/// The cluster state read through the Kafka protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Live {
     /// Every registered broker.
     pub brokers: BTreeMap<i32, Broker>,
     /// Every partition.
     pub partitions: Vec<Partition>,
-    /// `min.insync.replicas` of topics that it was asked for: of all before a restart, otherwise of
-    /// those with a partition that has replicas missing.
+    /// `min.insync.replicas` by topic: for all topics before a restart, otherwise only for
+    /// under-replicated ones.
     pub min_isr: BTreeMap<String, usize>,
-    /// Whether brokers that are to go get no new replicas, if there are any.
+    /// Whether the cordon of leaving and drained brokers has taken effect.
     pub cordoned: bool,
-    /// Configs that are set for all brokers, of those that the operator keeps in step.
+    /// Current values of the cluster-wide configs that the operator manages.
     pub defaults: BTreeMap<String, String>,
     /// The quotas of the default user, if the brokers report quotas.
     pub default_quotas: Option<DefaultQuotas>,
     /// The default quotas that would throttle the nodes or the operator.
     pub inherited_quotas: InheritedQuotas,
     pub quorum: Quorum,
-    /// Whether the brokers are of a release without TLS.
+    /// Whether the brokers run a release without TLS support.
     pub lacks_tls: bool,
 }
 
@@ -35,14 +35,14 @@ impl Live {
         self.partitions.iter().filter(|partition| partition.under_replicated())
     }
 
-    /// Whether a replica or a broker is missing.
+    /// Whether a partition is under-replicated or a broker is fenced.
     #[must_use]
-    pub(crate) fn is_troubled(&self) -> bool {
+    pub(crate) fn is_degraded(&self) -> bool {
         self.under_replicated().next().is_some()
             || self.brokers.values().any(|broker| broker.fenced)
     }
 
-    /// Partitions, with counts of those that are not well.
+    /// Returns the partition counts for the status.
     #[must_use]
     pub(crate) fn partitions_status(&self) -> PartitionsStatus {
         let count = |matches: &dyn Fn(&Partition) -> bool| {
@@ -57,13 +57,13 @@ impl Live {
         }
     }
 
-    /// How many replicas of a partition have to be in sync before anybody can produce to it.
+    /// Returns the effective min ISR of a partition.
     #[must_use]
     pub(crate) fn min_isr(&self, partition: &Partition) -> usize {
         partition.min_isr(self.min_isr.get(&*partition.topic).copied().unwrap_or(1))
     }
 
-    /// The controllers, and who of them is behind.
+    /// Returns the leader, voters and lagging voters.
     #[must_use]
     pub(crate) fn quorum_status(&self) -> QuorumStatus {
         let lagging = self.quorum.voters.iter().filter(|(_, caught_up)| !**caught_up);
@@ -74,7 +74,7 @@ impl Live {
         }
     }
 
-    /// Partitions that another replica leads than the one that is to, although that is in sync.
+    /// Returns the partitions whose preferred replica is in sync but not the leader.
     #[must_use]
     pub(crate) fn not_led_by_preferred(&self) -> Vec<(String, i32)> {
         let other = self.partitions.iter().filter(|partition| {

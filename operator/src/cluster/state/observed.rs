@@ -1,4 +1,4 @@
-//! What a cluster has in Kubernetes.
+//! A cluster's Kubernetes state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -18,10 +18,10 @@ use crate::k8s::rendered::Rendered;
 /// Objects and pods of a cluster as the API server has them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observed {
-    /// When this was true.
+    /// Time of the observation.
     pub at: Timestamp,
-    /// Whether it was read for an earlier pass, and no watch has reported a change since.
-    pub is_kept: bool,
+    /// Whether this state came from the cache.
+    pub is_cached: bool,
     /// The objects that the operator applies, by kind and name.
     pub objects: BTreeMap<(String, String), Value>,
     /// The pools' StatefulSets by name.
@@ -30,33 +30,31 @@ pub(crate) struct Observed {
     pub sets: BTreeMap<String, String>,
     /// Broker pods by name.
     pub pods: BTreeMap<String, Pod>,
-    /// Disks by name.
+    /// PVCs by name.
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
-    /// Pods and disks that are on their way out: those of an earlier cluster of the same name, and
-    /// disks that somebody deleted.
+    /// Pods and PVCs being deleted, including those of an earlier cluster of the same name.
     pub leaving: BTreeSet<String>,
-    /// Racks of the Kubernetes nodes whose pods do not know theirs, where they can be read.
+    /// Racks of the Kubernetes nodes whose pods await a rack, if readable.
     pub racks: BTreeMap<String, Option<String>>,
-    /// Addresses of the Kubernetes nodes that brokers run on, where clients need them and they can
-    /// be read.
+    /// Addresses of the brokers' Kubernetes nodes, if needed and readable.
     pub hosts: BTreeMap<String, String>,
-    /// Objects that admission changes at each apply, by kind and name: another apply is of no use.
+    /// Objects that admission mutates on every apply, by kind and name. Reapplying has no effect.
     pub settled: BTreeSet<(String, String)>,
-    /// Why Kubernetes refuses pods that a StatefulSet wants, by the pod's name.
-    pub refused_pods: BTreeMap<String, String>,
-    /// Why claims get no disk, by name.
-    pub refused_claims: BTreeMap<String, String>,
+    /// Pod creation errors by pod name.
+    pub rejected_pods: BTreeMap<String, String>,
+    /// Provisioning errors by PVC name.
+    pub claim_errors: BTreeMap<String, String>,
 }
 
 impl Observed {
-    /// The object that a rendered one stands for.
+    /// Returns the live counterpart of a rendered object.
     #[must_use]
     pub(crate) fn object(&self, rendered: &Rendered) -> Option<&Value> {
         self.objects.get(&(rendered.api.kind.clone(), rendered.name.clone()))
     }
 
-    /// How many nodes a pool has: those that its StatefulSet keeps or, where there is none, those
-    /// whose pods and disks it left behind.
+    /// Returns a pool's current size from its StatefulSet or, without one, from leftover pods and
+    /// PVCs.
     #[must_use]
     pub(crate) fn replicas(&self, pool: &Pool) -> Option<i32> {
         if let Some(set) = self.stateful_sets.get(&pool.full_name) {
@@ -68,7 +66,7 @@ impl Observed {
         last.map(|last| last + 1 - pool.first_node_id)
     }
 
-    /// Whether a pool has been made, and has or is to get nodes.
+    /// Whether a pool has a StatefulSet or a non-terminating pod.
     #[must_use]
     pub(crate) fn has_nodes(&self, pool: &Pool) -> bool {
         let stays = |pod: &Pod| pod.metadata.deletion_timestamp.is_none();
@@ -77,20 +75,20 @@ impl Observed {
             || pods.any(|(name, _)| pool.node_id(name).is_some())
     }
 
-    /// The ids that a pool is to have or has.
+    /// Returns the range that covers a pool's current and desired node IDs.
     #[must_use]
     pub(crate) fn reach(&self, pool: &Pool) -> Range<i32> {
         let count = pool.replicas.max(self.replicas(pool).unwrap_or_default());
         pool.first_node_id..pool.first_node_id + count
     }
 
-    /// Whether an object stays as it is however often it is applied: admission changes it.
+    /// Whether reapplying the object has no effect because admission mutates it.
     #[must_use]
     pub(crate) fn is_settled(&self, rendered: &Rendered) -> bool {
         self.settled.contains(&(rendered.api.kind.clone(), rendered.name.clone()))
     }
 
-    /// Whether the cluster can be asked something: by a broker, which asks the controllers.
+    /// Whether a broker and a controller are ready, so that the cluster can be queried.
     #[must_use]
     pub(crate) fn serves(&self) -> bool {
         let any_ready = |role: &str| {
@@ -102,7 +100,7 @@ impl Observed {
         any_ready(labels::BROKER) && any_ready(labels::CONTROLLER)
     }
 
-    /// What the PodDisruptionBudget allows at the moment.
+    /// Returns the current `maxUnavailable` of the PodDisruptionBudget.
     #[must_use]
     pub(crate) fn disruptions(&self) -> Option<i32> {
         let budget = self.objects.iter().find(|((kind, _), _)| kind == "PodDisruptionBudget")?.1;

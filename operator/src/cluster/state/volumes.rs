@@ -1,4 +1,4 @@
-//! What disks remember of their nodes: pure. They outlive the resource and its StatefulSets.
+//! Node membership recorded on PVCs, which outlive the resource and its StatefulSets. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,9 @@ use kube::ResourceExt;
 use crate::cluster::resources::{DRAINED, LEAVING, QUORUM_FORMED, VOTES_IN};
 use crate::cluster::spec::Pool;
 
-/// The last node of a pool that had not left when the cluster was deleted. A cluster that is made
-/// again with fewer nodes needs it: without it there may be no majority of the voters, or no
-/// replica of a partition. It leaves as when `replicas` is lowered.
+/// Returns the highest node ID of a pool that was still a member when the cluster was deleted. A
+/// smaller recreated cluster may need it for a voter majority or a replica. It is then removed as
+/// in a scale-down.
 #[must_use]
 pub(crate) fn last_node(
     pool: &Pool,
@@ -19,24 +19,26 @@ pub(crate) fn last_node(
     stayed(pool, claims).max()
 }
 
-/// Nodes of a pool that had not left when the cluster was deleted.
+/// Returns the pool's nodes that were still members when the cluster was deleted.
 pub(crate) fn stayed<'a>(
     pool: &'a Pool,
     claims: &'a BTreeMap<String, PersistentVolumeClaim>,
 ) -> impl Iterator<Item = i32> + 'a {
     let has = |claim: &PersistentVolumeClaim, mark: &str| claim.annotations().contains_key(mark);
-    // Nobody leaves before the first voters are a quorum.
+    // No controller is removed before the quorum forms.
     let formed = claims.values().any(|claim| has(claim, QUORUM_FORMED));
     let stayed = move |claim: &PersistentVolumeClaim| {
-        pool.broker && !was_to_go(claim) || pool.controller && (has(claim, VOTES_IN) || !formed)
+        pool.broker && !is_marked_for_removal(claim)
+            || pool.controller && (has(claim, VOTES_IN) || !formed)
     };
     let stayed = claims.iter().filter(move |(_, claim)| stayed(claim));
     stayed.filter_map(|(name, _)| pool.node_of_claim(name))
 }
 
-/// Whether the broker of a disk was to go. One that was only drained stays, and may hold replicas.
+/// Whether the PVC's broker was being removed. A broker that was only drained stays and may hold
+/// replicas.
 #[must_use]
-pub(crate) fn was_to_go(claim: &PersistentVolumeClaim) -> bool {
+pub(crate) fn is_marked_for_removal(claim: &PersistentVolumeClaim) -> bool {
     claim.annotations().get(LEAVING).is_some_and(|mark| mark != DRAINED)
 }
 
@@ -47,7 +49,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::cluster::fixtures::{separate, three};
 
-    /// Disks of a pool's nodes from id 0 on, each with some marks.
+    /// PVCs of a pool's nodes from ID 0, with the given annotations.
     pub(crate) fn disks(pool: &Pool, marks: &[&[&str]]) -> BTreeMap<String, PersistentVolumeClaim> {
         let disk = |(id, marks): (i32, &&[&str])| {
             let marks: BTreeMap<&str, &str> = marks.iter().map(|mark| (*mark, "set")).collect();
@@ -58,18 +60,18 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn controllers_count_that_voted_or_were_to_form_the_quorum() {
+    fn current_and_initial_voters_are_members() {
         let pool = &separate().pools[0];
         let last = |marks: &[&[&str]]| last_node(pool, &disks(pool, marks));
         let (votes, left): (&[&str], &[&str]) = (&[QUORUM_FORMED, VOTES_IN], &[QUORUM_FORMED]);
         assert_eq!(last(&[votes, votes, votes]), Some(2));
         assert_eq!(last(&[votes, left, left]), Some(0));
-        assert_eq!(last(&[&[], &[], &[]]), Some(2), "nobody knows whether they are a quorum");
+        assert_eq!(last(&[&[], &[], &[]]), Some(2), "the quorum may not have formed");
         assert_eq!(last(&[]), None);
     }
 
     #[test]
-    fn brokers_count_that_were_not_to_go() {
+    fn brokers_not_marked_for_removal_are_members() {
         let pool = &three().pools[0];
         let formed: &[&str] = &[QUORUM_FORMED];
         let gone: &[&str] = &[QUORUM_FORMED, LEAVING];

@@ -40,7 +40,7 @@ mod tests {
 
     use crate::cluster::fixtures::{cluster, running};
     use crate::cluster::plan::nodes::nodes;
-    use crate::cluster::status::{Seen, status};
+    use crate::cluster::status::{StatusInputs, status};
 
     /// `tls`, `openTo` and `reachableFrom` of a listener. Deserializing drops unknown fields, as
     /// the API server does for Helm.
@@ -51,13 +51,14 @@ mod tests {
             cluster(|raw| raw.spec.listeners[0] = serde_json::from_value(listener).unwrap());
         let observed = running(&cluster);
         let nodes = nodes(&cluster, &observed);
-        let status = status(&cluster, &Seen { observed: &observed, nodes: &nodes, live: None });
+        let status =
+            status(&cluster, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
         let listener = &status.listeners[0];
         json!([listener.tls, listener.open_to, listener.reachable_from])
     }
 
     #[test]
-    fn the_status_shows_what_is_left_of_misspelt_fields() {
+    fn status_shows_effective_settings_despite_misspelt_fields() {
         let (login, peers) = (json!({"type": "tls"}), json!(["shop", "10.0.0.0/8"]));
         let meant = json!({"tls": true, "authentication": login, "networkPolicy": peers});
         assert_eq!(effective(meant), json!([true, "KafkaUsers with tls", "shop, 10.0.0.0/8"]));

@@ -1,44 +1,45 @@
-//! How a cluster stands after a pass: pure.
+//! Builds the status at the end of a reconciliation. No I/O.
 
 use std::slice;
 
 use barnabas_crds::KafkaClusterStatus;
 
-use super::Seen;
+use super::StatusInputs;
 use crate::cluster::plan::Plan;
 use crate::cluster::plan::desired::Target;
 use crate::cluster::plan::{addresses, drain, quorum, racks, resize, tls_migration, voters};
 use crate::cluster::state::Facts;
 use crate::condition::Health;
 
-/// The status of a cluster after a pass, of which a step was `halted`, and the health that its
-/// conditions follow from.
+/// Returns the status and the health that determines its conditions. `blocking` is the failure of a
+/// step, if any.
 #[must_use]
 pub(crate) fn report(
     target: &Target,
     facts: &Facts,
     plan: &Plan,
-    halted: Option<&Health>,
+    blocking: Option<&Health>,
 ) -> (KafkaClusterStatus, Health) {
     let cluster = &target.cluster;
-    let seen = Seen { observed: &facts.observed, nodes: &plan.nodes, live: facts.live.as_ref() };
+    let seen =
+        StatusInputs { observed: &facts.observed, nodes: &plan.nodes, live: facts.live.as_ref() };
     let health = match &plan.conflict {
         Some(conflict) => Health::stalled(conflict.reason(), conflict.to_string()),
         None => super::health(cluster, &seen, &plan.steps, &plan.next),
     };
-    let health = match halted {
-        Some(halted) => health.but_halted(halted.clone()),
+    let health = match blocking {
+        Some(blocking) => health.but_halted(blocking.clone()),
         None => health,
     };
-    let mut health = but_held_up(explain(health, target, &seen), target, facts);
+    let mut health = add_blocked_changes(explain(health, target, &seen), target, facts);
     if let Some(more) = tls_migration::status_note(cluster, facts) {
         health.message = format!("{}; {more}", health.message);
     }
     (super::status(cluster, &seen), health)
 }
 
-/// Adds to a health what only somebody who knows all of the cluster can say.
-fn explain(health: Health, target: &Target, seen: &Seen<'_>) -> Health {
+/// Adds cluster-wide diagnostics to `health`.
+fn explain(health: Health, target: &Target, seen: &StatusInputs<'_>) -> Health {
     let cluster = &target.cluster;
     let mut health = voters::explain(health, cluster, seen.live);
     if let Some(why) = quorum::lost(cluster, seen.observed, seen.nodes, seen.live) {
@@ -51,16 +52,16 @@ fn explain(health: Health, target: &Target, seen: &Seen<'_>) -> Health {
     health
 }
 
-/// Adds to a health what cannot be done yet: brokers that hold replicas, nodes that wait for
-/// others, pools that are left out, and disks.
-fn but_held_up(mut health: Health, target: &Target, facts: &Facts) -> Health {
+/// Adds blocked changes to `health`: brokers with replicas, waiting nodes, excluded pools and
+/// volume sizes.
+fn add_blocked_changes(mut health: Health, target: &Target, facts: &Facts) -> Health {
     if let Some((reason, why)) = &target.held {
         let waits = [slice::from_ref(why), target.waits.as_slice()].concat();
         health = health.but_stalled(reason, waits.join("; "));
     } else if !target.waits.is_empty() {
         health = health.but_reconciling("ChangingBrokers", target.waits.join("; "));
     }
-    if let Some(conflict) = &target.left_out {
+    if let Some(conflict) = &target.excluded {
         return health.but_stalled(conflict.reason(), conflict.to_string());
     }
     match resize::trouble(&target.cluster, &facts.observed) {
@@ -82,11 +83,11 @@ mod tests {
     use crate::cluster::plan::tls_migration::tests::rolled;
     use crate::cluster::state::live::Live;
 
-    /// Why three brokers with replicas of all partitions are stalled after a change of their spec.
+    /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
         let facts = Facts { observed: running(&three()), live: Some(well()), ..Facts::default() };
         let target = target(&spec(edit), &facts).unwrap();
-        but_held_up(Health::ready("BrokersReady", ""), &target, &facts).stalled
+        add_blocked_changes(Health::ready("BrokersReady", ""), &target, &facts).stalled
     }
 
     #[test]
@@ -95,14 +96,14 @@ mod tests {
             raw.spec.node_pools[0].replicas = 3;
             raw.metadata.annotations = Some([(format!("{DRAIN}1"), "true".to_owned())].into());
         };
-        // `barnabas drain --wait` ends by it.
+        // `barnabas drain --wait` exits on this reason.
         assert_eq!(stalled(drained).as_deref(), Some("DrainImpossible"));
         let fewer = |raw: &mut KafkaCluster| raw.spec.node_pools[0].replicas = 1;
         assert_eq!(stalled(fewer).as_deref(), Some("BrokersHoldReplicas"));
     }
 
     #[test]
-    fn a_cluster_whose_nodes_talk_plaintext_says_so_and_how_that_ends() {
+    fn reports_plaintext_inter_node_traffic_and_remedy() {
         let message_of = |annotation: Option<&str>, live: Option<Live>| {
             let spec = spec(|raw| {
                 raw.spec.node_pools[0].replicas = 3;
@@ -115,12 +116,12 @@ mod tests {
         };
         let old = Live { lacks_tls: true, ..well() };
         for (annotation, live, end) in [
-            (Some(PLAINTEXT_NODES), Some(well()), "somebody removes the annotation kafka."),
-            (None, Some(old), "they have a newer image"),
-            (None, None, "the operator has asked them"),
+            (Some(PLAINTEXT_NODES), Some(well()), "the annotation kafka."),
+            (None, Some(old), "the nodes run a newer image"),
+            (None, None, "the operator has confirmed"),
         ] {
             let message = message_of(annotation, live);
-            let expected = format!("; the nodes talk plaintext among themselves until {end}");
+            let expected = format!("; inter-node traffic is plaintext until {end}");
             assert!(message.contains(&expected), "{message}");
         }
         let message = message_of(None, Some(well()));

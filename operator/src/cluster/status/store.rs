@@ -1,4 +1,4 @@
-//! The status of a cluster: as it was written last, and its next writing.
+//! Reads and writes the stored status of a cluster.
 
 use std::sync::Once;
 
@@ -15,10 +15,10 @@ use crate::MANAGER;
 use crate::cluster::{Context, Error};
 use crate::condition::Health;
 
-/// What the API server says behind the path of a field that it does not know.
+/// The API server's error text after the path of an unknown field.
 const UNDECLARED: &str = ": field not declared in schema";
 
-/// Whether a roll was going on when the last status was written.
+/// Whether the stored status shows a rolling update in progress.
 #[must_use]
 pub(crate) fn rolls(cluster: &KafkaCluster) -> bool {
     reconciling(cluster).is_some_and(|reason| reason == ROLLING || reason == PAUSED)
@@ -30,12 +30,12 @@ fn reconciling(cluster: &KafkaCluster) -> Option<&str> {
     Some(&condition.reason)
 }
 
-/// Writes the status if it says something new, and reports a change between ready, working and
-/// stalled. Answers with the resource as it is then; with none, and nothing written, if it is no
-/// longer the one that was read: the pass that follows knows more.
+/// Writes the status if it changed and publishes Events for transitions. Returns the updated
+/// resource, or `None` if it was modified or deleted since it was read.
 ///
 /// # Errors
-/// The API server refused or did not answer.
+///
+/// Fails if an API request fails.
 pub(crate) async fn store_status(
     context: &Context,
     cluster: &KafkaCluster,
@@ -59,7 +59,7 @@ pub(crate) async fn store_status(
     if let (Some(old), Some(new)) = (&before.certificate_expires, &status.certificate_expires)
         && old != new
     {
-        let note = format!("the nodes have a new certificate, which lasts until {new}");
+        let note = format!("renewed the node certificate, valid until {new}");
         context.events.publish(cluster, EventType::Normal, "CertificateReplaced", &note).await;
     }
     if health.reconciling == Some(PAUSED) && reconciling(cluster) != Some(PAUSED) {
@@ -89,13 +89,13 @@ async fn write(
     let manager = PatchParams::apply(MANAGER).force();
     loop {
         let written = api.patch_status(&cluster.name_any(), &manager, &Patch::Apply(&patch)).await;
-        let Err(kube::Error::Api(answer)) = &written else { return written };
-        if !leave_out(&mut patch["status"], &undeclared(&answer.message)) {
+        let Err(kube::Error::Api(response)) = &written else { return written };
+        if !remove_fields(&mut patch["status"], &undeclared(&response.message)) {
             return written;
         }
         WARNING.call_once(|| {
             tracing::warn!(
-                error = answer.message.as_str(),
+                error = response.message.as_str(),
                 "the CustomResourceDefinitions are older than the operator, so statuses lack \
                  fields: upgrade them"
             );
@@ -103,27 +103,29 @@ async fn write(
     }
 }
 
-/// The names of the fields that the API server does not know.
+/// Extracts the unknown field names from an error message.
 fn undeclared(message: &str) -> Vec<&str> {
     let mut paths: Vec<&str> = message.split(UNDECLARED).collect();
-    // What follows the last one.
+    // Drop the text after the last match.
     paths.pop();
     paths.into_iter().filter_map(|path| Some(path.rsplit_once('.')?.1)).collect()
 }
 
-/// Takes all fields of these names out of a value. Answers whether there were any.
-fn leave_out(value: &mut Value, names: &[&str]) -> bool {
+/// Recursively removes the fields with these names. Returns whether any were found.
+fn remove_fields(value: &mut Value, names: &[&str]) -> bool {
     match value {
         Value::Object(fields) => {
             let count = fields.len();
             fields.retain(|name, _| !names.contains(&name.as_str()));
             let is_shorter = fields.len() < count;
-            fields.values_mut().fold(is_shorter, |found, field| leave_out(field, names) || found)
+            fields
+                .values_mut()
+                .fold(is_shorter, |found, field| remove_fields(field, names) || found)
         }
         Value::Array(items) => {
             let mut found = false;
             for item in items {
-                found |= leave_out(item, names);
+                found |= remove_fields(item, names);
             }
             found
         }

@@ -5,8 +5,8 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::super::fixtures::{cluster, running, three};
-use super::{Seen, health, status};
-use crate::cluster::observe::events::refused;
+use super::{StatusInputs, health, status};
+use crate::cluster::observe::events::rejected;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::Next;
 use crate::cluster::plan::roll::tests::well;
@@ -21,7 +21,7 @@ const NOON: &str = "2026-11-21T12:00:00Z";
 
 fn health_of(cluster: &Cluster, observed: &Observed, live: Option<&Live>, next: &Next) -> Health {
     let nodes = nodes(cluster, observed);
-    health(cluster, &Seen { observed, nodes: &nodes, live }, &[], next)
+    health(cluster, &StatusInputs { observed, nodes: &nodes, live }, &[], next)
 }
 
 fn with_container(state: &serde_json::Value) -> (Observed, Health) {
@@ -38,15 +38,15 @@ fn with_container(state: &serde_json::Value) -> (Observed, Health) {
 }
 
 #[test]
-fn a_running_cluster_is_ready_and_says_where_to_connect() {
+fn running_cluster_is_ready_and_reports_bootstrap_servers() {
     let cluster = cluster(|_| {});
     let observed = running(&cluster);
     assert_eq!(
         health_of(&cluster, &observed, None, &Next::Done),
-        Health::ready("BrokersReady", "all brokers serve")
+        Health::ready("BrokersReady", "all brokers are ready")
     );
     let nodes = nodes(&cluster, &observed);
-    let status = status(&cluster, &Seen { observed: &observed, nodes: &nodes, live: None });
+    let status = status(&cluster, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
     assert_eq!(status.brokers.as_deref(), Some("1/1"));
     assert_eq!(status.listeners[0].bootstrap_servers, "events-bootstrap.kafka.svc:9092");
     assert_eq!(status.listeners[0].open_to.as_deref(), Some("everybody"));
@@ -56,13 +56,13 @@ fn a_running_cluster_is_ready_and_says_where_to_connect() {
 }
 
 #[test]
-fn a_broker_that_cannot_start_stalls_the_cluster_with_its_last_words() {
+fn crashing_broker_stalls_with_termination_message() {
     let (_, health) = with_container(&json!({
         "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 10s"}},
         "lastState": {"terminated": {"exitCode": 1, "message": "unknown config nun.partitions\n"}},
     }));
     assert_eq!(health.stalled.as_deref(), Some("CrashLoopBackOff"));
-    let expected = "broker 0 does not start (CrashLoopBackOff): unknown config nun.partitions";
+    let expected = "broker 0 failed to start (CrashLoopBackOff): unknown config nun.partitions";
     assert_eq!(health.message, expected);
     assert!(!health.ready.0);
 }
@@ -76,7 +76,7 @@ fn an_image_that_is_not_there_stalls_the_cluster() {
     assert_eq!(health.stalled.as_deref(), Some("ImagePullBackOff"));
 }
 
-/// How a cluster stands some seconds after noon, when its pod has been as it is since then.
+/// Returns the health `seconds` after noon, with the pod unchanged since noon.
 fn after(seconds: i64, pod: &serde_json::Value) -> Health {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
@@ -89,12 +89,12 @@ fn after(seconds: i64, pod: &serde_json::Value) -> Health {
 }
 
 #[test]
-fn what_often_passes_is_waited_for_before_it_stalls_the_cluster() {
+fn transient_failures_stall_only_after_grace_period() {
     let unschedulable = json!({"metadata": {}, "status": {"conditions": [{
         "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "0/3 nodes are available", "lastTransitionTime": NOON,
     }]}});
-    let message = "no node takes broker 0: 0/3 nodes are available";
+    let message = "cannot schedule broker 0: 0/3 nodes are available";
     let waits = Health::reconciling("Starting", message);
     assert_eq!(after(200, &unschedulable), waits, "a new node is on its way");
     assert_eq!(after(400, &unschedulable), Health::stalled("Unschedulable", message));
@@ -116,21 +116,21 @@ fn what_often_passes_is_waited_for_before_it_stalls_the_cluster() {
     };
     let once = after(30, &waiting("ErrImagePull"));
     assert_eq!((once.reconciling, once.stalled), (Some("Starting"), None));
-    assert_eq!(once.message, "broker 0 does not start (ErrImagePull): not found");
+    assert_eq!(once.message, "broker 0 failed to start (ErrImagePull): not found");
     assert_eq!(after(90, &waiting("ErrImagePull")).stalled.as_deref(), Some("ErrImagePull"));
     let at_once = after(1, &waiting("CrashLoopBackOff"));
     assert_eq!(at_once.stalled.as_deref(), Some("CrashLoopBackOff"));
 }
 
 #[test]
-fn a_pod_on_a_kubernetes_node_that_is_lost_stalls_the_cluster_with_the_way_out() {
-    let ending = json!({
+fn lost_kubernetes_node_stalls_with_remedy() {
+    let terminating = json!({
         "metadata": {"deletionTimestamp": NOON}, "spec": {"containers": [], "nodeName": "node-7"},
     });
     let expected = Health::reconciling("Restarting", "broker 0 is shutting down");
-    assert_eq!(after(-60, &ending), expected);
-    assert_eq!(after(30, &ending), expected);
-    let lost = after(120, &ending);
+    assert_eq!(after(-60, &terminating), expected);
+    assert_eq!(after(30, &terminating), expected);
+    let lost = after(120, &terminating);
     assert_eq!(lost.stalled.as_deref(), Some("NodeLost"));
     assert!(lost.message.contains("kubectl delete node node-7"), "{}", lost.message);
 }
@@ -159,7 +159,7 @@ fn a_restart_is_reported_while_the_broker_still_serves() {
 }
 
 #[test]
-fn a_disk_that_has_not_grown_yet_is_waited_for() {
+fn waits_for_volume_expansion() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let claim = json!({
@@ -174,7 +174,7 @@ fn a_disk_that_has_not_grown_yet_is_waited_for() {
 }
 
 #[test]
-fn a_cluster_that_spares_a_broker_stays_ready_without_it() {
+fn replicated_cluster_stays_ready_without_one_broker() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
@@ -186,7 +186,7 @@ fn a_cluster_that_spares_a_broker_stays_ready_without_it() {
     assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("Starting")));
     assert_eq!(health.message, "clients are served, but broker 1 is being created");
     let nodes = nodes(&cluster, &observed);
-    let seen = Seen { observed: &observed, nodes: &nodes, live: Some(&live) };
+    let seen = StatusInputs { observed: &observed, nodes: &nodes, live: Some(&live) };
     // The budget now blocks drains. Applying it does not change the reported health.
     let budget = build(&cluster).into_iter().find(|it| it.api.kind == "PodDisruptionBudget");
     let steps = [Step::Kubernetes(Action::Apply(budget.unwrap()))];
@@ -203,7 +203,7 @@ fn a_cluster_that_spares_a_broker_stays_ready_without_it() {
 }
 
 #[test]
-fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
+fn fenced_broker_is_not_ready() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
@@ -211,7 +211,7 @@ fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
     live.brokers.get_mut(&1).unwrap().fenced = true;
     let reported = |observed: &Observed| {
         let nodes = nodes(&cluster, observed);
-        let seen = Seen { observed, nodes: &nodes, live: Some(&live) };
+        let seen = StatusInputs { observed, nodes: &nodes, live: Some(&live) };
         let status = status(&cluster, &seen);
         let health = health(&cluster, &seen, &[], &Next::Done);
         (status.nodes[1].state, status.brokers.unwrap(), health)
@@ -219,8 +219,8 @@ fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
     let (state, brokers, health) = reported(&observed);
     assert_eq!((state, brokers.as_str()), (NodeState::Fenced, "2/3"));
     assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("BrokerFenced")));
-    assert!(health.message.starts_with("clients are served, but broker 1 is fenced: it still"));
-    // Its probe fails, too; and it has not come up yet.
+    assert!(health.message.starts_with("clients are served, but broker 1 is fenced: it is still"));
+    // The readiness probe also fails, after and before startup.
     let mut probed = |started: bool| {
         let mut pod = serde_json::to_value(&observed.pods["events-brokers-1"]).unwrap();
         pod["status"] = json!({"containerStatuses": [{
@@ -234,12 +234,12 @@ fn a_broker_that_is_fenced_does_not_count_as_one_that_serves() {
 }
 
 #[test]
-fn partitions_that_nobody_can_use_make_a_cluster_not_ready() {
+fn unavailable_partitions_make_cluster_unready() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let observed = running(&cluster);
     let health_of = |live: Option<&Live>| health_of(&cluster, &observed, live, &Next::Done);
-    assert_eq!(health_of(Some(&well())), Health::ready("BrokersReady", "all brokers serve"));
+    assert_eq!(health_of(Some(&well())), Health::ready("BrokersReady", "all brokers are ready"));
     let mut live = well();
     live.partitions[2].leader = None;
     let health = health_of(Some(&live));
@@ -249,9 +249,9 @@ fn partitions_that_nobody_can_use_make_a_cluster_not_ready() {
     live.min_isr.insert("t".to_owned(), 2);
     live.partitions[1].isr = vec![1];
     assert_eq!(health_of(Some(&live)).ready, (false, "PartitionsUnderMinIsr"));
-    // A minimum above the number of replicas asks for all of them.
+    // Min ISR is capped at the replication factor.
     live.partitions[1].replicas = vec![1];
-    assert_eq!(health_of(Some(&live)), Health::ready("BrokersReady", "all brokers serve"));
+    assert_eq!(health_of(Some(&live)), Health::ready("BrokersReady", "all brokers are ready"));
     let mut live = well();
     live.quorum.leader = None;
     let health = health_of(Some(&live));
@@ -260,7 +260,7 @@ fn partitions_that_nobody_can_use_make_a_cluster_not_ready() {
     live.quorum.voters.insert(2, false);
     let health = health_of(Some(&live));
     assert_eq!((health.ready.0, health.reconciling), (true, Some("CatchingUp")));
-    assert_eq!(health.message, "all brokers serve, node 2 catches up with the metadata");
+    assert_eq!(health.message, "all brokers are ready, node 2 is catching up with the metadata");
     let health = health_of(None);
     assert_eq!((health.reconciling, health.unseen), (Some("Unreachable"), Some(Duration::ZERO)));
 }
@@ -271,7 +271,7 @@ fn the_quorum_is_formed_once_all_nodes_serve_and_one_leads() {
     let mut observed = running(&cluster);
     let formed = |observed: &Observed, live: Option<&Live>| {
         let nodes = nodes(&cluster, observed);
-        status(&cluster, &Seen { observed, nodes: &nodes, live }).quorum_formed
+        status(&cluster, &StatusInputs { observed, nodes: &nodes, live }).quorum_formed
     };
     assert!(!formed(&observed, None));
     assert!(formed(&observed, Some(&well())));
@@ -294,13 +294,13 @@ fn a_roll_that_a_broken_spec_halts_is_stalled_with_the_reason() {
     let health = health_of(&cluster, &observed, Some(&well()), &paused);
     assert_eq!((health.ready.0, health.reconciling), (true, None));
     assert_eq!(health.stalled.as_deref(), Some("ImagePullBackOff"));
-    let expected = "clients are served, but broker 1 does not start (ImagePullBackOff): not found; \
-                    no other node is restarted before it serves";
+    let expected = "clients are served, but broker 1 failed to start (ImagePullBackOff): not \
+         found; no other node is restarted until it is ready";
     assert_eq!(health.message, expected);
 }
 
 #[test]
-fn a_pod_that_kubernetes_refuses_is_explained() {
+fn reports_rejected_pod() {
     let event = |text: &str, second: u8| {
         let at = format!("2026-11-21T12:00:0{second}Z");
         serde_json::from_value(json!({
@@ -310,42 +310,42 @@ fn a_pod_that_kubernetes_refuses_is_explained() {
     };
     let failed = "create Pod events-brokers-0 in StatefulSet events-brokers failed error: pods \
                   \"events-brokers-0\" is forbidden: exceeded quota";
-    let made = "create Pod events-brokers-0 in StatefulSet events-brokers successful";
+    let created = "create Pod events-brokers-0 in StatefulSet events-brokers successful";
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     observed.pods.clear();
     let mut reported = |events: Vec<k8s_openapi::api::core::v1::Event>| {
-        observed.refused_pods = refused(events);
+        observed.rejected_pods = rejected(events);
         health_of(&cluster, &observed, None, &Next::Done)
     };
-    let health = reported(vec![event(made, 1), event(failed, 2)]);
+    let health = reported(vec![event(created, 1), event(failed, 2)]);
     assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
     assert!(health.message.ends_with("is forbidden: exceeded quota"), "{}", health.message);
-    assert_eq!(reported(vec![event(failed, 1), event(made, 2)]).stalled, None, "made since");
+    assert_eq!(reported(vec![event(failed, 1), event(created, 2)]).stalled, None, "created since");
 }
 
 #[test]
-fn what_a_cluster_waits_for_before_it_has_pods_is_named() {
+fn reports_blocking_leftover() {
     let cluster = cluster(|_| {});
     let mut observed = Observed::default();
     observed.leaving.insert("data-events-brokers-0".to_owned());
     let health = health_of(&cluster, &observed, None, &Next::Done);
     assert_eq!(health.reconciling, Some("Starting"));
-    let message = "waiting for data-events-brokers-0 of an earlier cluster to go";
+    let message = "waiting for data-events-brokers-0 of an earlier cluster to be deleted";
     assert_eq!(health.message, message);
 }
 
 #[test]
-fn a_roll_says_why_the_node_that_it_waits_for_does_not_come() {
+fn roll_reports_problem_of_awaited_node() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let waits = Next::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
     observed.pods.remove("events-brokers-0");
     let health = health_of(&cluster, &observed, Some(&well()), &waits);
-    assert_eq!(health.reconciling, Some("RollingUpdate"), "it is on its way");
-    let refused = "no PriorityClass with name hihg was found".to_owned();
-    observed.refused_pods.insert("events-brokers-0".to_owned(), refused);
+    assert_eq!(health.reconciling, Some("RollingUpdate"), "the pod is being created");
+    let rejected = "no PriorityClass with name hihg was found".to_owned();
+    observed.rejected_pods.insert("events-brokers-0".to_owned(), rejected);
     for next in [&waits, &Next::Leave("controllers 3, 4 leave the quorum".to_owned())] {
         let health = health_of(&cluster, &observed, Some(&well()), next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
@@ -362,19 +362,21 @@ fn a_roll_says_why_the_node_that_it_waits_for_does_not_come() {
     observed.at = NOON.parse().unwrap();
     let health = health_of(&cluster, &observed, Some(&well()), &waits);
     assert_eq!(health.reconciling, Some("RollingUpdate"));
-    assert!(health.message.ends_with("no node takes broker 0: 0/3 nodes are available"));
+    assert!(health.message.ends_with("cannot schedule broker 0: 0/3 nodes are available"));
 }
 
 #[test]
-fn a_roll_that_waits_for_a_lost_kubernetes_node_says_so() {
+fn roll_reports_lost_kubernetes_node() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
-    let ending = json!({
+    let terminating = json!({
         "metadata": {"name": "events-brokers-0", "deletionTimestamp": NOON},
         "spec": {"containers": [], "nodeName": "node-7"},
     });
-    observed.pods.insert("events-brokers-0".to_owned(), serde_json::from_value(ending).unwrap());
+    observed
+        .pods
+        .insert("events-brokers-0".to_owned(), serde_json::from_value(terminating).unwrap());
     observed.at = "2026-11-21T12:02:00Z".parse().unwrap();
     let waiting = "1 of 3 nodes updated, waiting for node 0".to_owned();
     for next in [Next::Wait(waiting.clone()), Next::Pause(waiting)] {
@@ -386,7 +388,7 @@ fn a_roll_that_waits_for_a_lost_kubernetes_node_says_so() {
 }
 
 #[test]
-fn a_new_broker_whose_disk_a_quota_refuses_is_explained() {
+fn reports_pvc_rejected_by_quota() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
@@ -400,7 +402,7 @@ fn a_new_broker_whose_disk_a_quota_refuses_is_explained() {
         serde_json::from_value(event).unwrap()
     };
     let claim = event("Claim data-events-brokers-2 for Pod events-brokers-2");
-    observed.refused_pods = refused(vec![claim, event("Pod events-brokers-2")]);
+    observed.rejected_pods = rejected(vec![claim, event("Pod events-brokers-2")]);
     let mut live = well();
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
@@ -410,7 +412,7 @@ fn a_new_broker_whose_disk_a_quota_refuses_is_explained() {
 }
 
 #[test]
-fn a_roll_goes_on_beside_a_new_node_that_cannot_start() {
+fn roll_continues_despite_unschedulable_new_node() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
@@ -434,7 +436,7 @@ fn a_roll_goes_on_beside_a_new_node_that_cannot_start() {
 }
 
 #[test]
-fn a_disk_that_grows_does_not_hide_a_broker_that_is_broken() {
+fn volume_expansion_does_not_hide_broken_broker() {
     let (mut observed, _) = with_container(&json!({
         "state": {"waiting": {"reason": "InvalidImageName"}}, "lastState": {},
     }));
@@ -450,7 +452,7 @@ fn a_disk_that_grows_does_not_hide_a_broker_that_is_broken() {
 }
 
 #[test]
-fn a_claim_without_a_disk_is_named_with_what_it_lacks() {
+fn reports_cause_of_unbound_pvc() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let pod = json!({"metadata": {"name": "events-brokers-0"}, "status": {"conditions": [{
@@ -465,12 +467,12 @@ fn a_claim_without_a_disk_is_named_with_what_it_lacks() {
         });
         observed.claims.insert(name.to_owned(), serde_json::from_value(claim).unwrap());
         let why = "storageclass \"standart\" not found".to_owned();
-        observed.refused_claims.insert(name.to_owned(), why);
+        observed.claim_errors.insert(name.to_owned(), why);
         health_of(&cluster, &observed, None, &Next::Done).message
     };
-    assert!(reported(None, "Pending").contains("claim data-events-brokers-0 has no StorageClass"));
+    assert!(reported(None, "Pending").contains("PVC data-events-brokers-0 has no StorageClass"));
     assert!(
-        reported(Some("standart"), "Pending").contains("\"standart\" not found; correct storage")
+        reported(Some("standart"), "Pending").contains("\"standart\" not found; check the storage")
     );
-    assert_eq!(reported(Some("standart"), "Bound"), "no node takes broker 0: no disk");
+    assert_eq!(reported(Some("standart"), "Bound"), "cannot schedule broker 0: no disk");
 }

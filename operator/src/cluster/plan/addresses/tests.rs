@@ -9,8 +9,8 @@ use crate::cluster::fixtures::{cluster, running};
 /// The only broker of the cluster.
 const POD: &str = "events-brokers-0";
 
-/// A cluster with a listener for clients outside, which has `more` fields.
-fn open_to_outside(more: &Value) -> Cluster {
+/// A cluster with an external listener that has the extra fields `more`.
+fn with_external_listener(more: &Value) -> Cluster {
     let mut listener = json!({
         "name": "office", "port": 9095, "tls": true, "authentication": {"type": "scram-sha-512"},
     });
@@ -22,8 +22,8 @@ fn open_to_outside(more: &Value) -> Cluster {
     cluster(add)
 }
 
-/// The cluster while its broker waits, `age` seconds after its container has begun. Kubernetes says
-/// of its Service what `service` has.
+/// The state `age` seconds after the waiting broker's container started. `service` supplies the
+/// Service's status and node port.
 fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
     let mut observed = running(cluster);
     observed.at = Timestamp::UNIX_EPOCH + SignedDuration::from_secs(age);
@@ -31,10 +31,10 @@ fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
     let pod = observed.pods.get_mut(POD).unwrap();
     pod.metadata.annotations = template.metadata.unwrap().annotations;
     pod.spec.as_mut().unwrap().node_name = Some("node-1".to_owned());
-    let begun = json!({"running": {"startedAt": "1970-01-01T00:00:00Z"}});
+    let started = json!({"running": {"startedAt": "1970-01-01T00:00:00Z"}});
     let status = json!({"hostIP": "172.18.0.3", "containerStatuses": [{
         "name": "broker", "image": "i", "imageID": "i", "ready": false, "restartCount": 0,
-        "started": false, "state": begun,
+        "started": false, "state": started,
     }]});
     pod.status = Some(serde_json::from_value(status).unwrap());
     let name = ("Service".to_owned(), "events-0-office".to_owned());
@@ -58,7 +58,7 @@ fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
 
 #[test]
 fn a_broker_gets_the_port_of_its_kubernetes_node() {
-    let cluster = open_to_outside(&json!({"type": "nodePort"}));
+    let cluster = with_external_listener(&json!({"type": "nodePort"}));
     let mut observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
     assert_eq!(new_address(&cluster, &observed).as_deref(), Some("172.18.0.3:31234"));
     observed.hosts.insert("node-1".to_owned(), "203.0.113.3".to_owned());
@@ -71,8 +71,8 @@ fn a_broker_gets_the_port_of_its_kubernetes_node() {
 }
 
 #[test]
-fn bootstrap_servers_stay_the_same_while_a_pod_is_made_again() {
-    let listener = open_to_outside(&json!({"type": "nodePort"})).listeners[1].clone();
+fn bootstrap_servers_are_stable_while_pod_is_recreated() {
+    let listener = with_external_listener(&json!({"type": "nodePort"})).listeners[1].clone();
     let servers = |before: &str, is_there: bool| {
         let cluster = cluster(|raw| {
             raw.spec.listeners.push(listener.clone());
@@ -89,9 +89,9 @@ fn bootstrap_servers_stay_the_same_while_a_pod_is_made_again() {
 }
 
 #[test]
-fn whoever_forwards_ports_chooses_them_and_says_where() {
+fn uses_explicit_node_port_and_host() {
     let cluster =
-        open_to_outside(&json!({"type": "nodePort", "port": 30_050, "host": "localhost"}));
+        with_external_listener(&json!({"type": "nodePort", "port": 30_050, "host": "localhost"}));
     let service = broker_services::build(&cluster, &cluster.listeners[1], (0, &cluster.pools[0]));
     let port = service.spec.unwrap().ports.unwrap()[0].node_port;
     assert_eq!(port, Some(30_050));
@@ -100,8 +100,8 @@ fn whoever_forwards_ports_chooses_them_and_says_where() {
 }
 
 #[test]
-fn a_load_balancer_is_waited_for_and_not_for_ever() {
-    let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
+fn waits_for_load_balancer_until_timeout() {
+    let cluster = with_external_listener(&json!({"type": "loadBalancer"}));
     let balancer = json!({"status": {"loadBalancer": {"ingress": [{"ip": "fd00::9"}]}}});
     assert_eq!(new_address(&cluster, &waiting(&cluster, 0, &balancer)).unwrap(), "[fd00::9]:9095");
     assert_eq!(new_address(&cluster, &waiting(&cluster, 29, &json!({}))), None);
@@ -112,11 +112,11 @@ fn a_load_balancer_is_waited_for_and_not_for_ever() {
     assert_eq!(
         new_address(&cluster, &waiting(&cluster, 55, &balancer)),
         None,
-        "it may not read it"
+        "the broker may have stopped waiting"
     );
 }
 
-/// Why a serving broker is restarted that advertises these `addresses`.
+/// Returns the restart reason of a ready broker that advertises `addresses`.
 fn restart(cluster: &Cluster, service: &Value, addresses: &str) -> Option<&'static str> {
     let mut observed = waiting(cluster, 100, service);
     let pod = observed.pods.get_mut(POD).unwrap();
@@ -125,23 +125,23 @@ fn restart(cluster: &Cluster, service: &Value, addresses: &str) -> Option<&'stat
     pod.status = Some(serde_json::from_value(serves).unwrap());
     pod.annotations_mut().insert(ADVERTISED.to_owned(), addresses.to_owned());
     let mut nodes = nodes(cluster, &observed);
-    learn(&mut nodes, cluster, &observed);
+    mark_outdated(&mut nodes, cluster, &observed);
     nodes[0].pod.as_ref().unwrap().outdated
 }
 
 #[test]
 fn a_broker_that_advertises_outdated_addresses_is_restarted() {
-    let cluster = open_to_outside(&json!({"type": "nodePort"}));
+    let cluster = with_external_listener(&json!({"type": "nodePort"}));
     let observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
     let (right, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
     assert_eq!(restart(&cluster, &json!({"nodePort": 31_234}), &right), None);
     assert_eq!(restart(&cluster, &json!({"nodePort": 31_235}), &right), Some(MOVED));
-    assert_eq!(restart(&cluster, &json!({}), &right), None, "nobody knows better");
+    assert_eq!(restart(&cluster, &json!({}), &right), None, "the new address is unknown");
 }
 
 #[test]
 fn a_broker_is_not_restarted_while_its_load_balancer_has_the_advertised_address() {
-    let cluster = open_to_outside(&json!({"type": "loadBalancer"}));
+    let cluster = with_external_listener(&json!({"type": "loadBalancer"}));
     let balancer = |addresses: &[&str]| {
         let ingress: Vec<Value> = addresses.iter().map(|ip| json!({"ip": ip})).collect();
         json!({"status": {"loadBalancer": {"ingress": ingress}}})
@@ -154,8 +154,8 @@ fn a_broker_is_not_restarted_while_its_load_balancer_has_the_advertised_address(
 }
 
 #[test]
-fn the_names_of_a_domain_need_no_waiting() {
-    let cluster = open_to_outside(&json!({"type": "sni", "host": "kafka.example.com"}));
+fn sni_addresses_are_static() {
+    let cluster = with_external_listener(&json!({"type": "sni", "host": "kafka.example.com"}));
     let observed = waiting(&cluster, 0, &json!({}));
     assert_eq!(new_address(&cluster, &observed), None);
     assert_eq!(Vec::from_iter(hosts(&cluster, &observed)), ["*.kafka.example.com"]);
@@ -169,8 +169,8 @@ fn the_names_of_a_domain_need_no_waiting() {
 
 #[test]
 fn a_pod_with_other_listeners_gets_no_addresses() {
-    let old = open_to_outside(&json!({"type": "nodePort", "name": "home"}));
-    let new = open_to_outside(&json!({"type": "nodePort"}));
+    let old = with_external_listener(&json!({"type": "nodePort", "name": "home"}));
+    let new = with_external_listener(&json!({"type": "nodePort"}));
     let mut observed = waiting(&new, 0, &json!({"nodePort": 31_234}));
     assert!(new_address(&new, &observed).is_some());
     observed.pods = waiting(&old, 0, &json!({})).pods;

@@ -5,9 +5,9 @@ use super::super::scale;
 use super::*;
 use crate::cluster::fixtures::{running, three};
 
-/// Three running brokers, of which the `marked` were to go before.
+/// Three running brokers, of which `marked` are marked for removal.
 fn with_disks(marked: &[i32]) -> Observed {
-    with_marks(marked, GOES)
+    with_marks(marked, REMOVING)
 }
 
 fn with_marks(marked: &[i32], mark: &str) -> Observed {
@@ -22,7 +22,7 @@ fn with_marks(marked: &[i32], mark: &str) -> Observed {
     observed
 }
 
-/// A cluster that is to have so many brokers.
+/// A cluster with this desired broker count.
 fn wanted(brokers: i32, observed: &Observed) -> Cluster {
     let mut cluster = three();
     cluster.pools[0].replicas = brokers;
@@ -35,7 +35,7 @@ fn cordoned(cordoned: bool) -> Live {
 }
 
 fn mark(id: i32, leaving: bool) -> Step {
-    mark_as(id, leaving.then_some(GOES))
+    mark_as(id, leaving.then_some(REMOVING))
 }
 
 fn mark_as(id: i32, mark: Option<&'static str>) -> Step {
@@ -47,8 +47,8 @@ fn cordon(id: i32, leaving: bool) -> Step {
 }
 
 #[test]
-fn a_broker_goes_in_a_later_pass_than_it_is_cordoned_in() {
-    let pass = |marked: &[i32], live: &Live| {
+fn cordons_broker_before_removing_it() {
+    let reconcile = |marked: &[i32], live: &Live| {
         let observed = with_disks(marked);
         let mut cluster = wanted(2, &observed);
         let waits = hold(&mut cluster, &observed, Some(live));
@@ -56,18 +56,18 @@ fn a_broker_goes_in_a_later_pass_than_it_is_cordoned_in() {
         assert!(cluster.voters.contains(&2));
         (waits, steps(&cluster, &observed, Some(live)))
     };
-    let waits = Some("brokers 2 go as soon as they get no new replicas".to_owned());
+    let waits = Some("waiting for brokers 2 to be cordoned before removal".to_owned());
     let first = vec![mark(2, true), cordon(2, true)];
-    assert_eq!(pass(&[], &cordoned(false)), (waits.clone(), first.clone()));
-    // Another broker may get none for a reason of its own.
-    assert_eq!(pass(&[], &cordoned(true)), (waits.clone(), first));
-    assert_eq!(pass(&[2], &cordoned(false)), (waits, vec![cordon(2, true)]));
-    assert_eq!(pass(&[2], &cordoned(true)), (None, vec![]));
+    assert_eq!(reconcile(&[], &cordoned(false)), (waits.clone(), first.clone()));
+    // The reported cordon may be that of another broker.
+    assert_eq!(reconcile(&[], &cordoned(true)), (waits.clone(), first));
+    assert_eq!(reconcile(&[2], &cordoned(false)), (waits, vec![cordon(2, true)]));
+    assert_eq!(reconcile(&[2], &cordoned(true)), (None, vec![]));
 }
 
 #[test]
-fn a_broker_that_never_came_up_goes_like_others() {
-    let pass = |marked: &[i32]| {
+fn removes_broker_that_never_started() {
+    let reconcile = |marked: &[i32]| {
         let observed = with_disks(marked);
         let mut cluster = wanted(2, &observed);
         let mut live = cordoned(true);
@@ -75,12 +75,12 @@ fn a_broker_that_never_came_up_goes_like_others() {
         let waits = hold(&mut cluster, &observed, Some(&live));
         (waits.is_some(), steps(&cluster, &observed, Some(&live)))
     };
-    assert_eq!(pass(&[]), (true, vec![mark(2, true)]));
-    assert_eq!(pass(&[2]), (false, vec![]));
+    assert_eq!(reconcile(&[]), (true, vec![mark(2, true)]));
+    assert_eq!(reconcile(&[2]), (false, vec![]));
 }
 
 #[test]
-fn a_broker_that_stays_gets_new_replicas_again() {
+fn uncordons_retained_broker() {
     let observed = with_disks(&[2]);
     let mut cluster = wanted(3, &observed);
     assert_eq!(hold(&mut cluster, &observed, Some(&well())), None);
@@ -105,7 +105,7 @@ fn a_drained_broker_stays_and_gets_no_new_replicas() {
 }
 
 #[test]
-fn the_disk_of_a_drained_broker_says_so_when_it_is_to_go() {
+fn marks_pvc_of_drained_broker_for_removal() {
     let observed = with_marks(&[2], DRAINED);
     let mut cluster = wanted(2, &observed);
     cluster.drained = [2].into();

@@ -20,7 +20,7 @@ fn steps(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
     let (steps, _) = decide(cluster, &build(cluster), observed, (&nodes, None), false).unwrap();
     let in_kubernetes = |step| match step {
         Step::Kubernetes(action) => action,
-        Step::Kafka(request) => panic!("nobody can be asked for {request:?}"),
+        Step::Kafka(request) => panic!("unexpected Kafka request {request:?}"),
     };
     steps.into_iter().map(in_kubernetes).collect()
 }
@@ -34,7 +34,7 @@ fn applied(actions: &[Action]) -> Vec<String> {
 }
 
 #[test]
-fn everything_is_applied_where_nothing_is_and_the_stateful_set_last() {
+fn creates_all_objects_with_stateful_set_last() {
     let cluster = cluster(|_| {});
     let titles = applied(&steps(&cluster, &Observed::default()));
     assert_eq!(titles.len(), 7);
@@ -42,37 +42,37 @@ fn everything_is_applied_where_nothing_is_and_the_stateful_set_last() {
 }
 
 #[test]
-fn clusters_that_want_the_same_pools_create_them_in_the_same_order() {
+fn creates_pools_in_name_order() {
     let cluster = separate();
     let actions = changes(&cluster, &build(&cluster), &Observed::default()).unwrap();
     let titles = applied(&actions);
-    let of_pools = [
+    let pool_objects = [
         "ConfigMap events-brokers",
         "StatefulSet events-brokers",
         "ConfigMap events-control",
         "StatefulSet events-control",
     ];
-    assert_eq!(titles[titles.len() - 4..], of_pools);
+    assert_eq!(titles[titles.len() - 4..], pool_objects);
 }
 
 #[test]
-fn a_new_stateful_set_waits_for_what_an_earlier_one_left_to_go() {
+fn new_stateful_set_waits_for_deletion_of_leftovers() {
     let cluster = cluster(|_| {});
-    let made = |observed: &Observed| {
+    let creates = |observed: &Observed| {
         applied(&steps(&cluster, observed)).contains(&"StatefulSet events-brokers".to_owned())
     };
     for left in ["events-brokers-0", "data-events-brokers-0"] {
         let mut observed = Observed::default();
         observed.leaving.insert(left.to_owned());
-        assert!(!made(&observed), "{left}");
-        // A disk that is in use goes with its pod, and that waits for the StatefulSet.
+        assert!(!creates(&observed), "{left}");
+        // A PVC in use is deleted after its pod, which waits for the StatefulSet.
         observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "one"));
-        assert!(made(&observed), "{left}");
+        assert!(creates(&observed), "{left}");
     }
 }
 
 #[test]
-fn nothing_is_done_where_everything_is() {
+fn converged_cluster_needs_no_steps() {
     let cluster = cluster(|_| {});
     assert_eq!(steps(&cluster, &running(&cluster)), []);
     let cluster = separate();
@@ -93,7 +93,7 @@ fn a_pod_gets_its_rack_once_its_node_is_known() {
         Action::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
     };
     assert_eq!(steps(&cluster, &observed), [set_rack("zone-a")]);
-    // Without a right to see nodes, what Kubernetes wrote on the pod has to do.
+    // Without permission to read Nodes, fall back to the pod's topology label.
     observed.racks.insert("node-1".to_owned(), None);
     assert_eq!(steps(&cluster, &observed), [set_rack("")]);
     let labels = observed.pods.get_mut(&name).unwrap().metadata.labels.as_mut().unwrap();
@@ -105,7 +105,7 @@ fn a_pod_gets_its_rack_once_its_node_is_known() {
 }
 
 #[test]
-fn what_somebody_changed_is_applied_again() {
+fn reapplies_drifted_object() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let key = ("Service".to_owned(), "events-bootstrap".to_owned());
@@ -114,7 +114,7 @@ fn what_somebody_changed_is_applied_again() {
 }
 
 #[test]
-fn what_admission_changes_each_time_is_left_alone() {
+fn ignores_drift_caused_by_admission() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
@@ -126,7 +126,7 @@ fn what_admission_changes_each_time_is_left_alone() {
 }
 
 #[test]
-fn empty_texts_that_the_api_server_leaves_out_are_no_difference() {
+fn omitted_empty_strings_are_not_drift() {
     let cluster = cluster(|raw| {
         let toleration = serde_json::from_value(json!({"key": "kafka", "value": ""})).unwrap();
         raw.spec.node_pools[0].template.get_or_insert_default().tolerations = vec![toleration];
@@ -140,7 +140,7 @@ fn empty_texts_that_the_api_server_leaves_out_are_no_difference() {
 }
 
 #[test]
-fn whatever_a_template_leaves_empty_is_applied_once() {
+fn empty_template_fields_are_not_drift() {
     let template = json!({
         "metadata": {"labels": {}, "annotations": {"note": ""}},
         "nodeSelector": {}, "tolerations": [{"operator": "Exists", "key": ""}],
@@ -166,7 +166,7 @@ fn whatever_a_template_leaves_empty_is_applied_once() {
     }
 }
 
-/// Puts `nothing` in the place of what is empty, as the API server does with most fields.
+/// Replaces empty values with `nothing`, as the API server does for most fields.
 fn store(value: &mut serde_json::Value, nothing: Option<&serde_json::Value>) {
     use serde_json::Value;
     let is_empty = |value: &Value| match value {
@@ -189,7 +189,7 @@ fn store(value: &mut serde_json::Value, nothing: Option<&serde_json::Value>) {
 }
 
 #[test]
-fn a_field_that_is_no_longer_wanted_is_noticed() {
+fn detects_removed_field() {
     let rack = |raw: &mut KafkaCluster| {
         let selector = [("disk".to_owned(), "nvme".to_owned())].into();
         raw.spec.node_pools[0].template.get_or_insert_default().node_selector = selector;
@@ -218,7 +218,7 @@ fn a_pod_of_an_older_revision_is_restarted_once() {
 }
 
 #[test]
-fn a_restart_that_nobody_asked_for_says_how_nodes_talk_afterwards() {
+fn restart_reason_names_tls_migration() {
     let at = |stage: Stage| running(&Cluster { stage, ..cluster(|_| {}) });
     let reason = |from: Stage, to: Stage| {
         let mut observed = at(to);
@@ -232,12 +232,12 @@ fn a_restart_that_nobody_asked_for_says_how_nodes_talk_afterwards() {
         }
     };
     let (there, back) = (reason(Stage::Open, Stage::Closed), reason(Stage::Closed, Stage::Open));
-    assert_eq!(there, "nodes go over to mutual TLS among themselves");
-    assert_eq!(back, "nodes go back to plaintext among themselves");
+    assert_eq!(there, "inter-node traffic is switching to mutual TLS");
+    assert_eq!(back, "inter-node traffic is switching back to plaintext");
 }
 
 #[test]
-fn a_restart_for_nothing_but_a_newer_operator_says_so() {
+fn restart_reason_names_operator_upgrade() {
     let reason = |cluster: &Cluster, image: &str| {
         let mut observed = running(cluster);
         let defaults = "barnabas/broker:test barnabas/broker:older".to_owned();
@@ -255,16 +255,16 @@ fn a_restart_for_nothing_but_a_newer_operator_says_so() {
     };
     let (new, old) = ("barnabas/broker:test", "barnabas/broker:older");
     assert_eq!(reason(&cluster(|_| {}), new), "the operator was upgraded");
-    let both = "the operator was upgraded, and its image with it";
+    let both = "the operator was upgraded, which changed the default image";
     assert_eq!(reason(&cluster(|_| {}), old), both);
     let given = cluster(|raw| raw.spec.image = Some(new.to_owned()));
     assert_eq!(reason(&given, old), "its image changed");
-    // An image that the spec named for a while was not the operator's.
+    // An image that was set in the spec is not a default image.
     assert_eq!(reason(&cluster(|_| {}), "barnabas/broker:typo"), "its image changed");
 }
 
 #[test]
-fn a_restart_that_somebody_asked_for_says_so() {
+fn restart_reason_names_rollout_restart() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
@@ -273,17 +273,17 @@ fn a_restart_that_somebody_asked_for_says_so() {
     let mut old = pod("events-brokers-0", "older");
     old.metadata.annotations = Some(annotations.clone());
     annotations.insert(RESTARTED.to_owned(), "now".to_owned());
-    // Admission put a container before the broker's: that is no other image.
+    // A sidecar injected before the broker container is not an image change.
     let containers = &mut old.spec.as_mut().unwrap().containers;
     containers.insert(0, serde_json::from_value(json!({"name": "proxy", "image": "p"})).unwrap());
     observed.pods.insert("events-brokers-0".to_owned(), old);
     let steps = steps(&cluster, &observed);
     let [Action::Restart { why, .. }] = steps.as_slice() else { panic!("{steps:?}") };
-    assert_eq!(*why, "kubectl rollout restart asked for it");
+    assert_eq!(*why, "kubectl rollout restart was run");
 }
 
 #[test]
-fn a_stateful_set_that_is_made_again_restarts_nobody_who_was_restarted() {
+fn recreated_stateful_set_keeps_restarted_at_annotation() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let name = "events-brokers".to_owned();
@@ -308,7 +308,7 @@ fn no_pod_is_restarted_before_the_stateful_set_has_been_seen() {
     assert_eq!(steps(&cluster, &observed), []);
 }
 
-/// The step that makes way for the StatefulSet of `cluster`.
+/// The action that replaces the StatefulSet of `cluster`.
 fn replaced(cluster: &Cluster) -> Action {
     let mut wanted = build(cluster).into_iter();
     let successor = wanted.find(|object| object.api.kind == "StatefulSet").unwrap();
@@ -316,7 +316,7 @@ fn replaced(cluster: &Cluster) -> Action {
 }
 
 #[test]
-fn a_larger_disk_grows_the_claim_and_replaces_the_stateful_set_without_its_pods() {
+fn larger_size_expands_pvc_and_replaces_stateful_set() {
     let observed = running(&cluster(|_| {}));
     let larger = cluster(|raw| raw.spec.node_pools[0].storage.size = Quantity("2Gi".to_owned()));
     let actions = steps(&larger, &observed);
@@ -333,7 +333,7 @@ fn a_larger_disk_grows_the_claim_and_replaces_the_stateful_set_without_its_pods(
 }
 
 #[test]
-fn a_stateful_set_with_other_claims_is_replaced_once_and_not_for_what_admission_changed() {
+fn replaces_stateful_set_only_for_changed_claim_template() {
     let cluster = cluster(|_| {});
     let with_size = |size: &str| {
         let mut observed = running(&cluster);
@@ -357,7 +357,7 @@ fn a_stateful_set_with_other_claims_is_replaced_once_and_not_for_what_admission_
 }
 
 #[test]
-fn an_object_of_somebody_else_is_left_alone() {
+fn foreign_object_is_a_conflict() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
@@ -371,7 +371,7 @@ fn an_object_of_somebody_else_is_left_alone() {
 }
 
 #[test]
-fn connections_can_be_left_to_the_platform() {
+fn unmanaged_mode_deletes_own_network_policy() {
     let mut observed = running(&cluster(|_| {}));
     let key = ("NetworkPolicy".to_owned(), "events".to_owned());
     observed.objects.get_mut(&key).unwrap()["metadata"]["uid"] = json!("policy");
@@ -380,13 +380,13 @@ fn connections_can_be_left_to_the_platform() {
     assert_eq!(steps(&unmanaged, &observed), [Action::DropPolicy { name, uid }]);
     let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
     owner["uid"] = json!("another");
-    assert_eq!(steps(&unmanaged, &observed), [], "it is that of the platform");
+    assert_eq!(steps(&unmanaged, &observed), [], "the policy has another owner");
     observed.objects.remove(&key);
     assert_eq!(steps(&unmanaged, &observed), []);
 }
 
 #[test]
-fn what_is_not_there_is_made_and_never_replaced() {
+fn missing_objects_are_create_only() {
     let cluster = cluster(|_| {});
     let is_new = |observed: &Observed| -> Vec<bool> {
         let steps = steps(&cluster, observed);
@@ -405,7 +405,7 @@ fn what_is_not_there_is_made_and_never_replaced() {
 }
 
 #[test]
-fn objects_that_a_backup_brought_back_get_their_owner_again() {
+fn adopts_objects_restored_from_backup() {
     let old = cluster(|_| {});
     let mut observed = running(&old);
     for object in observed.objects.values_mut() {
@@ -418,7 +418,7 @@ fn objects_that_a_backup_brought_back_get_their_owner_again() {
 }
 
 #[test]
-fn a_broken_node_gets_its_correction_while_another_pool_is_kept_from_its_spec() {
+fn restarts_broken_node_while_another_pool_is_blocked() {
     let cluster = separate();
     let mut observed = running(&cluster);
     let broken = |name: &str| {
@@ -437,21 +437,21 @@ fn a_broken_node_gets_its_correction_while_another_pool_is_kept_from_its_spec() 
         };
         steps(&cluster, observed).into_iter().filter_map(restarted).collect()
     };
-    // Kubernetes refuses the StatefulSet of the controllers.
+    // Kubernetes rejects the controllers' StatefulSet.
     observed.stateful_sets.remove("events-control");
     observed.objects.remove(&("StatefulSet".to_owned(), "events-control".to_owned()));
     let name = "events-brokers-11".to_owned();
     observed.pods.insert(name.clone(), pod(&name, "older"));
-    assert_eq!(restarts(&observed), [""; 0], "it serves");
+    assert_eq!(restarts(&observed), [""; 0], "the pod is ready");
     observed.pods.insert(name.clone(), broken(&name));
     assert_eq!(restarts(&observed), [name]);
     let name = "events-control-1".to_owned();
     observed.pods.insert(name.clone(), broken(&name));
-    assert_eq!(restarts(&observed).len(), 1, "there is no StatefulSet that would make it again");
+    assert_eq!(restarts(&observed).len(), 1, "no StatefulSet would recreate the pod");
 }
 
 #[test]
-fn services_go_with_their_listener() {
+fn deletes_services_of_removed_listener() {
     let before = cluster(|raw| {
         let listener = json!({
             "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},
@@ -465,7 +465,9 @@ fn services_go_with_their_listener() {
     service["metadata"]["uid"] = json!("one");
     let drops = |cluster: &Cluster| {
         steps(cluster, &observed).iter().any(|step| match step {
-            Action::DropWay { api, name: gone, .. } => api.kind == "Service" && *gone == name,
+            Action::DeleteExternalObject { api, name: gone, .. } => {
+                api.kind == "Service" && *gone == name
+            }
             _ => false,
         })
     };
@@ -473,7 +475,7 @@ fn services_go_with_their_listener() {
 }
 
 #[test]
-fn routes_go_before_the_service_that_they_lead_to() {
+fn deletes_routes_before_their_service() {
     let before = cluster(|raw| {
         let listener = json!({
             "name": "world", "port": 9096, "tls": true, "authentication": {"type": "tls"},
@@ -490,7 +492,7 @@ fn routes_go_before_the_service_that_they_lead_to() {
     }
     let steps = steps(&cluster(|_| {}), &observed);
     let dropped = steps.iter().filter_map(|step| match step {
-        Action::DropWay { api, .. } => Some(api.kind.as_str()),
+        Action::DeleteExternalObject { api, .. } => Some(api.kind.as_str()),
         _ => None,
     });
     assert_eq!(dropped.collect::<Vec<_>>(), kinds);

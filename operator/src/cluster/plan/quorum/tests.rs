@@ -33,7 +33,7 @@ fn stopped(observed: &mut Observed, ids: &[i32]) {
 }
 
 #[test]
-fn disks_of_voters_are_marked_as_long_as_they_vote() {
+fn marks_pvcs_of_current_voters() {
     let (mut cluster, observed) = formed(&[0]);
     let mut live = well();
     live.quorum.voters.insert(2, false);
@@ -42,7 +42,7 @@ fn disks_of_voters_are_marked_as_long_as_they_vote() {
         votes_in: votes_in.map(str::to_owned),
     };
     assert_eq!(marks(&cluster, &observed, Some(&live)), [mark(1, Some("kafka/events"))]);
-    // Its pod may be gone by now, with the place that it had in the pool.
+    // The pod and its slot in the pool may already be gone.
     let all = formed(&[0, 1, 2]).1;
     assert_eq!(marks(&cluster, &all, Some(&live)), []);
     live.quorum.voters.remove(&2);
@@ -56,25 +56,25 @@ fn disks_of_voters_are_marked_as_long_as_they_vote() {
 }
 
 #[test]
-fn voters_are_not_started_where_they_would_look_for_others_elsewhere() {
+fn rejects_voter_pvcs_from_another_cluster() {
     let (mut cluster, observed) = formed(&[0, 1]);
     assert_eq!(stayed(&cluster, &observed), Ok(()));
     cluster.namespace = "copy".to_owned();
     let conflict = stayed(&cluster, &observed).unwrap_err();
     assert_eq!(conflict.reason(), "DisksOfAnotherCluster");
-    assert!(conflict.to_string().contains("of KafkaCluster kafka/events, "), "{conflict}");
-    // Whoever votes alone asks nobody.
+    assert!(conflict.to_string().contains("of KafkaCluster kafka/events and"), "{conflict}");
+    // A single voter contacts no peers.
     assert_eq!(stayed(&cluster, &formed(&[0]).1), Ok(()));
 }
 
 #[test]
-fn a_marked_disk_shows_that_a_quorum_was_formed_before() {
+fn marked_pvc_proves_earlier_quorum() {
     assert!(formed_before(&formed(&[2]).1));
     assert!(!formed_before(&formed(&[]).1));
 }
 
 #[test]
-fn metadata_is_lost_with_a_majority_of_disks_and_not_before() {
+fn metadata_is_lost_only_with_majority_of_volumes() {
     let of = |marked: &[i32], away: &[i32]| {
         let (cluster, mut observed) = formed(marked);
         stopped(&mut observed, away);
@@ -83,8 +83,8 @@ fn metadata_is_lost_with_a_majority_of_disks_and_not_before() {
     assert_eq!(of(&[0, 1, 2], &[0, 1, 2]), None);
     assert_eq!(of(&[0, 1], &[0, 1, 2]), None);
     let message = of(&[0], &[0, 1, 2]).unwrap();
-    assert!(message.starts_with("controllers 1, 2 of 3 have new, empty disks"), "{message}");
-    // A quorum that leads has not lost anything.
+    assert!(message.starts_with("controllers 1, 2 of 3 have new, empty volumes"), "{message}");
+    // A quorum with a leader has its metadata.
     let (cluster, observed) = formed(&[]);
     let nodes = nodes(&cluster, &observed);
     assert_eq!(lost(&cluster, &observed, &nodes, Some(&well())), None);

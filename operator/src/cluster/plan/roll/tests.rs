@@ -7,7 +7,8 @@ use crate::cluster::state::live::Live;
 use crate::k8s::pods::Phase;
 use crate::kafka::{Broker, Partition, Quorum};
 
-/// Three nodes that are both, three partitions of a topic `t` on all of them, controller 1 active.
+/// A healthy cluster: three combined nodes, three fully replicated partitions of topic `t`, and
+/// controller 1 active.
 pub(crate) fn well() -> Live {
     let broker = |id: i32| (id, Broker { rack: Some(format!("zone-{id}")), fenced: false });
     let partition = |index: i32| Partition {
@@ -37,7 +38,7 @@ pub(crate) fn well() -> Live {
 }
 
 #[test]
-fn replicas_that_a_move_has_made_hold_up_no_restart() {
+fn adding_replicas_do_not_block_restart() {
     let nodes = [old(0), old(1), new(2)];
     let mut live = well();
     live.partitions[0].isr = vec![0, 1];
@@ -53,8 +54,8 @@ fn node(id: i32, phase: Phase, outdated: bool) -> Node {
         phase,
         outdated: outdated.then_some("its image changed"),
     };
-    let (pool, refused) = ("brokers".to_owned(), false);
-    Node { id, broker: true, controller: true, pool, refused, pod: Some(pod) }
+    let (pool, rejected) = ("brokers".to_owned(), false);
+    Node { id, broker: true, controller: true, pool, rejected, pod: Some(pod) }
 }
 
 fn old(id: i32) -> Node {
@@ -107,7 +108,7 @@ fn one_at_a_time_and_the_active_controller_last() {
 }
 
 #[test]
-fn brokers_go_before_controllers() {
+fn restarts_brokers_before_controllers() {
     let mut live = well();
     live.quorum.voters = (10..13).map(|id| (id, true)).collect();
     live.quorum.observers = (0..3).map(|id| (id, true)).collect();
@@ -123,14 +124,14 @@ fn brokers_go_before_controllers() {
     assert_eq!(restarted(&nodes(&[2, 10, 11, 12]), &live).as_deref(), Some("p-2"));
     assert_eq!(restarted(&nodes(&[10, 11, 12]), &live).as_deref(), Some("p-11"));
     assert_eq!(restarted(&nodes(&[10]), &live).as_deref(), Some("p-10"));
-    // Controllers wait for brokers that cannot go now.
+    // Controllers wait for blocked brokers.
     live.partitions[0].isr = vec![0, 1];
     let message = waits(&nodes(&[0, 10, 11, 12]), Some(&live));
     assert!(message.ends_with("1 partitions of broker 2 are catching up"), "{message}");
 }
 
 #[test]
-fn nobody_goes_while_a_replica_elsewhere_is_missing() {
+fn waits_for_out_of_sync_replicas_on_other_nodes() {
     let mut live = well();
     live.partitions[0].isr = vec![1, 2];
     live.partitions[1].isr = vec![1, 2];
@@ -139,7 +140,7 @@ fn nobody_goes_while_a_replica_elsewhere_is_missing() {
         waits(&nodes, Some(&live)),
         "1 of 3 nodes updated, 2 partitions of broker 0 are catching up"
     );
-    // Its own replicas are no reason for it to stay.
+    // A node's own out-of-sync replicas do not block its restart.
     assert_eq!(restarted(&[old(0), new(1), new(2)], &live).as_deref(), Some("p-0"));
     live.partitions[2].isr = vec![0, 1];
     let message = waits(&nodes, Some(&live));
@@ -149,7 +150,7 @@ fn nobody_goes_while_a_replica_elsewhere_is_missing() {
 }
 
 #[test]
-fn the_node_that_all_others_wait_for_goes_first() {
+fn restarts_lagging_node_first() {
     let mut live = well();
     live.quorum.voters.insert(2, false);
     assert_eq!(restarted(&[old(0), old(1), old(2)], &live).as_deref(), Some("p-2"));
@@ -157,23 +158,23 @@ fn the_node_that_all_others_wait_for_goes_first() {
     live.brokers.insert(10, Broker { rack: None, fenced: false });
     live.quorum.observers.insert(10, true);
     assert_eq!(restarted(&[old(0), old(1), old(2), broker], &live).as_deref(), Some("p-2"));
-    // With two of them, nobody goes.
+    // With two lagging nodes, neither restarts.
     live.partitions[0].isr = vec![1, 2];
     assert_eq!(restarted(&[old(0), old(1), old(2)], &live), None);
 }
 
 #[test]
-fn nobody_goes_while_another_broker_is_fenced_or_unknown() {
+fn waits_for_fenced_or_unregistered_broker() {
     let nodes = [new(0), old(1), old(2)];
     let mut live = well();
     live.brokers.get_mut(&0).unwrap().fenced = true;
-    assert!(waits(&nodes, Some(&live)).ends_with("waiting for broker 0 to serve"));
+    assert!(waits(&nodes, Some(&live)).ends_with("waiting for broker 0 to be unfenced"));
     live.brokers.remove(&0);
-    assert!(waits(&nodes, Some(&live)).ends_with("waiting for broker 0 to serve"));
+    assert!(waits(&nodes, Some(&live)).ends_with("waiting for broker 0 to be unfenced"));
 }
 
 #[test]
-fn nobody_goes_without_a_majority_of_current_controllers() {
+fn requires_majority_of_caught_up_voters() {
     let nodes = [old(0), old(1), old(2)];
     let mut live = well();
     live.quorum.leader = None;
@@ -189,7 +190,7 @@ fn nobody_goes_without_a_majority_of_current_controllers() {
     let message = waits(&[old(0), new(1), new(2)], Some(&live));
     assert!(message.ends_with("waiting for node 2 to join the quorum"), "{message}");
     assert_eq!(restarted(&[new(0), new(1), old(2)], &live).as_deref(), Some("p-2"));
-    // A voter that is none of the cluster's does not come back soon.
+    // A voter outside the cluster will not return soon.
     let mut live = well();
     live.quorum.voters.insert(7, false);
     live.quorum.voters.insert(8, false);
@@ -198,12 +199,12 @@ fn nobody_goes_without_a_majority_of_current_controllers() {
 }
 
 #[test]
-fn nobody_goes_when_the_brokers_do_not_answer() {
-    assert!(pauses(&[old(0), old(1), new(2)], None).contains("the brokers do not say"));
+fn pauses_when_brokers_do_not_respond() {
+    assert!(pauses(&[old(0), old(1), new(2)], None).contains("failed to get the partition state"));
 }
 
 #[test]
-fn a_single_node_goes_at_once() {
+fn restarts_single_node_immediately() {
     let restart = next(&[old(0)], None, false);
     assert!(matches!(restart, Next::Restart { exposed: 0, .. }), "{restart:?}");
 }
@@ -211,10 +212,10 @@ fn a_single_node_goes_at_once() {
 #[test]
 fn a_spec_that_does_not_work_halts_the_roll_and_is_replaced_by_the_next() {
     let live = well();
-    let halted = [node(0, Phase::Stuck, false), old(1), old(2)];
-    let message = pauses(&halted, Some(&live));
-    assert!(message.contains("node 0 does not come up with the new spec"), "{message}");
-    // A newer spec: the broken node first, whatever the others say.
+    let blocking = [node(0, Phase::Stuck, false), old(1), old(2)];
+    let message = pauses(&blocking, Some(&live));
+    assert!(message.contains("node 0 fails to start with the new spec"), "{message}");
+    // With a newer spec, the broken node restarts first regardless of the others.
     let repaired = [node(0, Phase::Stuck, true), old(1), old(2)];
     assert_eq!(restarted(&repaired, &live).as_deref(), Some("p-0"));
     assert!(matches!(next(&repaired, None, true), Next::Restart { .. }));
@@ -224,7 +225,7 @@ fn a_spec_that_does_not_work_halts_the_roll_and_is_replaced_by_the_next() {
 }
 
 #[test]
-fn what_often_passes_does_not_pause_a_roll_and_what_nobody_can_end_does() {
+fn waits_on_transient_failure_and_pauses_on_lost_node() {
     let live = well();
     let held = [node(0, Phase::Held, false), old(1), old(2)];
     assert!(waits(&held, Some(&live)).ends_with("waiting for node 0 to start"));
@@ -233,7 +234,7 @@ fn what_often_passes_does_not_pause_a_roll_and_what_nobody_can_end_does() {
     // With a new spec or an old one.
     for outdated in [true, false] {
         let lost = [node(0, Phase::Lost, outdated), node(1, Phase::Stuck, true), old(2)];
-        assert!(pauses(&lost, Some(&live)).contains("node 0 does not end"));
+        assert!(pauses(&lost, Some(&live)).contains("node 0 is stuck terminating"));
     }
 }
 
@@ -241,38 +242,38 @@ fn what_often_passes_does_not_pause_a_roll_and_what_nobody_can_end_does() {
 fn a_node_that_never_starts_with_an_old_spec_is_replaced() {
     let nodes = [node(0, Phase::Starting, true), new(1), new(2)];
     assert_eq!(restarted(&nodes, &well()).as_deref(), Some("p-0"));
-    // Nodes that serve may need it, and do not say.
+    // Without Kafka state, ready nodes may depend on the starting node.
     assert!(!matches!(next(&nodes, None, true), Next::Restart { .. }));
     let none = [1, 2].map(|id| node(id, Phase::Starting, false));
-    let nobody = [nodes[0].clone(), none[0].clone(), none[1].clone()];
-    assert!(matches!(next(&nobody, None, true), Next::Restart { .. }));
-    // Not while another one is needed more.
+    let none_ready = [nodes[0].clone(), none[0].clone(), none[1].clone()];
+    assert!(matches!(next(&none_ready, None, true), Next::Restart { .. }));
+    // No restart while another node is out of sync.
     let mut live = well();
     live.partitions[0].isr = vec![1];
     assert!(waits(&nodes, Some(&live)).ends_with("waiting for node 0 to start"));
 }
 
 #[test]
-fn a_new_node_that_cannot_start_holds_up_no_other() {
+fn new_node_that_cannot_start_does_not_block() {
     let live = well();
     let with = |new: Node| restarted(&[old(0), old(1), old(2), new], &live);
-    let goes = Some("p-0".to_owned());
-    let refused = Node { pod: None, refused: true, ..new(3) };
-    assert_eq!(with(refused.clone()), goes);
-    assert_eq!(with(node(3, Phase::Unplaced, false)), goes);
+    let restarts = Some("p-0".to_owned());
+    let rejected = Node { pod: None, rejected: true, ..new(3) };
+    assert_eq!(with(rejected.clone()), restarts);
+    assert_eq!(with(node(3, Phase::Unplaced, false)), restarts);
     let of_another_pool = Node { pool: "more".to_owned(), ..node(3, Phase::Stuck, false) };
-    assert_eq!(with(of_another_pool), goes);
-    // The spec that it fails with would be that of the others.
+    assert_eq!(with(of_another_pool), restarts);
+    // The other nodes would get the failing spec.
     assert_eq!(with(node(3, Phase::Stuck, false)), None);
-    // It may still come.
+    // The node may still start.
     assert_eq!(with(node(3, Phase::Starting, false)), None);
     assert_eq!(with(Node { pod: None, ..new(3) }), None);
     // A node that is part of the cluster is needed.
-    assert_eq!(restarted(&[new(0), old(1), Node { id: 2, ..refused.clone() }], &live), None);
-    // Nor does it keep a node with a broken spec from the next one, or a roll from its end.
+    assert_eq!(restarted(&[new(0), old(1), Node { id: 2, ..rejected.clone() }], &live), None);
+    // The new node blocks neither the fix for a broken node nor completion.
     let broken = node(0, Phase::Stuck, true);
-    assert_eq!(restarted(&[broken, new(1), new(2), refused.clone()], &live), goes);
-    assert_eq!(next(&[new(0), new(1), new(2), refused], Some(&live), true), Next::Done);
+    assert_eq!(restarted(&[broken, new(1), new(2), rejected.clone()], &live), restarts);
+    assert_eq!(next(&[new(0), new(1), new(2), rejected], Some(&live), true), Next::Done);
 }
 
 #[test]
@@ -295,7 +296,7 @@ fn partitions_without_a_spare_replica_are_counted_and_do_not_block() {
 }
 
 #[test]
-fn at_the_end_replicas_are_in_sync_and_leaders_where_they_were() {
+fn completes_with_full_isr_and_preferred_leaders() {
     let nodes = [new(0), new(1), new(2)];
     let mut live = well();
     live.partitions[2].leader = Some(0);
@@ -306,6 +307,6 @@ fn at_the_end_replicas_are_in_sync_and_leaders_where_they_were() {
     );
     live.partitions[1].isr = vec![1, 2, 0];
     assert_eq!(next(&nodes, Some(&live), true), Next::Elect(vec![("t".to_owned(), 2)]));
-    // Without a roll it is the brokers' own business.
+    // Outside a rolling update, the brokers rebalance leaders themselves.
     assert_eq!(next(&nodes, Some(&live), false), Next::Done);
 }

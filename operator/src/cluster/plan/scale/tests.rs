@@ -19,7 +19,7 @@ fn with_brokers(brokers: i32) -> Cluster {
     })
 }
 
-/// Brokers 10 to 12, of which 12 does not serve, and a topic on each of some.
+/// Brokers 10 to 12 with 12 fenced, and one topic on each of `brokers`.
 fn with_replicas_on(brokers: &[i32]) -> Live {
     let mut live = well();
     live.brokers = (10..13).map(|id| (id, Broker { rack: None, fenced: id == 12 })).collect();
@@ -50,16 +50,16 @@ fn a_broker_stays_while_it_holds_replicas() {
 }
 
 #[test]
-fn nobody_is_asked_to_drain_a_broker_that_is_drained() {
+fn does_not_suggest_drain_for_draining_broker() {
     let observed = running(&with_brokers(3));
     let mut wanted = with_brokers(2);
     wanted.drained = [12].into();
     assert_eq!(hold(&mut wanted, &observed, Some(&with_replicas_on(&[12]))), None);
-    assert_eq!(wanted.brokers(), 3, "it goes when it is empty");
+    assert_eq!(wanted.brokers(), 3, "retained until empty");
 }
 
 #[test]
-fn a_broker_stays_while_nobody_can_say_what_it_holds() {
+fn retains_broker_while_replicas_are_unknown() {
     let observed = running(&with_brokers(3));
     let mut wanted = with_brokers(2);
     assert!(hold(&mut wanted, &observed, None).is_some());
@@ -77,11 +77,11 @@ fn a_broker_stays_while_the_stateful_set_is_replaced() {
     left.metadata.deletion_timestamp =
         Some(serde_json::from_str("\"2026-11-21T12:00:00Z\"").unwrap());
     let mut wanted = with_brokers(2);
-    assert_eq!(hold(&mut wanted, &observed, None), None, "pods of an earlier cluster that end");
+    assert_eq!(hold(&mut wanted, &observed, None), None, "terminating pods of an earlier cluster");
 }
 
 #[test]
-fn an_empty_broker_goes_and_is_forgotten_once_its_pod_is_gone() {
+fn unregisters_empty_broker_after_pod_is_gone() {
     let mut observed = running(&with_brokers(3));
     let live = with_replicas_on(&[10, 11]);
     let mut wanted = with_brokers(2);
@@ -96,13 +96,13 @@ fn an_empty_broker_goes_and_is_forgotten_once_its_pod_is_gone() {
 }
 
 #[test]
-fn growing_and_new_pools_need_no_leave() {
+fn scale_up_is_never_blocked() {
     let mut wanted = separate();
     assert_eq!(hold(&mut wanted, &running(&with_brokers(1)), None), None);
     assert_eq!(wanted, separate());
 }
 
-/// The same with another pool, whose first broker has the id that the third of the other had.
+/// Like [`with_brokers`], plus a pool that starts at ID 12.
 fn and_another_pool(brokers: i32) -> Cluster {
     cluster(|raw| {
         let pools = &mut raw.spec.node_pools;
@@ -119,7 +119,7 @@ fn a_new_pool_waits_until_its_node_ids_are_free() {
     let mut observed = running(&with_brokers(3));
     let mut wanted = and_another_pool(2);
     let reason = wait_for_ids(&mut wanted, &observed).unwrap();
-    assert_eq!(reason, "pool more waits for node id 12, which a node of pool brokers still has");
+    assert_eq!(reason, "pool more is waiting for node ID 12, which pool brokers still uses");
     assert_eq!(wanted, with_brokers(2));
 
     let set = observed.stateful_sets.get_mut("events-brokers").unwrap();

@@ -24,7 +24,7 @@ fn claim(name: &str, phase: &str, class: Option<&str>) -> PersistentVolumeClaim 
     serde_json::from_value(claim).unwrap()
 }
 
-/// What there is once a spec was applied, with a claim as given, and a pod that waits for it.
+/// The state after applying a spec, with the given PVC and its pending pod.
 fn waiting(cluster: &Cluster, claim: PersistentVolumeClaim, set_created: &str) -> Observed {
     let mut observed = running(cluster);
     let name = claim.name_any();
@@ -47,9 +47,9 @@ fn dropped(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
 const CLAIM: &str = "data-events-brokers-0";
 
 #[test]
-fn a_claim_that_never_got_a_disk_is_made_again_as_the_spec_says() {
+fn recreates_unbound_pvc_to_match_spec() {
     let fixed = with_class(Some("standard"));
-    // The spec may be corrected within the second in which the claim was made.
+    // The spec may be corrected within a second of the PVC's creation.
     for (wrong, created) in [(Some("standart"), NEW), (None, NEW), (Some("standart"), OLD)] {
         let observed = waiting(&fixed, claim(CLAIM, "Pending", wrong), created);
         let expected = Action::DropClaim {
@@ -68,14 +68,14 @@ fn a_claim_that_never_got_a_disk_is_made_again_as_the_spec_says() {
 }
 
 #[test]
-fn a_claim_stays_that_may_have_data_or_is_as_it_has_to_be() {
+fn keeps_pvc_that_may_have_data_or_matches_spec() {
     let fixed = with_class(Some("standard"));
     for (claim, created) in [
         (claim(CLAIM, "Bound", Some("standart")), NEW),
         (claim(CLAIM, "Lost", Some("standart")), NEW),
         (PersistentVolumeClaim { status: None, ..claim(CLAIM, "", Some("standart")) }, NEW),
         (claim(CLAIM, "Pending", Some("standard")), NEW),
-        // Its StatefulSet made it so: admission has changed it, and would again.
+        // The current StatefulSet created this PVC, so admission changed the class.
         (claim(CLAIM, "Pending", Some("standart")), OLDEST),
     ] {
         assert_eq!(dropped(&fixed, &waiting(&fixed, claim, created)), []);
@@ -95,7 +95,7 @@ fn another_class_replaces_the_stateful_set_first() {
 }
 
 #[test]
-fn a_pool_without_disks_goes_when_the_spec_does_not_have_it() {
+fn deletes_removed_pool_without_volumes() {
     let cluster = three();
     let mut observed = running(&cluster);
     observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
@@ -104,7 +104,7 @@ fn a_pool_without_disks_goes_when_the_spec_does_not_have_it() {
     observed
         .claims
         .insert("data-events-more-9".to_owned(), claim("data-events-more-9", "Pending", None));
-    // That of another pool, whose name begins with the same letters.
+    // A PVC of another pool with the same name prefix.
     let other = "data-events-more-disks-9";
     observed.claims.insert(other.to_owned(), claim(other, "Bound", None));
     let (steps, stays) = abandoned(&cluster, &observed).unwrap();
@@ -123,7 +123,7 @@ fn a_pool_without_disks_goes_when_the_spec_does_not_have_it() {
 }
 
 #[test]
-fn other_node_ids_are_for_pools_without_disks() {
+fn renumbers_only_pools_without_volumes() {
     let before = cluster(|_| {});
     let moved = cluster(|raw| raw.spec.node_pools[0].first_node_id = 10);
     let mut observed = waiting(&before, claim(CLAIM, "Pending", None), OLD);
@@ -132,5 +132,5 @@ fn other_node_ids_are_for_pools_without_disks() {
     assert!(matches!(steps.as_slice(), [Action::DropPool { .. }, Action::DropClaim { .. }]));
     observed.claims.insert(CLAIM.to_owned(), claim(CLAIM, "Bound", None));
     let conflict = abandoned(&moved, &observed).unwrap_err().to_string();
-    assert!(conflict.contains("disk data-events-brokers-0 may hold their data"), "{conflict}");
+    assert!(conflict.contains("PVC data-events-brokers-0 may hold their data"), "{conflict}");
 }

@@ -15,7 +15,7 @@ use crate::cluster::resources::{QUORUM_FORMED, VOTES_IN, build};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::live::Live;
 use crate::cluster::state::observed::Observed;
-use crate::cluster::status::{Seen, health};
+use crate::cluster::status::{StatusInputs, health};
 use crate::condition::Health;
 
 /// Controllers from id 0 on, and a broker with id 10.
@@ -45,7 +45,7 @@ fn directory(id: i32) -> Uuid {
     Uuid([u8::try_from(id).unwrap() + 1; 16])
 }
 
-/// What happens when a cluster that ran as `before` is to be as `after`.
+/// Returns the controller count and voter change when the spec changes from `before` to `after`.
 fn change(before: &Cluster, after: &Cluster, live: &Live) -> (i32, Change) {
     let observed = running(before);
     let mut held = after.clone();
@@ -62,26 +62,27 @@ fn voters_leave_one_at_a_time_and_the_active_one_last() {
     assert_eq!(of(0, &[0, 1, 2, 3, 4]), (5, remove(4)));
     assert_eq!(of(0, &[0, 1, 2, 3]), (4, remove(3)));
     assert_eq!(of(0, &[0, 1, 2]), (3, Change::Nothing));
-    // The active one keeps its pod, and with it those below, until the others have left.
+    // The active controller's pod, and thus all lower ordinals, stay until the other voters are
+    // removed.
     assert_eq!(of(4, &[0, 1, 2, 3, 4]), (5, remove(3)));
     assert_eq!(of(4, &[0, 1, 2, 4]), (5, remove(4)));
 }
 
 #[test]
-fn the_status_says_that_voters_leave_in_the_passes_between_two_removals() {
+fn reports_changing_voters_between_removals() {
     let observed = running(&with_controllers(5));
     let reason = |known: &[i32], live: Option<&Live>| {
         let mut cluster = with_controllers(3);
         cluster.known_voters = known.iter().copied().collect();
         hold(&mut cluster, &observed, live);
         let nodes = nodes(&cluster, &observed);
-        let seen = Seen { observed: &observed, nodes: &nodes, live };
+        let seen = StatusInputs { observed: &observed, nodes: &nodes, live };
         let steps = [Step::Kubernetes(Action::Apply(build(&cluster).remove(0)))];
         health(&cluster, &seen, &steps, &Next::Done).reconciling
     };
     let (four, three) = ([0, 1, 2, 3], [0, 1, 2]);
     assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some("ChangingVoters"));
-    assert_eq!(reason(&four, None), Some("ChangingVoters"), "nobody answers");
+    assert_eq!(reason(&four, None), Some("ChangingVoters"), "no broker responds");
     assert_eq!(reason(&four, Some(&quorum(0, &three, &[]))), Some("Applying"));
 }
 
@@ -100,11 +101,11 @@ fn a_quorum_shrinks_to_one() {
 }
 
 #[test]
-fn voters_that_are_behind_leave_first_and_never_leave_half_behind() {
+fn removes_lagging_voters_first_and_keeps_majority() {
     let (five, three, one) = (with_controllers(5), with_controllers(3), with_controllers(1));
     let (_, first) = change(&five, &three, &quorum(0, &[0, 1, 2, 3, 4], &[3]));
     assert_eq!(first, Change::Remove { id: 3, directory: directory(3) });
-    // Two of three lead on with node 2; without it, node 0 alone would be half of two.
+    // Removing node 2 first would leave only one of two voters caught up.
     let (kept, first) = change(&three, &one, &quorum(0, &[0, 1, 2], &[1]));
     assert_eq!((kept, first), (3, Change::Remove { id: 1, directory: directory(1) }));
     let (_, stuck) = change(&five, &one, &quorum(0, &[0, 1, 2, 3], &[1, 2, 3]));
@@ -112,17 +113,18 @@ fn voters_that_are_behind_leave_first_and_never_leave_half_behind() {
 }
 
 #[test]
-fn nobody_leaves_before_those_who_stay_take_part() {
+fn removal_waits_for_remaining_voters() {
     let (five, three) = (with_controllers(5), with_controllers(3));
     let (kept, waits) = change(&five, &three, &quorum(0, &[0, 1, 2, 3, 4], &[1]));
-    let message = "controllers 3, 4 leave the quorum once controller 1 takes part in it";
+    let message =
+        "controllers 3, 4 will be removed from the quorum once controller 1 is a caught-up voter";
     assert_eq!((kept, waits), (5, Change::Wait(message.to_owned())));
     let (_, waits) = change(&five, &three, &quorum(0, &[0, 2, 3, 4], &[]));
     assert!(matches!(waits, Change::Wait(_)), "{waits:?}");
 }
 
 #[test]
-fn nodes_stay_while_nobody_can_say_who_votes() {
+fn retains_nodes_while_voters_are_unknown() {
     let (five, three) = (with_controllers(5), with_controllers(3));
     let mut without = quorum(0, &[], &[]);
     without.quorum.leader = None;
@@ -142,7 +144,7 @@ fn voters_stay_while_the_stateful_set_is_replaced() {
     assert_eq!(held.pools[0].replicas, 3);
 }
 
-/// What is left of a cluster that was deleted: its disks.
+/// The PVCs left by a deleted cluster.
 fn deleted(ids: Range<i32>, marks: &[&str]) -> Observed {
     let mut observed = Observed::default();
     let marks: BTreeMap<&str, &str> = marks.iter().map(|mark| (*mark, "kafka/events")).collect();
@@ -155,17 +157,17 @@ fn deleted(ids: Range<i32>, marks: &[&str]) -> Observed {
 }
 
 #[test]
-fn a_cluster_made_again_with_fewer_controllers_begins_with_all_that_vote() {
+fn recreated_smaller_cluster_starts_all_voters() {
     let votes = [QUORUM_FORMED, VOTES_IN];
     let mut held = with_controllers(1);
     hold(&mut held, &deleted(0..3, &votes), None);
     assert_eq!(held.pools[0].replicas, 3);
-    // The others go as ever once there is a quorum.
+    // Surplus voters are removed as usual once there is a quorum.
     let observed = running(&held);
     let live = quorum(0, &[0, 1, 2], &[]);
     let removed = next(&held, &nodes(&held, &observed), Some(&live));
     assert_eq!(removed, Change::Remove { id: 2, directory: directory(2) });
-    // Before, nobody could say whether the first voters were all there.
+    // Without marks, any controller may be an initial voter.
     let mut first = with_controllers(1);
     first.quorum_formed = false;
     hold(&mut first, &deleted(0..3, &[]), None);
@@ -174,20 +176,20 @@ fn a_cluster_made_again_with_fewer_controllers_begins_with_all_that_vote() {
 
 #[test]
 fn a_wait_for_controllers_that_are_not_in_the_spec_is_explained() {
-    let refused = || Health::stalled("PodRefused", "exceeded quota");
+    let rejected = || Health::stalled("PodRefused", "exceeded quota");
     let mut held = with_controllers(1);
-    assert_eq!(explain(refused(), &held, None), refused());
+    assert_eq!(explain(rejected(), &held, None), rejected());
     hold(&mut held, &deleted(0..3, &[QUORUM_FORMED, VOTES_IN]), None);
-    let message = explain(refused(), &held, None).message;
+    let message = explain(rejected(), &held, None).message;
     assert!(
         message.starts_with("exceeded quota; controllers 1, 2 are not in the spec"),
         "{message}"
     );
-    assert_eq!(explain(refused(), &held, Some(&quorum(0, &[0, 1, 2], &[]))), refused());
+    assert_eq!(explain(rejected(), &held, Some(&quorum(0, &[0, 1, 2], &[]))), rejected());
 }
 
 #[test]
-fn controllers_that_come_join_by_themselves() {
+fn new_controllers_join_automatically() {
     let (one, three) = (with_controllers(1), with_controllers(3));
     assert_eq!(change(&one, &three, &quorum(0, &[0], &[])), (3, Change::Nothing));
 }
@@ -212,7 +214,7 @@ fn the_first_voters_stay_as_configured_until_they_are_a_quorum() {
         assert_eq!(held.pools[0].replicas, configured);
         assert_eq!(next(&held, &[], Some(&quorum(0, &[0, 1, 2, 3, 4], &[]))), Change::Nothing);
     }
-    // An operator that was killed between two pools makes the second.
+    // An operator killed between two pools still creates the second.
     let wanted = first(3);
     let mut half = Observed::default();
     let map = build(&wanted).into_iter().find(|object| object.api.kind == "ConfigMap").unwrap();

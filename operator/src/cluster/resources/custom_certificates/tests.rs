@@ -7,80 +7,83 @@ use crate::pki::Authorities;
 const NOW: i64 = 1_800_000_000;
 const YEAR: i64 = 366 * 24 * 60 * 60;
 
-fn authority() -> Authorities {
-    let mut authority = Authorities::default();
-    authority.renew("example", NOW).unwrap();
-    authority
+fn ca() -> Authorities {
+    let mut ca = Authorities::default();
+    ca.renew("example", NOW).unwrap();
+    ca
 }
 
-/// As cert-manager writes it.
-fn secret(authority: &Authorities, host: &str) -> Texts {
-    let own = authority.issue("kafka", &[host.to_owned()], NOW).unwrap();
+/// Secret data as written by cert-manager.
+fn secret(ca: &Authorities, host: &str) -> SecretData {
+    let own = ca.issue("kafka", &[host.to_owned()], NOW).unwrap();
     let key = own.key.reveal().to_owned();
-    let all = [(CERTIFICATE, own.certificate), (KEY, key), (AUTHORITIES, authority.certificates())];
+    let all = [(CERTIFICATE, own.certificate), (KEY, key), (CA_CERTIFICATE, ca.certificates())];
     all.map(|(name, text)| (name.to_owned(), text)).into()
 }
 
 #[test]
-fn only_what_clients_accept_is_shown_to_them() {
-    let authority = authority();
-    let good = secret(&authority, "*.example.com");
-    let refused =
-        |found: Option<&Texts>, host: &str, now: i64| accept(found, &[host.to_owned()], now).err();
+fn rejects_certificates_that_clients_would_reject() {
+    let ca = ca();
+    let good = secret(&ca, "*.example.com");
+    let rejected = |found: Option<&SecretData>, host: &str, now: i64| {
+        accept(found, &[host.to_owned()], now).err()
+    };
     let with = |name: &str, text: &str| {
         let mut found = good.clone();
         found.insert(name.to_owned(), text.to_owned());
-        refused(Some(&found), "broker-0.example.com", NOW)
+        rejected(Some(&found), "broker-0.example.com", NOW)
     };
-    assert_eq!(refused(Some(&good), "broker-0.example.com", NOW), None);
-    assert_eq!(refused(None, "broker-0.example.com", NOW), Some(Unusable::Missing));
-    assert_eq!(refused(Some(&good), "broker-0.example.com", NOW + YEAR), Some(Unusable::Ended));
+    assert_eq!(rejected(Some(&good), "broker-0.example.com", NOW), None);
+    assert_eq!(rejected(None, "broker-0.example.com", NOW), Some(Unusable::Missing));
+    assert_eq!(rejected(Some(&good), "broker-0.example.com", NOW + YEAR), Some(Unusable::Ended));
     for host in ["example.com", "a.b.example.com", "broker-0.example.org"] {
-        assert_eq!(refused(Some(&good), host, NOW), Some(Unusable::Host(host.to_owned())));
+        assert_eq!(rejected(Some(&good), host, NOW), Some(Unusable::Host(host.to_owned())));
     }
-    let early = refused(Some(&good), "broker-0.example.com", NOW - YEAR);
+    let early = rejected(Some(&good), "broker-0.example.com", NOW - YEAR);
     assert_eq!(early, Some(Unusable::NotYetValid));
-    assert_eq!(with(AUTHORITIES, "none"), Some(Unusable::Malformed(AUTHORITIES)));
-    let unrelated = with(AUTHORITIES, &self::authority().certificates());
+    assert_eq!(with(CA_CERTIFICATE, "none"), Some(Unusable::Malformed(CA_CERTIFICATE)));
+    let unrelated = with(CA_CERTIFICATE, &self::ca().certificates());
     assert!(matches!(unrelated, Some(Unusable::Chain(ChainError::MissingIssuer(_)))));
     assert_eq!(with(CERTIFICATE, "none"), Some(Unusable::Malformed(CERTIFICATE)));
-    let other = secret(&authority, "*.example.com");
-    assert_eq!(with(KEY, &other[KEY]), Some(Unusable::OtherKey));
+    let other = secret(&ca, "*.example.com");
+    assert_eq!(with(KEY, &other[KEY]), Some(Unusable::KeyMismatch));
 }
 
 #[test]
 fn a_certificate_is_served_without_ca_crt() {
-    let own = Own { shown: "made by the operator", trusted: "its authority\n" };
-    let mut absent = secret(&authority(), "a.example");
-    absent.remove(AUTHORITIES);
+    let own = OperatorTls { served: "made by the operator", trusted: "its authority\n" };
+    let mut absent = secret(&ca(), "a.example");
+    absent.remove(CA_CERTIFICATE);
     let mut blank = absent.clone();
-    blank.insert(AUTHORITIES.to_owned(), " \n".to_owned());
+    blank.insert(CA_CERTIFICATE.to_owned(), " \n".to_owned());
     for found in [absent, blank] {
         let given = accept(Some(&found), &["a.example".to_owned()], NOW).unwrap();
-        let all =
-            |given| AllGiven { shown: [("web".to_owned(), given)].into(), ..AllGiven::default() };
-        let written = texts(&Texts::new(), own, &all(Some(given)));
+        let all = |given| CustomTls {
+            served: [("web".to_owned(), given)].into(),
+            ..CustomTls::default()
+        };
+        let written = texts(&SecretData::new(), own, &all(Some(given)));
         assert!(written["listener-web.pem"].contains(found[CERTIFICATE].trim()));
-        assert_eq!(known_by(&written)["web"].trim(), "");
-        assert!(shown(&written).contains_key("web"), "its expiry is reported");
+        assert_eq!(ca_bundle(&written)["web"].trim(), "");
+        assert!(served(&written).contains_key("web"), "its expiry is reported");
         assert_eq!(texts(&written, own, &all(None)), written, "it outlasts a broken renewal");
         let for_clients = trust(Some(&found));
-        assert_eq!(for_clients, Err(Unusable::Lacks(AUTHORITIES)));
+        assert_eq!(for_clients, Err(Unusable::Lacks(CA_CERTIFICATE)));
     }
 }
 
 #[test]
 fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
-    let public = authority();
+    let public = ca();
     let roots = certificates(&public.certificates()).unwrap();
-    let warning = |found: &Texts| {
+    let warning = |found: &SecretData| {
         let given = accept_with(Some(found), &[], &roots, NOW).unwrap();
-        let shown = [("web".to_owned(), Some(given))].into();
-        AllGiven { shown, ..AllGiven::default() }.unrelated_ca_warning()
+        let served = [("web".to_owned(), Some(given))].into();
+        CustomTls { served, ..CustomTls::default() }.unrelated_ca_warning()
     };
     let mut found = secret(&public, "a.example");
     assert_eq!(warning(&found), None);
-    found.insert(AUTHORITIES.to_owned(), authority().certificates());
+    found.insert(CA_CERTIFICATE.to_owned(), ca().certificates());
     assert!(warning(&found).unwrap().contains("listener web is from a public CA"));
     let private = accept(Some(&found), &[], NOW);
     assert!(matches!(private, Err(Unusable::Chain(_))), "{private:?}");
@@ -88,7 +91,7 @@ fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
 
 #[test]
 fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
-    let found = secret(&authority(), "a.example");
+    let found = secret(&ca(), "a.example");
     let begins = pki::outline(&found[CERTIFICATE]).unwrap().begins;
     let error = |now: i64| accept(Some(&found), &[], now).err();
     assert_eq!(error(begins - CLOCK_SKEW), None);
@@ -96,48 +99,48 @@ fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
 }
 
 #[test]
-fn an_authority_has_to_be_one_that_can_vouch_for_others() {
-    let authority = authority();
-    let own = secret(&authority, "*.example.com");
-    let refused = |found: Option<&Texts>, now: i64| parent(found, now).err();
-    assert_eq!(refused(None, NOW), Some(Unusable::Missing));
-    assert_eq!(refused(Some(&own), NOW), Some(Unusable::Unfit(Unfit::Last)));
-    assert_eq!(refused(Some(&own), NOW + YEAR), Some(Unusable::Ended));
-    // What clients get of an authority.
-    let certificate = (AUTHORITIES.to_owned(), authority.certificates());
-    assert_eq!(refused(Some(&[certificate].into()), NOW), Some(Unusable::Lacks(CERTIFICATE)));
+fn parent_ca_must_be_able_to_sign_cas() {
+    let ca = ca();
+    let own = secret(&ca, "*.example.com");
+    let rejected = |found: Option<&SecretData>, now: i64| parent(found, now).err();
+    assert_eq!(rejected(None, NOW), Some(Unusable::Missing));
+    assert_eq!(rejected(Some(&own), NOW), Some(Unusable::Unfit(Unfit::Last)));
+    assert_eq!(rejected(Some(&own), NOW + YEAR), Some(Unusable::Ended));
+    // A CA certificate without its key, as clients have it.
+    let certificate = (CA_CERTIFICATE.to_owned(), ca.certificates());
+    assert_eq!(rejected(Some(&[certificate].into()), NOW), Some(Unusable::Lacks(CERTIFICATE)));
 }
 
 #[test]
-fn what_was_good_is_used_until_there_is_something_better() {
-    let own = Own { shown: "made by the operator", trusted: "its authority\n" };
-    let authority = authority();
-    let secret = secret(&authority, "a.example");
+fn keeps_last_valid_certificate() {
+    let own = OperatorTls { served: "made by the operator", trusted: "its authority\n" };
+    let ca = ca();
+    let secret = secret(&ca, "a.example");
     let all = |is_good: bool| {
-        let shown = is_good.then(|| accept(Some(&secret), &[], NOW).unwrap());
+        let served = is_good.then(|| accept(Some(&secret), &[], NOW).unwrap());
         let trusted = is_good.then(|| trust(Some(&secret)).unwrap());
         let name = || "web".to_owned();
-        AllGiven { shown: [(name(), shown)].into(), trusted: [(name(), trusted)].into() }
+        CustomTls { served: [(name(), served)].into(), trusted: [(name(), trusted)].into() }
     };
-    let first = texts(&Texts::new(), own, &all(false));
+    let first = texts(&SecretData::new(), own, &all(false));
     let files = ["listener-web.clients", "listener-web.pem"];
-    assert_eq!(files.map(|file| first[file].as_str()), [own.trusted, own.shown]);
-    assert!(known_by(&first).is_empty());
+    assert_eq!(files.map(|file| first[file].as_str()), [own.trusted, own.served]);
+    assert!(ca_bundle(&first).is_empty());
     let second = texts(&first, own, &all(true));
     assert!(second["listener-web.pem"].contains("PRIVATE KEY"));
     assert!(second["listener-web.clients"].starts_with("its authority\n-----BEGIN"));
-    assert_eq!(known_by(&second)["web"].trim(), authority.certificates().trim());
+    assert_eq!(ca_bundle(&second)["web"].trim(), ca.certificates().trim());
     let outline = pki::outline(&secret[CERTIFICATE]).unwrap();
-    assert_eq!(shown(&second), BTreeMap::from([("web".to_owned(), outline)]));
-    assert!(shown(&first).is_empty(), "the operator replaces its own");
+    assert_eq!(served(&second), BTreeMap::from([("web".to_owned(), outline)]));
+    assert!(served(&first).is_empty(), "the operator replaces its own");
     assert_eq!(texts(&second, own, &all(false)), second);
     // Nodes that were not restarted yet still read the files.
-    assert_eq!(texts(&second, own, &AllGiven::default()), first);
+    assert_eq!(texts(&second, own, &CustomTls::default()), first);
 
-    // The operator has another authority by now.
+    // The operator's CA has changed.
     let mut found = second.clone();
     found.insert(CLIENTS_CA.to_owned(), own.trusted.to_owned());
-    let new = Own { trusted: "another one\n", ..own };
+    let new = OperatorTls { trusted: "another one\n", ..own };
     let clients = texts(&found, new, &all(false)).remove("listener-web.clients").unwrap();
     assert_eq!(clients, second["listener-web.clients"].replace(own.trusted, new.trusted));
 }

@@ -1,6 +1,5 @@
-//! Rolls of whole clusters, simulated: nodes crash, replicas fall behind, the brokers do not always
-//! answer, and a newer spec comes in the middle. Whatever happens, no step may take away what
-//! clients can have, and in the end every node runs the spec.
+//! Randomized model of rolling updates with crashes, lagging replicas, unresponsive brokers and
+//! spec changes. No step may reduce availability, and every update must complete.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +8,17 @@ use crate::cluster::state::live::Live;
 use crate::k8s::pods::Phase;
 use crate::kafka::{Broker, Partition, Quorum};
 
-/// Clusters that are simulated.
+/// Number of simulated clusters.
 const SEEDS: u64 = 300;
-/// Steps with troubles; afterwards, everything works.
-const TROUBLES: u32 = 400;
-/// Steps that a roll may take when everything works, for each node.
-const PATIENCE: u32 = 200;
+/// Number of steps with fault injection.
+const FAULT_STEPS: u32 = 400;
+/// Step limit per node after faults stop.
+const STEP_LIMIT: u32 = 200;
 
-/// A sequence that looks random (xorshift64*).
-struct Dice(u64);
+/// A xorshift64* pseudorandom generator.
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, sides: u64) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;
@@ -38,40 +37,40 @@ struct Machine {
     id: i32,
     broker: bool,
     controller: bool,
-    /// Steps until it serves; 0 when it does.
-    away: u64,
-    /// Whether its pod is being deleted, of those steps the first.
+    /// Steps until the node is ready.
+    downtime: u64,
+    /// Whether the pod is terminating.
     stopping: bool,
     outdated: bool,
-    /// Whether it has the newest metadata.
+    /// Whether the node has the latest metadata.
     current: bool,
 }
 
 impl Machine {
     fn serves(&self) -> bool {
-        self.away == 0
+        self.downtime == 0
     }
 }
 
-struct World {
-    dice: Dice,
+struct Model {
+    rng: Rng,
     machines: Vec<Machine>,
     partitions: Vec<Partition>,
     min_isr: BTreeMap<String, usize>,
     active: Option<i32>,
 }
 
-impl World {
+impl Model {
     fn new(seed: u64) -> Self {
-        let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-        let controllers = [1, 3, 3, 5][usize::try_from(dice.below(4)).unwrap()];
-        let combined = dice.one_in(2);
-        let more = i32::try_from(dice.below(4)).unwrap();
+        let mut rng = Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+        let controllers = [1, 3, 3, 5][usize::try_from(rng.below(4)).unwrap()];
+        let combined = rng.one_in(2);
+        let more = i32::try_from(rng.below(4)).unwrap();
         let machine = |id, broker, controller| Machine {
             id,
             broker,
             controller,
-            away: 0,
+            downtime: 0,
             stopping: false,
             outdated: true,
             current: true,
@@ -80,17 +79,17 @@ impl World {
         let least = i32::from(!combined);
         let brokers = (100..100 + more + least).map(|id| machine(id, true, false));
         let machines: Vec<Machine> = first.chain(brokers).collect();
-        let mut world = Self {
-            dice,
+        let mut model = Self {
+            rng,
             machines,
             partitions: Vec::new(),
             min_isr: BTreeMap::new(),
             active: Some(0),
         };
-        for index in 0..1 + world.dice.below(10) {
-            world.add_partition(index);
+        for index in 0..1 + model.rng.below(10) {
+            model.add_partition(index);
         }
-        world
+        model
     }
 
     fn add_partition(&mut self, index: u64) {
@@ -98,12 +97,12 @@ impl World {
             self.machines.iter().filter(|m| m.broker).map(|m| m.id).collect();
         let most = u64::try_from(brokers.len().min(3)).unwrap();
         let mut replicas = Vec::new();
-        for _ in 0..1 + self.dice.below(most) {
-            let at = self.dice.below(u64::try_from(brokers.len()).unwrap());
+        for _ in 0..1 + self.rng.below(most) {
+            let at = self.rng.below(u64::try_from(brokers.len()).unwrap());
             replicas.push(brokers.remove(usize::try_from(at).unwrap()));
         }
         let topic = format!("t{index}");
-        let min = 1 + self.dice.below(u64::try_from(replicas.len()).unwrap());
+        let min = 1 + self.rng.below(u64::try_from(replicas.len()).unwrap());
         self.min_isr.insert(topic.clone(), usize::try_from(min).unwrap());
         let (leader, isr) = (replicas.first().copied(), replicas.clone());
         let (topic, adding) = (topic.into(), Vec::new());
@@ -122,7 +121,7 @@ impl World {
     fn nodes(&self) -> Vec<Node> {
         let node = |machine: &Machine| {
             let phase = match machine {
-                Machine { away: 0, .. } => Phase::Ready,
+                Machine { downtime: 0, .. } => Phase::Ready,
                 Machine { stopping: true, .. } => Phase::Stopping,
                 _ => Phase::Starting,
             };
@@ -134,14 +133,16 @@ impl World {
             };
             let (id, broker, controller) = (machine.id, machine.broker, machine.controller);
             let pool = if broker { "brokers" } else { "control" }.to_owned();
-            Node { id, broker, controller, pool, refused: false, pod: Some(pod) }
+            Node { id, broker, controller, pool, rejected: false, pod: Some(pod) }
         };
         self.machines.iter().map(node).collect()
     }
 
-    /// What the brokers say, if any answers.
-    fn live(&mut self, calm: bool) -> Option<Live> {
-        if !self.machines.iter().any(|m| m.broker && m.serves()) || !calm && self.dice.one_in(15) {
+    /// Returns the Kafka state, if a broker responds.
+    fn live(&mut self, fault_free: bool) -> Option<Live> {
+        if !self.machines.iter().any(|m| m.broker && m.serves())
+            || !fault_free && self.rng.one_in(15)
+        {
             return None;
         }
         let current = |m: &Machine| (m.id, m.serves() && m.current);
@@ -167,10 +168,10 @@ impl World {
         })
     }
 
-    fn takes_down(&mut self, id: i32, stopping: bool) {
-        let away = 2 + self.dice.below(12);
+    fn take_down(&mut self, id: i32, stopping: bool) {
+        let downtime = 2 + self.rng.below(12);
         let machine = self.machines.iter_mut().find(|machine| machine.id == id).unwrap();
-        (machine.away, machine.stopping, machine.current) = (away, stopping, false);
+        (machine.downtime, machine.stopping, machine.current) = (downtime, stopping, false);
         for partition in self.partitions.iter_mut().filter(|p| p.isr.len() > 1) {
             partition.isr.retain(|replica| *replica != id);
         }
@@ -190,17 +191,17 @@ impl World {
         }
     }
 
-    /// Time passes.
-    fn tick(&mut self, calm: bool) {
+    /// Advances time by one step.
+    fn tick(&mut self, fault_free: bool) {
         for at in 0..self.machines.len() {
             let machine = &mut self.machines[at];
-            if machine.away > 0 {
-                machine.away -= 1;
-                // The pod that comes is made from the newest spec.
-                machine.outdated &= !machine.stopping || machine.away > 1;
-                machine.stopping &= machine.away > 1;
+            if machine.downtime > 0 {
+                machine.downtime -= 1;
+                // The replacement pod has the latest spec.
+                machine.outdated &= !machine.stopping || machine.downtime > 1;
+                machine.stopping &= machine.downtime > 1;
             } else if !machine.current {
-                machine.current = self.dice.one_in(3);
+                machine.current = self.rng.one_in(3);
             }
         }
         for at in 0..self.partitions.len() {
@@ -208,7 +209,7 @@ impl World {
             let missing = partition.replicas.iter().copied().find(|id| {
                 !partition.isr.contains(id) && self.serves(*id) && partition.leader.is_some()
             });
-            if let Some(id) = missing.filter(|_| self.dice.one_in(4)) {
+            if let Some(id) = missing.filter(|_| self.rng.one_in(4)) {
                 self.partitions[at].isr.push(id);
             }
         }
@@ -220,62 +221,62 @@ impl World {
         if up.len() * 2 <= all.len() {
             self.active = None;
         } else if self.active.is_none() {
-            let at = usize::try_from(self.dice.below(up.len() as u64)).unwrap();
+            let at = usize::try_from(self.rng.below(up.len() as u64)).unwrap();
             self.active = Some(up[at]);
         }
         self.elect();
-        if calm {
+        if fault_free {
             return;
         }
-        if self.dice.one_in(40) {
-            let at = usize::try_from(self.dice.below(self.machines.len() as u64)).unwrap();
+        if self.rng.one_in(40) {
+            let at = usize::try_from(self.rng.below(self.machines.len() as u64)).unwrap();
             if self.machines[at].serves() {
-                self.takes_down(self.machines[at].id, false);
+                self.take_down(self.machines[at].id, false);
             }
         }
-        if self.dice.one_in(120) {
+        if self.rng.one_in(120) {
             // A newer spec.
             self.machines.iter_mut().for_each(|machine| machine.outdated = true);
         }
     }
 
-    /// Whether a node may be restarted, as somebody sees it who knows everything.
+    /// Asserts against the true state that restarting the node is safe.
     fn check(&self, id: i32) {
         let node = self.machine(id);
-        assert!(node.outdated, "{id} runs the spec");
+        assert!(node.outdated, "{id} is up to date");
         assert!(!self.machines.iter().any(|m| m.stopping), "two at a time");
         if !node.serves() {
             return;
         }
         let others = || self.machines.iter().filter(|machine| machine.id != id);
-        assert!(others().all(Machine::serves), "{id} goes while another is away");
+        assert!(others().all(Machine::serves), "{id} restarts while another node is down");
         let mut behind = !node.current;
         for partition in self.partitions.iter().filter(|p| p.replicas.contains(&id)) {
             let rest = partition.isr.iter().filter(|replica| **replica != id).count();
             let min = self.min_isr[&*partition.topic];
             let spare = partition.replicas.len() > min;
-            assert!(rest >= min || !spare, "{id} goes, {partition:?} has {rest} of {min}");
-            assert!(rest + 1 == partition.replicas.len(), "{partition:?} is not whole");
+            assert!(rest >= min || !spare, "{id} restarts, {partition:?} has {rest} of {min}");
+            assert!(rest + 1 == partition.replicas.len(), "{partition:?} is under-replicated");
             behind |= !partition.isr.contains(&id);
         }
         if node.controller {
             let voters = self.machines.iter().filter(|m| m.controller).count();
             let rest = others().filter(|m| m.controller && m.current).count();
-            assert!(voters == 1 || rest * 2 > voters, "{id} goes with the majority");
+            assert!(voters == 1 || rest * 2 > voters, "restarting {id} loses the majority");
         }
-        // Who lacks something goes first, since everybody waits for it.
+        // A lagging node may restart out of order, since it blocks the others.
         if !behind {
             let later = others().filter(|m| m.outdated);
             let wrong = later.clone().any(|m| node.controller && !m.controller);
-            assert!(!wrong, "controller {id} goes before a broker");
+            assert!(!wrong, "controller {id} restarts before a broker");
             let last = later.clone().any(|m| self.active == Some(id) && m.controller);
-            assert!(!last, "the active controller {id} goes before another");
+            assert!(!last, "active controller {id} does not restart last");
         }
     }
 
-    /// One pass of the operator. Says whether there is nothing left to do.
-    fn pass(&mut self, rolling: &mut bool, calm: bool) -> bool {
-        let (nodes, live) = (self.nodes(), self.live(calm));
+    /// Runs one reconciliation. Returns whether the update is complete.
+    fn reconcile(&mut self, rolling: &mut bool, fault_free: bool) -> bool {
+        let (nodes, live) = (self.nodes(), self.live(fault_free));
         let step = next(&nodes, live.as_ref(), *rolling);
         *rolling = step != Next::Done;
         match step {
@@ -283,7 +284,7 @@ impl World {
             Next::Restart { pod, .. } => {
                 let id = pod.parse().unwrap();
                 self.check(id);
-                self.takes_down(id, true);
+                self.take_down(id, true);
             }
             Next::Elect(partitions) => {
                 for (topic, _) in partitions {
@@ -299,23 +300,23 @@ impl World {
 }
 
 #[test]
-fn no_step_of_a_roll_takes_away_what_clients_can_have_and_every_roll_ends() {
+fn rolling_update_preserves_availability_and_completes() {
     for seed in 0..SEEDS {
-        let mut world = World::new(seed);
+        let mut model = Model::new(seed);
         let mut rolling = false;
-        for _ in 0..TROUBLES {
-            world.tick(false);
-            world.pass(&mut rolling, false);
+        for _ in 0..FAULT_STEPS {
+            model.tick(false);
+            model.reconcile(&mut rolling, false);
         }
-        let mut left = PATIENCE * u32::try_from(world.machines.len()).unwrap();
+        let mut left = STEP_LIMIT * u32::try_from(model.machines.len()).unwrap();
         loop {
-            world.tick(true);
-            if world.pass(&mut rolling, true) {
+            model.tick(true);
+            if model.reconcile(&mut rolling, true) {
                 break;
             }
             left -= 1;
-            assert!(left > 0, "seed {seed}: {:?}", world.machines);
+            assert!(left > 0, "seed {seed}: {:?}", model.machines);
         }
-        assert!(!world.machines.iter().any(|m| m.outdated), "seed {seed}: {:?}", world.machines);
+        assert!(!model.machines.iter().any(|m| m.outdated), "seed {seed}: {:?}", model.machines);
     }
 }
