@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::error::Result;
-use barnabas_testkit::kafka::{self, Access};
+use barnabas_testkit::kafka::{self, ClientSecurity};
 use barnabas_testkit::system::System;
 
 use crate::load::{self, PARTITIONS, Route};
@@ -25,7 +25,7 @@ const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// Fails if the cluster cannot be started or fails under load.
 pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measurements> {
-    let cluster = Cluster::start(&Plan::three(system))?;
+    let cluster = Cluster::start(&ClusterOptions::three(system))?;
     let routes = ready_topic(&cluster)?;
     load::produce_unthrottled(&routes, TOPIC, LARGE, 2, WARM_UP_FACTOR * durations.warm_up)?;
     let cpu = cluster.cpu_seconds()?;
@@ -57,7 +57,7 @@ pub(super) fn latency(
     mb_per_second: f64,
     durations: Durations,
 ) -> Result<Measurements> {
-    let cluster = Cluster::start(&Plan::three(system))?;
+    let cluster = Cluster::start(&ClusterOptions::three(system))?;
     let routes = ready_topic(&cluster)?;
     let rate = mb_per_second * 1e6 / PACED.bytes(1);
     let (none, warm_up) = (Duration::ZERO, WARM_UP_FACTOR * durations.warm_up);
@@ -90,7 +90,7 @@ fn ready_topic(cluster: &Cluster) -> Result<Vec<Route>> {
             connection.produce(TOPIC, *partition, batch)?;
         }
         if let Some(address) = cluster.node(broker)?.address() {
-            routes.push(Route { address, access: Access::default(), partitions });
+            routes.push(Route { address, access: ClientSecurity::default(), partitions });
         }
     }
     routes.retain(|route| !route.partitions.is_empty());

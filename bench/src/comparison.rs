@@ -11,7 +11,7 @@ use crate::measure::Durations;
 
 /// The baseline that Barnabas is compared with.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Against {
+pub enum Baseline {
     /// Apache Kafka 4.3.1.
     Apache,
     /// Apache Kafka on both sides. The ratios' deviation from 1 shows the machine's noise.
@@ -26,7 +26,7 @@ pub struct Options {
     /// Fewer and shorter runs.
     pub quick: bool,
     /// The baseline system.
-    pub against: Against,
+    pub against: Baseline,
 }
 
 /// One of the two compared systems.
@@ -39,7 +39,7 @@ impl Options {
     /// The number of runs. Two Barnabas binaries always get three: they differ little and start
     /// quickly.
     pub(super) fn runs(&self) -> u32 {
-        if self.quick && !matches!(self.against, Against::Binary(_)) { 1 } else { 3 }
+        if self.quick && !matches!(self.against, Baseline::Binary(_)) { 1 } else { 3 }
     }
 
     pub(super) fn durations(&self) -> Durations {
@@ -57,9 +57,9 @@ impl Options {
             Ok::<_, Failure>(Contender { name, system })
         };
         Ok(match &self.against {
-            Against::Apache => [kafka(), ours("Barnabas")?],
-            Against::Itself => [kafka(), kafka()],
-            Against::Binary(binary) => {
+            Baseline::Apache => [kafka(), ours("Barnabas")?],
+            Baseline::Itself => [kafka(), kafka()],
+            Baseline::Binary(binary) => {
                 let binary = binary.canonicalize().context(binary.display())?;
                 let other =
                     Contender { name: "the other binary", system: System::Barnabas(binary) };

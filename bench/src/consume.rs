@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use barnabas_testkit::error::{Failure, Result};
-use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::kafka::{ClientSecurity, Connection};
 use barnabas_testkit::system::System;
 
 use crate::comparison::Contender;
@@ -75,7 +75,7 @@ fn start_filled(system: &System) -> Result<Server> {
 }
 
 fn consume(server: &Server) -> Result<Measurements> {
-    let route = Route::single_broker(&server.bootstrap(), &Access::default());
+    let route = Route::single_broker(&server.bootstrap(), &ClientSecurity::default());
     let timed = |topic, records, limits| {
         let work = || load::consume(&route, topic, 2, records, limits);
         let (bytes, seconds, cpu) = measure::timed(server, work)?;

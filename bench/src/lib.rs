@@ -26,7 +26,7 @@ use comparison::{Contender, order};
 use measure::Durations;
 use measurements::{Measurements, format_value, median, name};
 
-pub use comparison::{Against, Options};
+pub use comparison::{Baseline, Options};
 
 /// The performance target of a measurement.
 #[derive(Clone, Copy)]
@@ -115,7 +115,7 @@ pub fn run(options: &Options) -> Result<()> {
     let others = run_interleaved(&SECURITY_BENCHMARKS, &contenders, &mut all, options)
         .and_then(|()| run_interleaved(&COORDINATOR_BENCHMARKS, &contenders, &mut all, options));
     // These benchmarks are slow on a JVM, so they repeat only between Barnabas binaries.
-    let is_quick = matches!(options.against, Against::Binary(_));
+    let is_quick = matches!(options.against, Baseline::Binary(_));
     for _ in 0..if is_quick { runs } else { 1 } {
         for (contender, runs) in contenders.iter().zip(&mut all) {
             let Contender { name, system } = contender;
@@ -180,7 +180,7 @@ pub fn run_consume(options: &Options) -> Result<()> {
 /// # Errors
 ///
 /// See [`run`].
-pub fn run_secured(options: &Options) -> Result<()> {
+pub fn run_security(options: &Options) -> Result<()> {
     let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
     let outcome = run_interleaved(&SECURITY_BENCHMARKS, &contenders, &mut all, options);
@@ -193,7 +193,7 @@ pub fn run_secured(options: &Options) -> Result<()> {
 /// # Errors
 ///
 /// See [`run`].
-pub fn run_coordinated(options: &Options) -> Result<()> {
+pub fn run_coordinators(options: &Options) -> Result<()> {
     let contenders = options.contenders()?;
     let mut all = [Runs::new(), Runs::new()];
     let outcome = run_interleaved(&COORDINATOR_BENCHMARKS, &contenders, &mut all, options);
@@ -247,7 +247,7 @@ fn run_interleaved(
     options: &Options,
 ) -> Result<()> {
     let durations = options.durations();
-    let is_ours = matches!(options.against, Against::Binary(_));
+    let is_ours = matches!(options.against, Baseline::Binary(_));
     for run in 1..=options.runs() {
         for index in order(run) {
             let (Some(contender), Some(runs)) = (contenders.get(index), all.get_mut(index)) else {
@@ -299,7 +299,7 @@ fn add(runs: &mut Runs, measurements: Measurements) {
 }
 
 fn print_table(options: &Options, [first, second]: &[Contender; 2], [theirs, ours]: &[Runs; 2]) {
-    let is_kafka = options.against == Against::Apache;
+    let is_kafka = options.against == Baseline::Apache;
     println!(
         "\n{:<48} {:>20} {:>20} {:>7}  {}",
         "median (lowest to highest)",

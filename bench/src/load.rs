@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::kafka::{self, Access, Connection, PRODUCE_VERSION};
+use barnabas_testkit::kafka::{self, ClientSecurity, Connection, PRODUCE_VERSION};
 use barnabas_testkit::{ensure, fail};
 use barnabas_wire::api::produce::ProduceRequest;
 use bytes::Bytes;
@@ -65,25 +65,25 @@ impl BatchShape {
 pub(super) struct Route {
     pub address: String,
     /// TLS and SASL settings.
-    pub access: Access,
+    pub access: ClientSecurity,
     pub partitions: Vec<i32>,
 }
 
 impl Route {
     /// A route to a single broker that leads all partitions.
-    pub(super) fn single_broker(address: &str, access: &Access) -> Self {
+    pub(super) fn single_broker(address: &str, access: &ClientSecurity) -> Self {
         let partitions = (0..PARTITIONS).collect();
         Self { address: address.to_owned(), access: access.clone(), partitions }
     }
 
     fn open(&self) -> Result<Connection> {
-        Connection::open_by(&self.address, &self.access)
+        Connection::open_with(&self.address, &self.access)
     }
 }
 
 /// Routes for a single plaintext broker that leads all partitions.
 pub(super) fn plaintext_routes(address: &str) -> Vec<Route> {
-    vec![Route::single_broker(address, &Access::default())]
+    vec![Route::single_broker(address, &ClientSecurity::default())]
 }
 
 /// Produces at the maximum rate for `time`, over `connections` connections per broker. Returns the
@@ -210,7 +210,7 @@ fn produce_to_broker_at_rate(
 ) -> Result<Latencies> {
     let frames = shape.frames(topic, &route.partitions)?;
     let mut writer = route.open()?;
-    let mut reader = writer.share()?;
+    let mut reader = writer.try_clone()?;
     let (due, awaited) = mpsc::channel::<Instant>();
     let failed = AtomicBool::new(false);
     let start = Instant::now();
@@ -316,7 +316,7 @@ fn fetch_round(
     for partition in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
         partition.partition_max_bytes = limits.bytes;
     }
-    let response = connection.fetch_by(topic, &request)?;
+    let response = connection.fetch_with(topic, &request)?;
     let mut fetched = 0;
     for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
         let Some(bytes) = data.records.as_ref().and_then(|records| records.bytes()) else {

@@ -7,7 +7,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::process;
 use barnabas_testkit::system::{self, System};
-use barnabas_testkit::usage::{self, Peak};
+use barnabas_testkit::usage::{self, PeakRss};
 
 use crate::load::{self, BatchShape};
 use crate::measurements::{GB, Measurements, as_f64, name};
@@ -36,7 +36,7 @@ pub(super) struct Durations {
 /// Fails if the broker cannot be started or fails under load.
 pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measurements> {
     let server = Server::start(system, &[])?;
-    let peak = Peak::watch(server.pid());
+    let peak = PeakRss::watch(server.pid());
     let address = server.bootstrap();
     let routes = load::plaintext_routes(&address);
     let mut connection = Connection::open(&address)?;

@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::time::Duration;
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::progress::step;
 use barnabas_testkit::{ensure, system};
@@ -80,7 +80,8 @@ pub(super) fn run(contenders: &[Contender; 2], options: &Options) -> Result<()> 
     let [first, second] = contenders;
     let what = "start and warm up both clusters and the client";
     let (clusters, mut client) = step(what, || {
-        let start = |contender: &Contender| Cluster::start(&Plan::three(&contender.system));
+        let start =
+            |contender: &Contender| Cluster::start(&ClusterOptions::three(&contender.system));
         let clusters = [start(first)?, start(second)?];
         let mut client = Client::start()?;
         let [_, usual, ..] = QUICK_WORKLOADS;
@@ -204,7 +205,7 @@ impl Client {
         let cpu = cluster.cpu_seconds()? - before;
         let report: ClientReport = serde_json::from_str(&self.line()?)?;
         // Delete the topic so that its writeback does not disturb later runs.
-        cluster.ask(|connection| connection.delete_topic(&topic))?;
+        cluster.query(|connection| connection.delete_topic(&topic))?;
         Ok((report, cpu))
     }
 

@@ -6,8 +6,8 @@ use barnabas_security::sasl::{Mechanism, ScramMechanism};
 use barnabas_testkit::clients::security;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
-use barnabas_testkit::kafka::{Access, Connection};
-use barnabas_testkit::security_config::Secured;
+use barnabas_testkit::kafka::{ClientSecurity, Connection};
+use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
@@ -132,8 +132,8 @@ fn loads(
 /// A broker with one client listener, and credentials for it.
 pub(super) struct Listener {
     pub(super) server: Server,
-    admin: Access,
-    user: Access,
+    admin: ClientSecurity,
+    user: ClientSecurity,
     _certificates: TempDir,
 }
 
@@ -149,7 +149,7 @@ impl Listener {
         settings: &[(&str, &str)],
     ) -> Result<Self> {
         let certificates = TempDir::with_prefix("barnabas-e2e-")?;
-        let secured = Secured::create(certificates.path(), PASSWORD)?;
+        let secured = SecurityConfig::create(certificates.path(), PASSWORD)?;
         let properties = secured.properties(protocol);
         let mut all: Vec<(&str, &str)> =
             properties.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
@@ -160,10 +160,10 @@ impl Listener {
         let admin = secured.admin(protocol);
         if user.login.is_some() {
             let address = server.bootstrap();
-            let mut connection = Connection::open_by(&address, &admin)?;
+            let mut connection = Connection::open_with(&address, &admin)?;
             connection.add_user(ScramMechanism::Sha512, USER, PASSWORD)?;
             let deadline = Instant::now() + CREDENTIAL_TIMEOUT;
-            while let Err(error) = Connection::open_by(&address, &user) {
+            while let Err(error) = Connection::open_with(&address, &user) {
                 ensure!(Instant::now() < deadline, "{error}");
                 std::thread::sleep(Duration::from_millis(100));
             }
@@ -172,7 +172,7 @@ impl Listener {
     }
 
     fn admin(&self) -> Result<Connection> {
-        Connection::open_by(&self.server.bootstrap(), &self.admin)
+        Connection::open_with(&self.server.bootstrap(), &self.admin)
     }
 
     /// A route with the benchmark user's credentials.

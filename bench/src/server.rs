@@ -161,7 +161,7 @@ group.min.session.timeout.ms=100
 fn command(system: &System, dir: &Path) -> Result<Command> {
     let log = File::options().create(true).append(true).open(dir.join("log"))?;
     let mut command = system.broker(dir)?;
-    if system.is_ours() {
+    if system.is_barnabas() {
         command.args(["--cluster-id", CLUSTER_ID]);
     }
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);

@@ -11,12 +11,14 @@ mod tests;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use barnabas_server::config::{BrokerConfig, Origin, Settings, SettingsError, Unknown, read_text};
+use barnabas_server::config::{
+    BrokerConfig, Origin, Settings, SettingsError, UnknownConfigPolicy, read_text,
+};
 
 use crate::bootstrap::Bootstrap;
 use crate::cli::VoterArguments;
 use crate::error::StartError;
-use crate::voters::FirstVoters;
+use crate::voters::InitialVoters;
 
 use bitnami::Bitnami;
 use format_arguments::FormatOptions;
@@ -86,7 +88,7 @@ pub(crate) type Variables = BTreeMap<String, String>;
 pub(crate) struct Container {
     pub(crate) config: BrokerConfig,
     pub(crate) cluster_id: String,
-    pub(crate) voters: FirstVoters,
+    pub(crate) voters: InitialVoters,
     pub(crate) bootstrap: Bootstrap,
 }
 
@@ -149,7 +151,7 @@ impl Container {
         if let Some(initial) = initial.filter(|_| is_dynamic && voters.is_empty()) {
             voters.initial_controllers = initial.split(',').map(str::to_owned).collect();
         }
-        let voters = FirstVoters::new(&voters, &config)?;
+        let voters = InitialVoters::new(&voters, &config)?;
         let mut bootstrap = Bootstrap::new(&options.bootstrap, is_dynamic)?;
         users.into_iter().try_for_each(|user| bootstrap.add_user(user))?;
         let bitnami_id = bitnami.as_ref().and_then(Bitnami::cluster_id);
@@ -188,8 +190,8 @@ fn settings_with(
     // Apache Kafka ignores unknown configs, and Kubernetes injects variables such as KAFKA_PORT for
     // a Service named kafka.
     let mut settings = match files.iter().find(|path| path.exists()) {
-        Some(path) => Settings::read(path, Unknown::Ignore)?,
-        None => Settings::new(Unknown::Ignore),
+        Some(path) => Settings::read(path, UnknownConfigPolicy::Ignore)?,
+        None => Settings::new(UnknownConfigPolicy::Ignore),
     };
     for Setting { variable, name, value } in variable_settings(variables) {
         settings.apply_variable(&variable, &name, &value.read()?)?;

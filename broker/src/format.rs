@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use barnabas_metadata_log::{METADATA_DIR, WATERMARK_FILE, write_bootstrap, write_voters};
 use barnabas_runtime::machine;
-use barnabas_server::config::{BrokerConfig, Settings, Unknown};
+use barnabas_server::config::{BrokerConfig, Settings, UnknownConfigPolicy};
 use barnabas_storage::directory::{MetaProperties, MetaPropertiesError};
 use barnabas_storage::{Disk, DiskError, RealDisk};
 use barnabas_wire::Uuid;
@@ -14,14 +14,14 @@ use crate::bootstrap::Bootstrap;
 use crate::cli::{ConfigSource, FormatArguments};
 use crate::environment;
 use crate::error::StartError;
-use crate::voters::FirstVoters;
+use crate::voters::InitialVoters;
 
 /// Longest cluster id, in bytes.
 const CLUSTER_ID_MAX: usize = 64;
 
 /// A log directory that is ready for use.
 #[derive(Clone, Debug)]
-pub struct Formatted {
+pub struct FormattedDir {
     /// The directory's path.
     pub path: PathBuf,
     /// The contents of `meta.properties`.
@@ -32,7 +32,7 @@ pub struct Formatted {
 pub(crate) fn command(arguments: &FormatArguments) -> Result<(), StartError> {
     let config = read(&arguments.source)?;
     check_cluster_id(&arguments.cluster_id)?;
-    let voters = FirstVoters::new(&arguments.voters, &config)?;
+    let voters = InitialVoters::new(&arguments.voters, &config)?;
     let bootstrap = Bootstrap::new(&arguments.bootstrap, config.quorum.voters.is_empty())?;
     let disk = RealDisk;
     let has_metadata = MetaProperties::load(&disk, &config.metadata_log_dir)?.is_some();
@@ -79,7 +79,11 @@ fn warn_of_missing_users(dir: &Path) {
 
 /// Reads the config file and applies the overrides.
 pub(crate) fn read(source: &ConfigSource) -> Result<BrokerConfig, StartError> {
-    let unknown = if source.ignore_unknown { Unknown::Ignore } else { Unknown::Refuse };
+    let unknown = if source.ignore_unknown {
+        UnknownConfigPolicy::Ignore
+    } else {
+        UnknownConfigPolicy::Reject
+    };
     let mut settings = Settings::read(&source.config, unknown)?;
     for text in &source.overrides {
         settings.apply_override(text)?;
@@ -100,8 +104,8 @@ pub fn prepare(
     disk: &dyn Disk,
     config: &BrokerConfig,
     cluster_id: Option<&str>,
-    voters: &FirstVoters,
-) -> Result<Vec<Formatted>, StartError> {
+    voters: &InitialVoters,
+) -> Result<Vec<FormattedDir>, StartError> {
     prepare_with(disk, config, cluster_id, voters, &Bootstrap::default())
 }
 
@@ -110,9 +114,9 @@ pub(crate) fn prepare_with(
     disk: &dyn Disk,
     config: &BrokerConfig,
     cluster_id: Option<&str>,
-    voters: &FirstVoters,
+    voters: &InitialVoters,
     bootstrap: &Bootstrap,
-) -> Result<Vec<Formatted>, StartError> {
+) -> Result<Vec<FormattedDir>, StartError> {
     if let Some(id) = cluster_id {
         check_cluster_id(id)?;
     }
@@ -151,12 +155,12 @@ pub(crate) fn prepare_with(
     }
     let order = |dir: &PathBuf| config.log_dirs.iter().position(|known| known == dir);
     formatted.sort_by_key(|(dir, _)| order(dir).unwrap_or(usize::MAX));
-    Ok(formatted.into_iter().map(|(path, meta)| Formatted { path, meta }).collect())
+    Ok(formatted.into_iter().map(|(path, meta)| FormattedDir { path, meta }).collect())
 }
 
 /// A controller formatted without voters would wait forever for a quorum.
-fn check_voters(voters: &FirstVoters) -> Result<(), StartError> {
-    if *voters == FirstVoters::Unspecified { Err(StartError::VotersUnspecified) } else { Ok(()) }
+fn check_voters(voters: &InitialVoters) -> Result<(), StartError> {
+    if *voters == InitialVoters::Unspecified { Err(StartError::VotersUnspecified) } else { Ok(()) }
 }
 
 /// Fails if the metadata log is outside `metadata.log.dir` (by default the first of `log.dirs`).
@@ -209,7 +213,7 @@ fn format(
     dir: &Path,
     cluster_id: &str,
     config: &BrokerConfig,
-    voters: &FirstVoters,
+    voters: &InitialVoters,
     bootstrap: &Bootstrap,
 ) -> Result<MetaProperties, StartError> {
     disk.create_dir(dir)?;

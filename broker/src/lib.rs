@@ -25,10 +25,10 @@ use clap::Parser;
 use cli::{Cli, Command};
 
 pub use error::StartError;
-pub use format::{Formatted, prepare};
+pub use format::{FormattedDir, prepare};
 pub use scram::AddScramError;
 pub use service::Service;
-pub use voters::FirstVoters;
+pub use voters::InitialVoters;
 
 /// Parses the command line and runs the command.
 #[must_use]

@@ -20,7 +20,7 @@ use barnabas_wire::Uuid;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
 
 use crate::error::StartError;
-use crate::format::Formatted;
+use crate::format::FormattedDir;
 
 /// How long a graceful shutdown of the quorum waits for a successor, ms.
 const QUORUM_SHUTDOWN_MS: u64 = 5_000;
@@ -28,7 +28,7 @@ const QUORUM_SHUTDOWN_MS: u64 = 5_000;
 /// Builds the options of the metadata thread.
 pub(crate) fn metadata(
     config: &BrokerConfig,
-    dirs: &[Formatted],
+    dirs: &[FormattedDir],
     machine: &Machine,
     endpoints: &[AdvertisedListener],
 ) -> Result<MetadataOptions, StartError> {

@@ -16,7 +16,7 @@ use crate::cli::{ContainerArguments, DevArguments, LogArguments, RunArguments};
 use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;
-use crate::voters::FirstVoters;
+use crate::voters::InitialVoters;
 use crate::{environment, format, injected_files, log, preset};
 
 /// `barnabas-broker run`.
@@ -31,7 +31,7 @@ pub(crate) fn command(
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
     arguments.source.overrides.extend(properties);
     let config = format::read(&arguments.source)?;
-    let voters = FirstVoters::new(&arguments.voters, &config)?;
+    let voters = InitialVoters::new(&arguments.voters, &config)?;
     let cluster_id = arguments.cluster_id.as_deref();
     execute(&machine, &config, cluster_id, &voters, &Bootstrap::default(), async |_| {})
 }
@@ -74,7 +74,7 @@ pub(crate) fn dev(
         None => format::new_id().to_string(),
     };
     let dir = arguments.dir.display().to_string();
-    let (voters, bootstrap) = (FirstVoters::default(), Bootstrap::default());
+    let (voters, bootstrap) = (InitialVoters::default(), Bootstrap::default());
     execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |service| {
         for address in service.clients() {
             print_line(&format!("Barnabas serves Kafka clients on {address}, data in {dir}."));
@@ -121,7 +121,7 @@ fn execute(
     machine: &Machine,
     config: &BrokerConfig,
     cluster_id: Option<&str>,
-    voters: &FirstVoters,
+    voters: &InitialVoters,
     bootstrap: &Bootstrap,
     ready: impl AsyncFnOnce(&mut Service),
 ) -> Result<(), StartError> {

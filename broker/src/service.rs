@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, LoggingDialer, SaslDialer};
-use barnabas_net::{Bound, Encryption, ListenerConfig, ListenerRole, Listening, bind};
+use barnabas_net::{BoundListener, Encryption, ListenerConfig, ListenerRole, Listening, bind};
 use barnabas_oauth::own_token::OwnTokens;
 use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, expire_waiters, maintain};
@@ -32,7 +32,7 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::error::StartError;
-use crate::format::{Formatted, skip_failed_dir};
+use crate::format::{FormattedDir, skip_failed_dir};
 use crate::{host, options};
 
 /// Time allowed for in-flight requests to complete at shutdown.
@@ -68,7 +68,7 @@ impl Service {
     /// Fails if a component cannot start or the node cannot join the cluster.
     pub async fn start(
         config: &BrokerConfig,
-        dirs: Vec<Formatted>,
+        dirs: Vec<FormattedDir>,
         machine: &Machine,
         stop: impl Future<Output = ()>,
     ) -> Result<Option<Self>, StartError> {
@@ -91,10 +91,10 @@ impl Service {
     /// Joins the cluster and starts the listeners.
     async fn join(
         config: &BrokerConfig,
-        dirs: &[Formatted],
+        dirs: &[FormattedDir],
         machine: &Machine,
         node: &Arc<Node>,
-        bound: Vec<(Bound, ListenerRole)>,
+        bound: Vec<(BoundListener, ListenerRole)>,
         tokens: (TokenKeysReader, OwnTokens),
     ) -> Result<Self, StartError> {
         let ((stop, stopped), (stop_http, http_stopped)) =
@@ -195,7 +195,9 @@ impl Service {
         tokio::select! {
             biased;
             error = self.lifecycle.failed() => error.into(),
-            loss = partitions.lost(&self.metadata_dir, self.dir_failure_timeout) => loss.into(),
+            loss = partitions.fatal_dir_failure(&self.metadata_dir, self.dir_failure_timeout) => {
+                loss.into()
+            }
         }
     }
 
@@ -244,7 +246,7 @@ impl Service {
 /// Fetches the JWKS and this node's OAuth tokens, and spawns their refresh tasks.
 async fn start_oauth(tasks: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTokens)) {
     let (mut keys, mut own) = tokens;
-    tokio::join!(keys.begin(), own.begin());
+    tokio::join!(keys.fetch_initial(), own.fetch_initial());
     tasks.spawn(inherit(keys.run()));
     tasks.spawn(inherit(own.run()));
 }
@@ -288,7 +290,7 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, node: &Arc<Node>, intervals: 
 
 fn node(
     config: &BrokerConfig,
-    dirs: &[Formatted],
+    dirs: &[FormattedDir],
     machine: &Machine,
     tls: Arc<NodeTls>,
 ) -> Result<Node, StartError> {
@@ -297,7 +299,7 @@ fn node(
     let mut open = Vec::with_capacity(dirs.len());
     let mut absent = config.log_dirs.clone();
     for formatted in dirs.iter().filter(|formatted| config.log_dirs.contains(&formatted.path)) {
-        let Formatted { path, meta } = formatted;
+        let FormattedDir { path, meta } = formatted;
         match LogDir::open(Arc::clone(&machine.disk), path, meta.directory_id, threads) {
             Ok(dir) => {
                 absent.retain(|absent| absent != path);
@@ -364,7 +366,7 @@ fn bind_all(
     listeners: &[Listener],
     buffers: SocketBuffers,
     tls: &NodeTls,
-) -> Result<Vec<(Bound, ListenerRole)>, StartError> {
+) -> Result<Vec<(BoundListener, ListenerRole)>, StartError> {
     let mut bound = Vec::with_capacity(listeners.len());
     for listener in listeners {
         let socket = bind_one(network, listener, buffers).map_err(|source| StartError::Listen {
@@ -373,9 +375,10 @@ fn bind_all(
             source,
         })?;
         let socket = match tls.listener(&listener.name) {
-            Some(tls) => {
-                socket.with_encryption(Encryption { tls, is_optional: listener.also.is_some() })
-            }
+            Some(tls) => socket.with_encryption(Encryption {
+                tls,
+                is_optional: listener.migration_protocol.is_some(),
+            }),
             None => socket,
         };
         bound.push((socket, listener.role));
@@ -387,7 +390,7 @@ fn bind_one(
     network: &dyn Network,
     listener: &Listener,
     buffers: SocketBuffers,
-) -> io::Result<Bound> {
+) -> io::Result<BoundListener> {
     let bind_to = |address| {
         let name = Arc::from(listener.name.as_str());
         let Listener { role, is_internal, .. } = *listener;
@@ -406,7 +409,7 @@ fn bind_one(
     bind_to(host::address_of(&listener.host, listener.port)?)
 }
 
-fn listen(bound: Bound) -> Result<Listening, StartError> {
+fn listen(bound: BoundListener) -> Result<Listening, StartError> {
     let (name, address) = (bound.name().to_string(), bound.address().to_string());
     bound.listen().map_err(|source| StartError::Listen { name, address, source })
 }
@@ -414,7 +417,7 @@ fn listen(bound: Bound) -> Result<Listening, StartError> {
 fn registration(
     config: &BrokerConfig,
     node: &Node,
-    bound: &[(Bound, ListenerRole)],
+    bound: &[(BoundListener, ListenerRole)],
 ) -> Registration {
     let dirs = node.replicas.partitions.dirs();
     // The epoch is valid only if the same process closed every directory (KIP-966).
@@ -435,7 +438,7 @@ fn registration(
 fn registered(
     config: &BrokerConfig,
     advertised: &AdvertisedListener,
-    bound: &[(Bound, ListenerRole)],
+    bound: &[(BoundListener, ListenerRole)],
 ) -> RegisteredListener {
     let AdvertisedListener { name, host, port } = resolved(advertised, bound);
     let security_protocol = config.protocol(&name).id();
@@ -445,7 +448,7 @@ fn registered(
 /// Returns this controller's advertised endpoints.
 fn controller_endpoints(
     config: &BrokerConfig,
-    bound: &[(Bound, ListenerRole)],
+    bound: &[(BoundListener, ListenerRole)],
 ) -> Vec<AdvertisedListener> {
     config.controller_endpoints.iter().map(|listener| resolved(listener, bound)).collect()
 }
@@ -462,7 +465,7 @@ fn controller_listener(config: &BrokerConfig, endpoint: &AdvertisedListener) -> 
 /// Replaces port 0 with the bound port, and an empty host with this machine's name.
 fn resolved(
     advertised: &AdvertisedListener,
-    bound: &[(Bound, ListenerRole)],
+    bound: &[(BoundListener, ListenerRole)],
 ) -> AdvertisedListener {
     let port = match advertised.port {
         0 => bound

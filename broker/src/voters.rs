@@ -9,7 +9,7 @@ use crate::error::StartError;
 
 /// The voters to format an empty metadata directory with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum FirstVoters {
+pub enum InitialVoters {
     /// The voters come from `controller.quorum.voters`, or from an existing quorum found through
     /// the bootstrap servers.
     #[default]
@@ -22,7 +22,7 @@ pub enum FirstVoters {
     Initial(VoterSet),
 }
 
-impl FirstVoters {
+impl InitialVoters {
     /// Validates the command-line options against the configuration.
     pub(crate) fn new(
         arguments: &VoterArguments,

@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use barnabas_client::LoginFailure;
+use barnabas_client::SaslFailure;
 use barnabas_security::SecurityProtocol;
 use barnabas_tls::CertificateFailure;
 
@@ -14,13 +14,13 @@ pub(crate) enum Cause {
     /// The broker closed the connection, or sent something unexpected.
     Protocol,
     Certificate(CertificateFailure),
-    Login(LoginFailure),
+    Login(SaslFailure),
 }
 
 impl Cause {
     pub(crate) fn of(error: &io::Error) -> Self {
         let known = CertificateFailure::of(error).map(Self::Certificate);
-        let known = known.or_else(|| LoginFailure::of(error).map(Self::Login));
+        let known = known.or_else(|| SaslFailure::of(error).map(Self::Login));
         known.unwrap_or(match error.kind() {
             ErrorKind::UnexpectedEof
             | ErrorKind::ConnectionReset
@@ -38,17 +38,17 @@ impl Cause {
                 "Check the address. Use --bootstrap to specify brokers, or --properties to \
                  specify a client config file."
             }
-            Self::Protocol | Self::Login(LoginFailure::Protocol) => return mismatch(protocol),
+            Self::Protocol | Self::Login(SaslFailure::Protocol) => return mismatch(protocol),
             Self::Certificate(failure) => return format!("TLS: {failure}."),
-            Self::Login(LoginFailure::Rejected) => {
+            Self::Login(SaslFailure::Rejected) => {
                 "Check the credentials in sasl.jaas.config or the token, and that the user has a \
                  password for this sasl.mechanism. A delegation token needs tokenauth=\"true\"."
             }
-            Self::Login(LoginFailure::Mechanism) => "Set sasl.mechanism to one of these.",
-            Self::Login(LoginFailure::NoToken) => {
+            Self::Login(SaslFailure::Mechanism) => "Set sasl.mechanism to one of these.",
+            Self::Login(SaslFailure::NoToken) => {
                 "Check the token file specified by sasl.oauthbearer.token.endpoint.url."
             }
-            Self::Login(LoginFailure::UntrustedPeer) => {
+            Self::Login(SaslFailure::UntrustedPeer) => {
                 "Check that the address belongs to a broker of the intended cluster."
             }
         };
@@ -80,8 +80,8 @@ mod tests {
             (Cause::of(&ErrorKind::ConnectionRefused.into()), "--bootstrap"),
             (Cause::Certificate(CertificateFailure::ClientMissing), "ssl.keystore.location"),
             (Cause::Certificate(CertificateFailure::ServerUntrusted), "ssl.truststore.location"),
-            (Cause::Login(LoginFailure::Rejected), "sasl.jaas.config"),
-            (Cause::Login(LoginFailure::Mechanism), "sasl.mechanism"),
+            (Cause::Login(SaslFailure::Rejected), "sasl.jaas.config"),
+            (Cause::Login(SaslFailure::Mechanism), "sasl.mechanism"),
         ];
         for (cause, config) in cases {
             let text = advice(cause);

@@ -11,7 +11,7 @@ pub(crate) use barnabas_client::cluster::{EARLIEST, Isolation, LATEST, Metadata,
 use barnabas_runtime::network::Dialer;
 use barnabas_security::SecurityProtocol;
 
-pub(crate) use configs::{Change, Resource, ResourceKind};
+pub(crate) use configs::{ConfigChange, Resource, ResourceKind};
 
 use crate::error::{Error, Result};
 use crate::properties::address;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::assignment;
 use crate::changes::Changes;
-use crate::cluster::{Change, Cluster, Resource, ResourceKind};
+use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 
@@ -60,7 +60,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
             describe(cluster, &resource.resource(), *all).await
         }
         ConfigCommand::Alter { resource, set, unset, dry_run } => {
-            let change = Change { set: set.clone(), unset: unset.clone() };
+            let change = ConfigChange { set: set.clone(), unset: unset.clone() };
             if change.is_empty() {
                 return Err(Error::Usage("nothing to change: add --set or --unset".to_owned()));
             }

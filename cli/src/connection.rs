@@ -11,7 +11,7 @@ use clap::{Args, Command, FromArgMatches};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::kubernetes::{KubernetesArguments, ResolvedConnection};
-use crate::manifest::Home;
+use crate::manifest::ManifestCluster;
 use crate::properties::Properties;
 
 /// The default address of a development broker.
@@ -129,7 +129,7 @@ impl ConnectionArguments {
     }
 
     /// Returns the KafkaCluster that generated manifests refer to. It need not exist yet.
-    pub(crate) fn home(&self) -> Result<Home<'_>> {
+    pub(crate) fn home(&self) -> Result<ManifestCluster<'_>> {
         self.kubernetes
             .home()
             .ok_or_else(|| Error::Usage("specify the resource's KafkaCluster with -c".to_owned()))

@@ -10,7 +10,7 @@ mod server;
 mod tunnel;
 
 pub(crate) use namespace::{
-    EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, Namespace, POD,
+    ApiKind, EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
 };
 pub(crate) use resource::{Node, condition, items, nodes};
 
@@ -34,7 +34,7 @@ use self::resource::{
 };
 use self::server::Server;
 use crate::error::{Error, Result};
-use crate::manifest::Home;
+use crate::manifest::ManifestCluster;
 use crate::properties::Properties;
 use crate::text::print_note;
 
@@ -92,9 +92,9 @@ impl KubernetesArguments {
     }
 
     /// Returns the KafkaCluster given by `--cluster`, if any.
-    pub(crate) fn home(&self) -> Option<Home<'_>> {
+    pub(crate) fn home(&self) -> Option<ManifestCluster<'_>> {
         let cluster = self.cluster.as_deref()?;
-        Some(Home { cluster, namespace: self.namespace.as_deref() })
+        Some(ManifestCluster { cluster, namespace: self.namespace.as_deref() })
     }
 
     /// Resolves the connection to the selected KafkaCluster.

@@ -13,7 +13,7 @@ const STEM_MAX: usize = 200;
 
 /// The cluster that generated resources refer to.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Home<'a> {
+pub(crate) struct ManifestCluster<'a> {
     /// Name of the KafkaCluster.
     pub cluster: &'a str,
     /// `None` leaves the namespace to `kubectl apply`.
@@ -23,7 +23,7 @@ pub(crate) struct Home<'a> {
 /// Renders the resource for a topic or user. If `name` is not a valid Kubernetes name, the resource
 /// gets a derived name and `spec.<field>` holds the original.
 pub(crate) fn document(
-    home: Home<'_>,
+    home: ManifestCluster<'_>,
     kind: &str,
     (field, name): (&str, &str),
     mut spec: Value,
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn spec_holds_kafka_name_if_it_differs() {
-        let home = Home { cluster: "events", namespace: Some("kafka") };
+        let home = ManifestCluster { cluster: "events", namespace: Some("kafka") };
         let text = document(home, "KafkaUser", ("userName", "Shop_App"), json!({})).unwrap();
         assert!(text.contains("  userName: Shop_App\n"), "{text}");
         assert!(text.contains("  namespace: kafka\n"), "{text}");

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_runtime::network::Dialer;
 use barnabas_security::SecurityProtocol;
-use barnabas_security::sasl::{Login, LoginModule, Mechanism, Secret};
+use barnabas_security::sasl::{LoginModule, Mechanism, SaslCredentials, Secret};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings, TrustStore};
 
 use self::charset::CharsetFallback;
@@ -131,7 +131,7 @@ impl Properties {
             module.options.get(name).cloned().ok_or_else(missing)
         };
         let user = option("username")?.reveal().to_owned();
-        let login = Login { mechanism, user, password: option("password")? };
+        let login = SaslCredentials { mechanism, user, password: option("password")? };
         // As in Java, only SCRAM reads the option, and any other value is false.
         let token_auth = module.options.get("tokenauth");
         let is_token = matches!(mechanism, Mechanism::Scram(_))

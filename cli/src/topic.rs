@@ -18,7 +18,7 @@ use self::trim::Trim;
 use crate::assignment;
 use crate::changes::Changes;
 use crate::cluster::{
-    Change, Cluster, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS, Partition,
+    Cluster, ConfigChange, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS, Partition,
     Resource, ResourceKind,
 };
 use crate::error::{Error, Rejection, Result};
@@ -288,7 +288,7 @@ async fn delete(
 /// Validates all changes before applying any.
 async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
     let topic = Resource { kind: ResourceKind::Topic, name: alter.topic.clone() };
-    let change = Change { set: alter.set.clone(), unset: alter.unset.clone() };
+    let change = ConfigChange { set: alter.set.clone(), unset: alter.unset.clone() };
     if change.is_empty() && alter.partitions.is_none() {
         let text = "nothing to change: set --partitions, --set or --unset";
         return Err(Error::Usage(text.to_owned()));

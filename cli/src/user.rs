@@ -18,7 +18,7 @@ use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Rejection, Result};
-use crate::manifest::{Home, document};
+use crate::manifest::{ManifestCluster, document};
 use crate::output::{Report, Table};
 use crate::properties::{Properties, from_password};
 use crate::settings::{Client, settings};
@@ -136,7 +136,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
 
 impl Password {
     /// Renders a KafkaUser manifest. The operator generates the password.
-    fn manifest(&self, home: Home<'_>) -> Result<Report> {
+    fn manifest(&self, home: ManifestCluster<'_>) -> Result<Report> {
         let mechanism = ScramMechanism::from(self.mechanism).name().to_ascii_lowercase();
         let spec = json!({"authentication": {"type": mechanism}});
         let text = document(home, "KafkaUser", ("userName", &self.user), spec)?;

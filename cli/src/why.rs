@@ -10,13 +10,13 @@ use crate::cluster::Metadata;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Kind, condition, items,
+    ApiKind, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
 };
 use crate::output::{Format, Report, Table};
 use crate::text::{print_note, printable};
 
 /// The custom resource kinds and their kubectl short names.
-const KINDS: &[(Kind, &str)] =
+const KINDS: &[(ApiKind, &str)] =
     &[(KAFKA_CLUSTER, "kcl"), (KAFKA_TOPIC, "kto"), (KAFKA_USER, "kus"), (KAFKA_TENANT, "kte")];
 /// Maximum number of Events and partitions shown.
 const SHOWN_MAX: usize = 10;
@@ -25,14 +25,14 @@ const SHOWN_MAX: usize = 10;
 pub(crate) struct Why {
     /// Resource to explain, e.g. kafkatopic/orders (default: the selected KafkaCluster).
     #[arg(value_name = "KIND/NAME", value_parser = resource)]
-    resource: Option<(Kind, String)>,
+    resource: Option<(ApiKind, String)>,
 }
 
 /// Parses `KIND/NAME`. Accepts singular, plural and short kind names, like kubectl.
-fn resource(text: &str) -> std::result::Result<(Kind, String), String> {
+fn resource(text: &str) -> std::result::Result<(ApiKind, String), String> {
     let (kind, name) = text.split_once('/').ok_or("expected KIND/NAME, e.g. kafkatopic/orders")?;
     let kind = kind.to_ascii_lowercase();
-    let is_match = |(one, short): &&(Kind, &str)| {
+    let is_match = |(one, short): &&(ApiKind, &str)| {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
     let known = "kind must be kafkacluster, kafkatopic, kafkauser or kafkatenant";

@@ -383,7 +383,7 @@ pub struct KafkaClusterStatus {
 impl KafkaClusterStatus {
     /// Whether at least one broker is ready.
     #[must_use]
-    pub fn serves(&self) -> bool {
+    pub fn has_ready_broker(&self) -> bool {
         self.brokers.as_ref().is_some_and(|brokers| !brokers.starts_with("0/"))
     }
 }

@@ -134,7 +134,7 @@ pub struct KafkaTenantStatus {
     /// Usage per namespace. Lists the first 100 namespaces, by name, that have any usage.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
-    pub namespaces: Vec<TenantUse>,
+    pub namespaces: Vec<TenantUsage>,
 
     /// The access that the stored spec grants, with defaults applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -166,7 +166,7 @@ pub struct TenantGrant {
 /// A namespace's usage of the tenant limits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct TenantUse {
+pub struct TenantUsage {
     /// Name of the namespace.
     pub name: String,
     /// The number of KafkaTopics.

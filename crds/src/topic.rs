@@ -215,7 +215,7 @@ pub struct ClusterRef {
 impl ClusterRef {
     /// The KafkaCluster's namespace, if it differs from `own`.
     #[must_use]
-    pub fn elsewhere(&self, own: Option<&str>) -> Option<&str> {
+    pub fn foreign_namespace(&self, own: Option<&str>) -> Option<&str> {
         self.namespace.as_deref().filter(|namespace| Some(*namespace) != own)
     }
 }

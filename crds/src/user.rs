@@ -269,7 +269,7 @@ impl KafkaUser {
             return Cow::Owned(self.service_account(first.map_or(name, String::as_str)));
         }
         let own = self.metadata.namespace.as_deref();
-        if let Some(own) = own.filter(|_| self.spec.cluster_ref.elsewhere(own).is_some()) {
+        if let Some(own) = own.filter(|_| self.spec.cluster_ref.foreign_namespace(own).is_some()) {
             // Namespace names cannot contain dots, so user names of different tenants never
             // collide.
             return Cow::Owned(format!("{own}.{name}"));

@@ -17,9 +17,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::clients::security::AUTHORIZER;
-use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::{self, Running};
+use barnabas_testkit::process::{self, ChildGuard};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, ports};
@@ -85,7 +85,7 @@ pub fn run(program: &Path, broker: &Path) -> Tally {
     });
     tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
     for system in [System::Barnabas(broker.to_owned()), System::Apache] {
-        let start = || Cluster::start(&Plan::three(&system).with(PROPERTIES));
+        let start = || Cluster::start(&ClusterOptions::three(&system).with(PROPERTIES));
         let started = tally.check(&format!("start of {}", system.name()), start);
         let Some(cluster) = started else { continue };
         let cli = Cli { program, bootstrap: cluster.bootstrap().join(",") };
@@ -376,7 +376,7 @@ fn bench(cli: &Cli<'_>) -> Result<()> {
 fn forward(cli: &Cli<'_>) -> Result<()> {
     let [port] = ports::free()?;
     let mut command = cli.command(&format!("forward --port {port}"));
-    let _forward = Running(command.stdout(Stdio::null()).spawn().context("forward")?);
+    let _forward = ChildGuard(command.stdout(Stdio::null()).spawn().context("forward")?);
     until("the port is open", VISIBLE_TIMEOUT, || {
         Ok(TcpStream::connect(("127.0.0.1", port)).err().map(|error| error.to_string()))
     })?;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::clients;
-use barnabas_testkit::clients::security::{self, Security, Way};
+use barnabas_testkit::clients::security::{self, AuthMethod, Security};
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::{ensure, process};
@@ -30,14 +30,14 @@ const QUICK: &[&str] = &[
 struct Client {
     name: &'static str,
     prepare: fn(&Path) -> Result<Command>,
-    lacks: &'static [Way],
+    lacks: &'static [AuthMethod],
 }
 
 const CLIENTS: &[Client] = &[
     // kcat has no option for an OAuth token.
-    Client { name: "kcat", prepare: clients::kcat, lacks: &[Way::OauthBearer] },
+    Client { name: "kcat", prepare: clients::kcat, lacks: &[AuthMethod::OauthBearer] },
     // Covered by `SECURITY`.
-    Client { name: "java", prepare: clients::java, lacks: &Way::ALL },
+    Client { name: "java", prepare: clients::java, lacks: &AuthMethod::ALL },
     Client { name: "confluent-kafka", prepare: clients::confluent_kafka, lacks: &[] },
     Client { name: "aiokafka", prepare: clients::aiokafka, lacks: &[] },
     Client { name: "kafkajs", prepare: clients::kafkajs, lacks: &[] },
@@ -54,7 +54,7 @@ const UNTRUSTED_CLIENT: &str = "kcat";
 const SECURITY: &str = "java security";
 
 /// The broker that the clients run against.
-pub enum Target<'a> {
+pub enum BrokerSource<'a> {
     /// Starts a broker from this binary in a fresh directory.
     Binary(&'a Path),
     /// Uses a running broker.
@@ -72,10 +72,10 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// # Errors
 ///
 /// Fails if the secured broker does not start or no client matches.
-pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
+pub fn run(target: &BrokerSource<'_>, only: &[&str]) -> Result<Tally> {
     let with_own_broker: &[&str] = match target {
-        Target::Binary(_) => &[metrics::NAME, SECURITY],
-        Target::Bootstrap(_) => &[],
+        BrokerSource::Binary(_) => &[metrics::NAME, SECURITY],
+        BrokerSource::Bootstrap(_) => &[],
     };
     let mut known = names().chain(with_own_broker.iter().copied());
     let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
@@ -85,8 +85,10 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
         sources: barnabas_testkit::repository().join("e2e/clients"),
         target,
         secured: match target {
-            Target::Binary(binary) => Some(Secured::start(binary, &dir.path().join("secured"))?),
-            Target::Bootstrap(_) => None,
+            BrokerSource::Binary(binary) => {
+                Some(Secured::start(binary, &dir.path().join("secured"))?)
+            }
+            BrokerSource::Bootstrap(_) => None,
         },
     };
     let mut tally = Tally::default();
@@ -94,7 +96,7 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
         let dir = dir.path().join("administrator");
         tally.check(SECURITY, || secured.administer(&matrix.sources, &dir));
     }
-    if let Target::Binary(binary) = target
+    if let BrokerSource::Binary(binary) = target
         && is_chosen(metrics::NAME)
     {
         let dir = dir.path().join("metrics");
@@ -112,7 +114,7 @@ pub fn run(target: &Target<'_>, only: &[&str]) -> Result<Tally> {
 
 struct Matrix<'a> {
     sources: PathBuf,
-    target: &'a Target<'a>,
+    target: &'a BrokerSource<'a>,
     secured: Option<Secured>,
 }
 
@@ -122,20 +124,20 @@ impl Matrix<'_> {
         let mut command = (client.prepare)(&self.sources).context("preparing")?;
         let mut broker = None;
         match self.target {
-            Target::Binary(binary) => {
+            BrokerSource::Binary(binary) => {
                 let started = Broker::start(binary, dir, QUICK)?;
                 command.arg(started.bootstrap());
                 broker = Some(started);
             }
-            Target::Bootstrap(address) => {
+            BrokerSource::Bootstrap(address) => {
                 command.arg(address);
             }
         }
         if let Some(secured) = &self.secured {
-            let ways = Way::ALL.into_iter().filter(|way| !client.lacks.contains(way));
+            let ways = AuthMethod::ALL.into_iter().filter(|way| !client.lacks.contains(way));
             command.args(secured.security.files(&ways.collect::<Vec<_>>())?);
             if client.name == UNTRUSTED_CLIENT {
-                command.arg(secured.security.impostor_file()?);
+                command.arg(secured.security.untrusted_client_file()?);
             }
         }
         let printed = run_with_timeout(&mut command, dir)?;
@@ -166,7 +168,7 @@ impl Secured {
     /// Creates the clients' users and tests Apache Kafka's tools.
     fn administer(&self, sources: &Path, dir: &Path) -> Result<()> {
         let mut command = clients::java_security(sources).context("preparing")?;
-        command.arg(self.security.admin_file()?).args(self.security.files(&Way::ALL)?);
+        command.arg(self.security.admin_file()?).args(self.security.files(&AuthMethod::ALL)?);
         show_last_line(&run_with_timeout(&mut command, dir)?);
         Ok(())
     }

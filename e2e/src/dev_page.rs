@@ -9,7 +9,7 @@ use std::time::Duration;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
-use barnabas_testkit::process::{self, Running};
+use barnabas_testkit::process::{self, ChildGuard};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{artifacts, ensure, ports};
 
@@ -48,7 +48,7 @@ pub fn run(broker: &Path) -> Result<()> {
         .stdin(Stdio::null())
         .stdout(log.try_clone()?)
         .stderr(log);
-    let _dev = Running(dev.spawn().context(broker.display())?);
+    let _dev = ChildGuard(dev.spawn().context(broker.display())?);
     until("the page is served", START_MAX, || {
         Ok(TcpStream::connect(("127.0.0.1", page)).err().map(|error| error.to_string()))
     })?;

@@ -5,7 +5,7 @@ mod shell;
 mod table;
 
 pub use shell::{BackgroundJob, Shell};
-pub use table::{Fate, Reader, Row, pages, rows};
+pub use table::{Coverage, DocTest, Row, pages, rows};
 
 use std::collections::VecDeque;
 use std::fs;
@@ -41,15 +41,15 @@ impl Page {
     /// # Errors
     ///
     /// Fails if the page is missing or does not match the table.
-    pub fn open(name: &'static str, reader: Reader) -> Result<Self> {
+    pub fn open(name: &'static str, reader: DocTest) -> Result<Self> {
         let path = barnabas_testkit::repository().join(name);
         let text = fs::read_to_string(&path).context(path.display())?;
         Self::read(name, &text, rows(name), reader)
     }
 
-    fn read(name: &'static str, text: &str, rows: &[Row], reader: Reader) -> Result<Self> {
-        let own = fates(name, text, rows)?.into_iter();
-        let own = own.filter(|(_, fate)| *fate == Fate::Typed(reader)).map(|(block, _)| block);
+    fn read(name: &'static str, text: &str, rows: &[Row], reader: DocTest) -> Result<Self> {
+        let own = coverage(name, text, rows)?.into_iter();
+        let own = own.filter(|(_, fate)| *fate == Coverage::RunBy(reader)).map(|(block, _)| block);
         let others = blocks(text).into_iter().filter(|block| block.language != COMMANDS);
         Ok(Self { name, configurations: others.collect(), commands: own.collect() })
     }
@@ -115,7 +115,7 @@ impl Page {
 /// # Errors
 ///
 /// Fails if `rows` do not match the page.
-pub fn fates(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Fate)>> {
+pub fn coverage(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Coverage)>> {
     let table = "e2e/src/docs/table.rs";
     let mut rows = rows.iter();
     let mut found = Vec::new();
@@ -158,16 +158,16 @@ mod tests {
     const PAGE: &str = "# Page\n```properties\na=b\n```\n1. One\n\n   ```sh\n   echo HOST |\n     \
                         cat\n   ```\n```yaml\nc: d\n```\n```sh\nsleep 1d\n```\n```sh\npwd\n```\n";
     const ROWS: [Row; 3] = [
-        ("echo", Fate::Typed(Reader::Commands)),
-        ("sleep", Fate::LeftOut("it takes a day")),
-        ("pwd", Fate::Typed(Reader::Security)),
+        ("echo", Coverage::RunBy(DocTest::Commands)),
+        ("sleep", Coverage::Skipped("it takes a day")),
+        ("pwd", Coverage::RunBy(DocTest::Security)),
     ];
 
     #[test]
     fn runs_all_assigned_blocks() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), vec![("HOST", "here".to_owned())]);
-        let mut page = Page::read("page.md", PAGE, &ROWS, Reader::Commands)?;
+        let mut page = Page::read("page.md", PAGE, &ROWS, DocTest::Commands)?;
         assert_eq!(page.configuration("a=")?, "a=b\n");
         assert_eq!(page.configuration("c:")?, "c: d\n");
         assert!(page.configuration("pwd").is_err());
@@ -179,7 +179,8 @@ mod tests {
 
     #[test]
     fn detects_blocks_missing_from_the_table() {
-        let rejection = |rows: &[Row]| fates("page.md", PAGE, rows).err().map(|it| it.to_string());
+        let rejection =
+            |rows: &[Row]| coverage("page.md", PAGE, rows).err().map(|it| it.to_string());
         assert_eq!(rejection(&ROWS), None);
         let fewer = rejection(&ROWS[..2]).unwrap();
         assert!(fewer.contains("page.md:18"), "{fewer}");
@@ -194,8 +195,8 @@ mod tests {
     fn does_not_run_unexpected_blocks() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), Vec::new());
-        let rows = [("touch", Fate::Typed(Reader::Commands))];
-        let mut page = Page::read("page.md", "```sh\ntouch file\n```\n", &rows, Reader::Commands)?;
+        let rows = [("touch", Coverage::RunBy(DocTest::Commands))];
+        let mut page = Page::read("page.md", "```sh\ntouch file\n```\n", &rows, DocTest::Commands)?;
         assert!(page.run(&shell, "echo").is_err());
         assert!(!dir.path().join("file").exists());
         Ok(())

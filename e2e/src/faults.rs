@@ -11,9 +11,9 @@ mod security;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::load::{Load, Options, Outcome, Patience};
+use barnabas_testkit::load::{Load, LoadReport, Options, Timeouts};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
 use serde::Serialize;
@@ -30,7 +30,7 @@ const SLACK: f64 = 2.5;
 
 /// Options of a test run.
 #[derive(Clone, Copy, Debug)]
-pub struct Setting<'a> {
+pub struct RunOptions<'a> {
     /// The broker implementation under test.
     pub system: &'a System,
     /// Runs few repetitions, for CI, instead of enough for percentiles.
@@ -39,7 +39,7 @@ pub struct Setting<'a> {
 
 /// A measurement and its goal.
 #[derive(Clone, Debug, Serialize)]
-pub struct Figure {
+pub struct Measurement {
     /// Name of the measured quantity.
     pub name: String,
     /// Measured value.
@@ -52,7 +52,7 @@ pub struct Figure {
 
 struct Fault {
     name: &'static str,
-    run: fn(Setting<'_>) -> Result<Vec<Figure>>,
+    run: fn(RunOptions<'_>) -> Result<Vec<Measurement>>,
 }
 
 const FAULTS: &[Fault] = &[
@@ -72,7 +72,7 @@ struct Report {
     fault: &'static str,
     system: &'static str,
     seconds: f64,
-    figures: Vec<Figure>,
+    figures: Vec<Measurement>,
     failure: Option<String>,
 }
 
@@ -81,7 +81,7 @@ struct Report {
 /// # Errors
 ///
 /// Fails if a name is unknown or the file cannot be written.
-pub fn run(setting: Setting<'_>, names: &[String], json: Option<&Path>) -> Result<Tally> {
+pub fn run(setting: RunOptions<'_>, names: &[String], json: Option<&Path>) -> Result<Tally> {
     if let Some(name) = names.iter().find(|name| !FAULTS.iter().any(|f| f.name == **name)) {
         let known: Vec<&str> = FAULTS.iter().map(|fault| fault.name).collect();
         return Err(Failure::new(format!(
@@ -106,13 +106,13 @@ pub fn run(setting: Setting<'_>, names: &[String], json: Option<&Path>) -> Resul
 ///
 /// # Errors
 /// When the cluster does not recover, or records are lost, duplicated or reordered.
-pub fn kill_leaders_untimed(setting: Setting<'_>) -> Result<()> {
+pub fn kill_leaders_untimed(setting: RunOptions<'_>) -> Result<()> {
     let mut figures = leaders::kill(setting)?;
     figures.iter_mut().filter(|figure| figure.unit == "s").for_each(|time| time.goal = None);
     check_goals(setting, &figures)
 }
 
-fn run_fault(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
+fn run_fault(setting: RunOptions<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     println!("  {} …", fault.name);
     let started_at = Instant::now();
     let (mut figures, mut failure) = (Vec::new(), None);
@@ -129,20 +129,21 @@ fn run_fault(setting: Setting<'_>, fault: &Fault, tally: &mut Tally) -> Report {
 }
 
 /// Prints measurements and checks their goals. Goals do not apply to Apache Kafka.
-fn check_goals(setting: Setting<'_>, figures: &[Figure]) -> Result<()> {
+fn check_goals(setting: RunOptions<'_>, figures: &[Measurement]) -> Result<()> {
     for figure in figures {
         println!("    {figure}");
     }
-    let is_off = |figure: &&Figure| figure.goal.is_some_and(|goal| figure.value > goal * SLACK);
+    let is_off =
+        |figure: &&Measurement| figure.goal.is_some_and(|goal| figure.value > goal * SLACK);
     match figures.iter().find(is_off) {
-        Some(figure) if setting.system.is_ours() => {
+        Some(figure) if setting.system.is_barnabas() => {
             Err(Failure::new(format!("far off the goal: {figure}")))
         }
         _ => Ok(()),
     }
 }
 
-impl Figure {
+impl Measurement {
     fn new(name: &str, value: f64, unit: &'static str, goal: Option<f64>) -> Self {
         Self { name: name.to_owned(), value, unit, goal }
     }
@@ -166,7 +167,7 @@ impl Figure {
     }
 }
 
-impl std::fmt::Display for Figure {
+impl std::fmt::Display for Measurement {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { name, value, unit, goal } = self;
         write!(formatter, "{name:<60} {value:>9.2} {unit:<4}")?;
@@ -181,34 +182,34 @@ impl std::fmt::Display for Figure {
 /// Runs `work` on a new cluster under load, then checks that no acknowledged record was lost,
 /// duplicated, reordered or modified.
 fn under_load<T>(
-    plan: &Plan<'_>,
-    patience: Patience,
+    plan: &ClusterOptions<'_>,
+    patience: Timeouts,
     work: impl FnOnce(&mut Cluster, &Load) -> Result<T>,
-) -> Result<(T, Outcome)> {
+) -> Result<(T, LoadReport)> {
     let mut cluster = Cluster::start(plan)?;
     cluster.create(TOPIC, PARTITIONS, &[])?;
     let mut options = Options::new(&cluster.bootstrap(), TOPIC, PARTITIONS);
-    options.patience = patience;
-    let load = Load::start(&options).map_err(|error| cluster.explain(&error))?;
-    let result = work(&mut cluster, &load).map_err(|error| cluster.explain(&error))?;
-    let outcome = load.finish().map_err(|error| cluster.explain(&error))?;
-    outcome.must_be_safe()?;
+    options.timeouts = patience;
+    let load = Load::start(&options).map_err(|error| cluster.with_log_tails(&error))?;
+    let result = work(&mut cluster, &load).map_err(|error| cluster.with_log_tails(&error))?;
+    let outcome = load.finish().map_err(|error| cluster.with_log_tails(&error))?;
+    outcome.ensure_safe()?;
     Ok((result, outcome))
 }
 
 /// Converts a load's result to measurements.
-fn load_measurements(outcome: &Outcome) -> Vec<Figure> {
+fn load_measurements(outcome: &LoadReport) -> Vec<Measurement> {
     #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
-    let number = |name: &str, value: usize, goal| Figure::new(name, value as f64, "", goal);
+    let number = |name: &str, value: usize, goal| Measurement::new(name, value as f64, "", goal);
     let verdict = &outcome.verdict;
     vec![
         number("records acknowledged", verdict.acked, None),
         number("sends failed", verdict.failed, Some(0.0)),
         number("lost", verdict.lost, Some(0.0)),
         number("duplicated", verdict.duplicated, Some(0.0)),
-        Figure::new("due to acknowledged, p50", outcome.p50_ms, "ms", None),
-        Figure::new("due to acknowledged, p99", outcome.p99_ms, "ms", None),
-        Figure::new("due to acknowledged, longest", outcome.max_ms, "ms", None),
+        Measurement::new("due to acknowledged, p50", outcome.p50_ms, "ms", None),
+        Measurement::new("due to acknowledged, p99", outcome.p99_ms, "ms", None),
+        Measurement::new("due to acknowledged, longest", outcome.max_ms, "ms", None),
     ]
 }
 
@@ -219,7 +220,7 @@ mod tests {
     #[test]
     fn p99_of_few_samples_is_the_maximum() {
         let times: Vec<Duration> = (1..=30).map(Duration::from_secs).collect();
-        let [_, p50, p99] = &Figure::spread("x", &times, 2.5)[..] else { panic!() };
+        let [_, p50, p99] = &Measurement::spread("x", &times, 2.5)[..] else { panic!() };
         assert!((p50.value - 16.0).abs() < 1e-9 && (p99.value - 30.0).abs() < 1e-9);
         assert!(p99.to_string().ends_with("at most 2.5: MISSED"));
     }

@@ -11,14 +11,14 @@ mod word_count;
 
 use std::time::Duration;
 
-use barnabas_testkit::cluster::{Cluster, Controllers, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka;
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
 
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 /// Timeout for every wait. Allows for 6 s sessions, 10 s transactions and JVM startup.
 const TIMEOUT: Duration = Duration::from_secs(240);
@@ -42,7 +42,7 @@ const ALONE: &[(&str, &str)] =
 /// A framework test.
 struct Case {
     name: &'static str,
-    run: fn(Setting<'_>) -> Result<()>,
+    run: fn(RunOptions<'_>) -> Result<()>,
 }
 
 const CASES: &[Case] = &[
@@ -65,7 +65,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// # Errors
 ///
 /// Fails if a name is unknown.
-pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
+pub fn run(setting: RunOptions<'_>, names: &[String]) -> Result<Tally> {
     let known: Vec<&str> = self::names().collect();
     let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
     ensure!(unknown.is_none(), "unknown case {unknown:?}; expected one of {}", known.join(", "));
@@ -80,12 +80,12 @@ pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
 /// A broker that is its own controller.
 fn alone(system: &System) -> Result<Cluster> {
     let (controllers, properties) = (Controllers::Combined, [SETTINGS, ALONE].concat());
-    Cluster::start(&Plan { system, brokers: 1, controllers, properties: &properties })
+    Cluster::start(&ClusterOptions { system, brokers: 1, controllers, properties: &properties })
 }
 
 /// A three-broker cluster, which tolerates one failure.
 fn three(system: &System) -> Result<Cluster> {
-    Cluster::start(&Plan::three(system).with(SETTINGS))
+    Cluster::start(&ClusterOptions::three(system).with(SETTINGS))
 }
 
 /// Appends records without keys to a partition. Its leader must be available.

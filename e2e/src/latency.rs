@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use barnabas_testkit::error::Result;
 
 /// Latency samples in ascending order.
-pub(crate) struct Waits {
+pub(crate) struct Latencies {
     what: &'static str,
     /// Samples from the loaded server.
     loaded: Vec<Duration>,
@@ -14,10 +14,10 @@ pub(crate) struct Waits {
     idle: Vec<Duration>,
 }
 
-impl Waits {
+impl Latencies {
     /// Times `work` alternately on the loaded (0) and idle (1) server, so that background load
     /// affects both. Sleeps for `pause` before each call.
-    pub(crate) fn by_turns(
+    pub(crate) fn interleaved(
         what: &'static str,
         times: usize,
         pause: Duration,
@@ -42,14 +42,14 @@ impl Waits {
     /// Returns the ratio of loaded to idle latency, ignoring the slowest `1/part` of samples: 2
     /// compares the median and 100 the p99. The idle side uses a higher percentile, because
     /// background load hits either server at random.
-    pub(crate) fn growth(&self, part: usize) -> f64 {
+    pub(crate) fn slowdown(&self, part: usize) -> f64 {
         let longer = self.loaded.len() / part;
         all_but(longer, &self.loaded).div_duration_f64(all_but(longer / 4, &self.idle))
     }
 
-    /// Formats median and p99 of both servers with their ratios. [`Waits::growth`] is lower,
+    /// Formats median and p99 of both servers with their ratios. [`Latencies::slowdown`] is lower,
     /// because it uses a higher baseline percentile.
-    pub(crate) fn figures(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let figure = |(name, part): (&str, usize)| {
             let [idle, loaded] =
                 [&self.idle, &self.loaded].map(|waits| all_but(waits.len() / part, waits));
@@ -73,7 +73,7 @@ mod tests {
     fn slowdown_detects_higher_latency_under_load() {
         let up_to = |last| (1..=last).map(Duration::from_millis).collect::<Vec<_>>();
         let growth = |loaded: Vec<Duration>, part| {
-            Waits { what: "a request", loaded, idle: up_to(200) }.growth(part)
+            Latencies { what: "a request", loaded, idle: up_to(200) }.slowdown(part)
         };
         assert!(growth(up_to(200), 2) < 1.0 && growth(up_to(200), 100) <= 1.0);
         let slower = up_to(200).into_iter().map(|wait| wait * 10).collect::<Vec<_>>();
@@ -86,7 +86,7 @@ mod tests {
     #[test]
     fn summary_shows_both_latencies_and_their_ratio() {
         let [idle, loaded] = [2, 3].map(|ms| vec![Duration::from_millis(ms); 200]);
-        let figures = Waits { what: "a request", loaded, idle }.figures();
+        let figures = Latencies { what: "a request", loaded, idle }.summary();
         let p99 = "p99 2.00ms alone, 3.00ms beside others (1.50 times)";
         assert!(figures.ends_with(p99), "{figures}");
     }

@@ -61,7 +61,7 @@ pub fn run(options: &Options) -> Result<()> {
     ensure!(options.count > 0, "there is nothing to measure without partitions");
     let dir = tempfile::tempdir()?;
     let limit = format!("ulimit -n {}", options.files);
-    let binary = broker::after_line(&limit, &options.broker, dir.path())?;
+    let binary = broker::wrapper_script(&limit, &options.broker, dir.path())?;
     let topics = Topics { count: options.count, rounds: 0 };
     if options.is_replicated {
         replicated::run(options, binary, topics)

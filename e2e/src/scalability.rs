@@ -46,7 +46,7 @@ pub fn run(binary: &Path) -> Result<()> {
 /// # Errors
 ///
 /// Fails if a request is rejected, cost grows superlinearly or lag is not reported.
-pub fn run_beside_others(binary: &Path) -> Result<()> {
+pub fn run_on_shared_machine(binary: &Path) -> Result<()> {
     grow_all(binary, true)
 }
 

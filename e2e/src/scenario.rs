@@ -64,15 +64,15 @@ use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kubernetes::Kubernetes;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::results::Tally;
-use barnabas_testkit::test_cluster::Bed;
+use barnabas_testkit::test_cluster::LocalCluster;
 
-use context::Stage;
+use context::Fixture;
 use scheduler::Isolation;
 
 struct Scenario {
     name: &'static str,
     isolation: Isolation,
-    run: fn(&Stage<'_>) -> Result<()>,
+    run: fn(&Fixture<'_>) -> Result<()>,
 }
 
 /// Scenarios that share the machine, longest first.
@@ -216,7 +216,7 @@ const UPGRADES: &[Scenario] = &[
 const LOG_LINES: usize = 30;
 
 /// The name of the test cluster that scenarios run on.
-pub fn bed_name() -> String {
+pub fn test_cluster_name() -> String {
     format!(
         "test-{}",
         cache::hash(&[barnabas_testkit::repository().display().to_string().as_bytes()])
@@ -235,7 +235,7 @@ pub fn parts() -> [Vec<String>; 2] {
 /// # Errors
 ///
 /// Fails if a name is unknown or the operator cannot be installed.
-pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
+pub fn run(bed: &LocalCluster, names: &[String]) -> Result<Tally> {
     let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
     let known = known_names();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
@@ -247,7 +247,7 @@ pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
     let binaries = Binaries::build()?;
     let kubernetes = Kubernetes::of(bed);
     step("install the operator", || {
-        deployment::load_into_bed(bed, &binaries)?;
+        deployment::load_images(bed, &binaries)?;
         deployment::install(&kubernetes, &[])
     })?;
     let is_named = |one: &&Scenario| names.iter().any(|name| name == one.name);
@@ -259,7 +259,7 @@ pub fn run(bed: &Bed, names: &[String]) -> Result<Tally> {
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
     for scenario in LAST.iter().chain(INSTALLATIONS).filter(is_chosen) {
-        tally.add(one(bed, &kubernetes, scenario, false));
+        tally.add(run_scenario(bed, &kubernetes, scenario, false));
         tally.check("removal of its namespace", || await_removal(&kubernetes, scenario.name));
     }
     Ok(tally)
@@ -271,7 +271,7 @@ fn known_names() -> Vec<&'static str> {
 
 /// Runs scenarios concurrently, as [`scheduler`] permits.
 fn run_concurrently(
-    bed: &Bed,
+    bed: &LocalCluster,
     kubernetes: &Kubernetes,
     mut waiting: Vec<&'static Scenario>,
 ) -> Tally {
@@ -290,7 +290,7 @@ fn run_concurrently(
                 running.push(scenario);
                 let ends = ends.clone();
                 scope.spawn(move || {
-                    let outcome = one(bed, kubernetes, scenario, is_shared);
+                    let outcome = run_scenario(bed, kubernetes, scenario, is_shared);
                     // The receiver outlives all scenarios.
                     let _sent = ends.send((scenario.name, outcome));
                 });
@@ -316,21 +316,26 @@ pub fn upgrade() -> Result<Tally> {
     EarlierRelease::build(V0_1_0)?;
     EarlierRelease::build(V0_2_0)?;
     Binaries::build()?;
-    let name = format!("upgrade-{}", bed_name());
+    let name = format!("upgrade-{}", test_cluster_name());
     let mut tally = Tally::default();
     for scenario in UPGRADES {
-        if let Some(interrupted) = Bed::find(&name)? {
+        if let Some(interrupted) = LocalCluster::find(&name)? {
             interrupted.down();
         }
-        let bed = Bed::up(&name)?;
-        tally.add(one(&bed, &Kubernetes::of(&bed), scenario, false));
+        let bed = LocalCluster::up(&name)?;
+        tally.add(run_scenario(&bed, &Kubernetes::of(&bed), scenario, false));
         bed.down();
     }
     Ok(tally)
 }
 
 /// Runs a scenario and prints its result.
-fn one(bed: &Bed, kubernetes: &Kubernetes, scenario: &Scenario, is_shared: bool) -> Tally {
+fn run_scenario(
+    bed: &LocalCluster,
+    kubernetes: &Kubernetes,
+    scenario: &Scenario,
+    is_shared: bool,
+) -> Tally {
     println!("  {} …", scenario.name);
     let run = || {
         let mut tally = Tally::default();
@@ -347,16 +352,16 @@ fn one(bed: &Bed, kubernetes: &Kubernetes, scenario: &Scenario, is_shared: bool)
 }
 
 fn in_namespace(
-    bed: &Bed,
+    bed: &LocalCluster,
     kubernetes: &Kubernetes,
     scenario: &Scenario,
     is_shared: bool,
 ) -> Result<()> {
     let namespace = scenario.name.to_owned();
     kubernetes.restricted_namespace(&namespace)?;
-    let stage = Stage { bed, kubernetes: kubernetes.clone(), namespace, is_shared };
-    let outcome = (scenario.run)(&stage);
-    let cleaned = clean_up(&stage);
+    let fixture = Fixture { bed, kubernetes: kubernetes.clone(), namespace, is_shared };
+    let outcome = (scenario.run)(&fixture);
+    let cleaned = clean_up(&fixture);
     outcome?;
     cleaned
 }
@@ -366,11 +371,11 @@ fn in_namespace(
 ///
 /// Pods are force-deleted first, because Kubernetes waits half a grace period before it rechecks
 /// whether a namespace is empty.
-fn clean_up(stage: &Stage<'_>) -> Result<()> {
-    stage.kubectl(&["delete", "kafkaclusters", "--all", "--timeout=120s"])?;
-    stage.kubectl(&["delete", "pods", "--all", "--grace-period=0", "--force"])?;
-    let arguments = ["delete", "namespace", &stage.namespace, "--wait=false"];
-    stage.kubernetes.kubectl(&arguments).map(|_| ())
+fn clean_up(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.kubectl(&["delete", "kafkaclusters", "--all", "--timeout=120s"])?;
+    fixture.kubectl(&["delete", "pods", "--all", "--grace-period=0", "--force"])?;
+    let arguments = ["delete", "namespace", &fixture.namespace, "--wait=false"];
+    fixture.kubernetes.kubectl(&arguments).map(|_| ())
 }
 
 /// Waits until a namespace is gone.
@@ -381,7 +386,8 @@ fn await_removal(kubernetes: &Kubernetes, namespace: &str) -> Result<()> {
 
 /// Returns the operator's last log lines about a scenario, or the log tail if there are none.
 fn operator_log(kubernetes: &Kubernetes, scenario: &str) -> String {
-    let arguments = ["logs", "-n", deployment::SYSTEM, "-l", OPERATOR_LABEL, "--tail=1000"];
+    let arguments =
+        ["logs", "-n", deployment::OPERATOR_NAMESPACE, "-l", OPERATOR_LABEL, "--tail=1000"];
     let log = kubernetes.kubectl(&arguments).unwrap_or_else(|error| error.to_string());
     let all: Vec<&str> = log.lines().collect();
     let own: Vec<&str> = all.iter().copied().filter(|line| line.contains(scenario)).collect();

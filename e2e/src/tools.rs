@@ -8,12 +8,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use barnabas_testkit::clients;
-use barnabas_testkit::cluster::{Cluster, Node, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::{ensure, process, system};
 
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 /// How long the quorum may take to follow a change of its voters.
 const VOTERS_MAX: Duration = Duration::from_secs(30);
@@ -21,7 +21,7 @@ const VOTERS_MAX: Duration = Duration::from_secs(30);
 /// A named test.
 struct ToolTest {
     name: &'static str,
-    run: fn(Setting<'_>) -> Result<()>,
+    run: fn(RunOptions<'_>) -> Result<()>,
 }
 
 const TESTS: &[ToolTest] = &[
@@ -42,7 +42,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// # Errors
 ///
 /// Fails if a name is unknown.
-pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
+pub fn run(setting: RunOptions<'_>, names: &[String]) -> Result<Tally> {
     let known: Vec<&str> = self::names().collect();
     let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
     ensure!(unknown.is_none(), "unknown test {unknown:?}; expected one of {}", known.join(", "));
@@ -55,20 +55,20 @@ pub fn run(setting: Setting<'_>, names: &[String]) -> Result<Tally> {
 }
 
 /// Topics, reassignments, elections, log directories, the quorum.
-fn admin(setting: Setting<'_>) -> Result<()> {
-    let cluster = Cluster::start(&Plan::three(setting.system))?;
+fn admin(setting: RunOptions<'_>) -> Result<()> {
+    let cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
     let mut matrix = clients::java(&barnabas_testkit::repository().join("e2e/clients"))?;
     matrix.arg(cluster.bootstrap().join(","));
-    let printed = process::output(&mut matrix).map_err(|error| cluster.explain(&error))?;
+    let printed = process::output(&mut matrix).map_err(|error| cluster.with_log_tails(&error))?;
     println!("    {}", printed.lines().last().unwrap_or_default());
     Ok(())
 }
 
 /// A controller is removed from the voters and added again.
-fn voters(setting: Setting<'_>) -> Result<()> {
-    let cluster = Cluster::start(&Plan::three(setting.system))?;
+fn voters(setting: RunOptions<'_>) -> Result<()> {
+    let cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
     let outcome = remove_and_add(&cluster);
-    outcome.map_err(|error| cluster.explain(&error))
+    outcome.map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn remove_and_add(cluster: &Cluster) -> Result<()> {

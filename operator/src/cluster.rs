@@ -11,9 +11,9 @@ use barnabas_crds::KafkaCluster;
 use kube::{Client, ResourceExt};
 
 use crate::event::Events;
-use crate::key::Key;
+use crate::key::ClusterKey;
 use crate::metrics::Metrics;
-use crate::resource_metrics::AuthorityEnds;
+use crate::resource_metrics::CaExpiries;
 
 mod admin_clients;
 mod apply;
@@ -31,10 +31,10 @@ mod spec;
 mod state;
 mod status;
 
-pub(crate) use admin_clients::Admins;
+pub(crate) use admin_clients::AdminClients;
 pub(crate) use apply::certificates::Certificates;
 pub(crate) use controller::run;
-pub(crate) use observe::cache::Views;
+pub(crate) use observe::cache::ObservedCache;
 pub(crate) use retry::Failures;
 pub(crate) use spec::Defaults;
 
@@ -66,28 +66,28 @@ pub(crate) struct Context {
     /// Defaults for fields that a spec omits.
     pub defaults: Defaults,
     /// Kafka admin clients, one per cluster.
-    pub admins: Admins,
+    pub admins: AdminClients,
     /// Results of the last certificate checks.
     pub certificates: Certificates,
     /// Failed reconciliations, for backoff.
     pub failures: Failures,
     /// Cache of the observed Kubernetes state.
-    pub views: Views,
+    pub cache: ObservedCache,
     /// Publishes Kubernetes Events.
     pub events: Events,
     pub metrics: Metrics,
 }
 
-fn key_of(cluster: &KafkaCluster) -> Key {
-    Key { namespace: cluster.namespace().unwrap_or_default(), cluster: cluster.name_any() }
+fn key_of(cluster: &KafkaCluster) -> ClusterKey {
+    ClusterKey { namespace: cluster.namespace().unwrap_or_default(), cluster: cluster.name_any() }
 }
 
 /// Drops all state of a deleted cluster.
-fn forget(context: &Context, key: &Key) {
-    context.admins.forget(key);
-    context.certificates.forget(key);
-    context.metrics.note_certificate(key, None);
-    context.metrics.resources.note_authorities(key, AuthorityEnds::new());
-    context.views.forget(key);
-    context.failures.end(key);
+fn evict(context: &Context, key: &ClusterKey) {
+    context.admins.remove(key);
+    context.certificates.remove(key);
+    context.metrics.record_certificate(key, None);
+    context.metrics.resources.record_cas(key, CaExpiries::new());
+    context.cache.remove(key);
+    context.failures.reset(key);
 }

@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 /// Maximum length of a condition message, in bytes. Quoted pod output is truncated.
 const MESSAGE_MAX: usize = 1024;
 /// How long `Ready` keeps its last value while the resource cannot be observed.
-pub(crate) const UNSEEN_MAX: Duration = Duration::from_secs(60);
+pub(crate) const UNOBSERVED_MAX: Duration = Duration::from_secs(60);
 
 /// The reason of `Ready` while it keeps its last value.
 const LAST_KNOWN: &str = "LastKnown";
@@ -26,8 +26,8 @@ pub(crate) struct Health {
     /// Reason of the `Stalled` condition, if set.
     pub stalled: Option<String>,
     /// How long readiness has been unobservable. `Ready` keeps its last value and becomes `Unknown`
-    /// after [`UNSEEN_MAX`].
-    pub unseen: Option<Duration>,
+    /// after [`UNOBSERVED_MAX`].
+    pub unobserved: Option<Duration>,
 }
 
 impl Health {
@@ -38,7 +38,7 @@ impl Health {
             message: message.into(),
             reconciling: None,
             stalled: None,
-            unseen: None,
+            unobserved: None,
         }
     }
 
@@ -49,7 +49,7 @@ impl Health {
             message: message.into(),
             reconciling: Some(reason),
             stalled: None,
-            unseen: None,
+            unobserved: None,
         }
     }
 
@@ -60,33 +60,33 @@ impl Health {
             message: message.into(),
             reconciling: None,
             stalled: Some(reason.into()),
-            unseen: None,
+            unobserved: None,
         }
     }
 
     /// Keeps the previous readiness, if any, of a resource that was not observed.
     #[must_use]
     pub(crate) fn last_known() -> Self {
-        Self::reconciling(LAST_KNOWN, "").unseen_for(Duration::ZERO)
+        Self::reconciling(LAST_KNOWN, "").unobserved_for(Duration::ZERO)
     }
 
     /// Marks readiness as unobservable for the given duration.
     #[must_use]
-    pub(crate) fn unseen_for(self, duration: Duration) -> Self {
-        Self { unseen: Some(duration), ..self }
+    pub(crate) fn unobserved_for(self, duration: Duration) -> Self {
+        Self { unobserved: Some(duration), ..self }
     }
 
     /// Reports the failure in `halted`. A ready resource stays ready, because clients are
     /// unaffected.
     #[must_use]
-    pub(crate) fn but_halted(self, halted: Self) -> Self {
+    pub(crate) fn with_failure(self, halted: Self) -> Self {
         let ready = if self.ready.0 { self.ready } else { (false, halted.ready.1) };
-        Self { ready, unseen: self.unseen, ..halted }
+        Self { ready, unobserved: self.unobserved, ..halted }
     }
 
     /// Sets `Stalled`, unless the resource is already reconciling or stalled.
     #[must_use]
-    pub(crate) fn but_stalled(mut self, reason: &str, message: String) -> Self {
+    pub(crate) fn or_stalled(mut self, reason: &str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
             self.stalled = Some(reason.to_owned());
             self.message = message;
@@ -96,7 +96,7 @@ impl Health {
 
     /// Sets `Reconciling`, unless the resource is already reconciling or stalled.
     #[must_use]
-    pub(crate) fn but_reconciling(mut self, reason: &'static str, message: String) -> Self {
+    pub(crate) fn or_reconciling(mut self, reason: &'static str, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
             self.reconciling = Some(reason);
             self.message = message;
@@ -137,8 +137,8 @@ impl Health {
     /// Status and reason of `Ready`.
     fn readiness<'a>(&'a self, before: &'a [Condition]) -> (&'a str, &'a str) {
         let seen = |old: &&Condition| old.type_ == READY && old.reason != NOT_RECONCILED;
-        match (self.unseen, before.iter().find(seen)) {
-            (Some(duration), _) if duration >= UNSEEN_MAX => ("Unknown", "Unreachable"),
+        match (self.unobserved, before.iter().find(seen)) {
+            (Some(duration), _) if duration >= UNOBSERVED_MAX => ("Unknown", "Unreachable"),
             (Some(_), Some(last)) => (&last.status, LAST_KNOWN),
             _ => (if self.ready.0 { "True" } else { "False" }, self.ready.1),
         }
@@ -147,7 +147,7 @@ impl Health {
 
 /// Clears the transition times so that conditions can be compared.
 #[must_use]
-pub(crate) fn timeless(conditions: &[Condition]) -> Vec<Condition> {
+pub(crate) fn without_transition_times(conditions: &[Condition]) -> Vec<Condition> {
     let timeless = |condition: &Condition| Condition {
         last_transition_time: Time(Timestamp::UNIX_EPOCH),
         ..condition.clone()
@@ -185,7 +185,7 @@ mod tests {
     fn unobservable_readiness_is_kept_then_becomes_unknown() {
         let unseen = |second: u64| {
             Health::reconciling("Unreachable", "no response")
-                .unseen_for(Duration::from_secs(second))
+                .unobserved_for(Duration::from_secs(second))
         };
         let ready = |health: &Health, before: &[Condition]| {
             let conditions = health.conditions(before, Some(1), at(0));
@@ -204,7 +204,7 @@ mod tests {
             assert_eq!(status, "Unknown");
             // A new operator process restarts the timer.
             assert_eq!(ready(&unseen(0), &later).0, "Unknown");
-            assert_eq!(ready(&unseen(0).but_halted(Health::stalled("No", "")), &before).0, last);
+            assert_eq!(ready(&unseen(0).with_failure(Health::stalled("No", "")), &before).0, last);
         }
         // The resource has never been observed.
         assert_eq!(ready(&unseen(0), &[]).0, "False");
@@ -223,12 +223,12 @@ mod tests {
     #[test]
     fn failed_step_keeps_resource_ready() {
         let rejected = || Health::stalled("Refused", "no");
-        let serves = Health::ready("BrokersReady", "all brokers serve").but_halted(rejected());
+        let serves = Health::ready("BrokersReady", "all brokers serve").with_failure(rejected());
         assert_eq!(serves, Health { ready: (true, "BrokersReady"), ..rejected() });
         let offline = || Health::reconciling("PartitionsOffline", "no leader");
-        assert_eq!(offline().but_halted(rejected()), rejected());
+        assert_eq!(offline().with_failure(rejected()), rejected());
         let again = || Health::reconciling("TryingAgain", "no; retrying");
-        assert_eq!(offline().but_halted(again()), again());
+        assert_eq!(offline().with_failure(again()), again());
     }
 
     #[test]

@@ -5,75 +5,75 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::kafka::{Admin, Tls, Transport};
-use crate::key::Key;
-use crate::pki::Authorities;
+use crate::key::ClusterKey;
+use crate::pki::CaSet;
 use crate::poison::Unpoisoned;
 
 /// The CAs of a cluster. Empty if its nodes have no certificates.
 #[derive(Debug, Default)]
-pub(crate) struct Trust {
+pub(crate) struct ClusterTrust {
     /// CAs that sign node and operator certificates.
-    pub nodes: Authorities,
+    pub nodes: CaSet,
     /// CAs that sign client certificates.
-    pub clients: Authorities,
+    pub clients: CaSet,
     /// CA certificates of listeners with a custom certificate, by listener name.
     pub listeners: BTreeMap<String, String>,
 }
 
-impl Trust {
+impl ClusterTrust {
     /// The CA bundle that clients of `listener` must trust.
     #[must_use]
-    pub(crate) fn at(&self, listener: &str) -> String {
+    pub(crate) fn ca_bundle(&self, listener: &str) -> String {
         let more = self.listeners.get(listener).map_or("", String::as_str);
         self.nodes.certificates() + more
     }
 }
 
 /// Connection settings of all clusters, maintained by the KafkaCluster controller.
-pub(crate) struct Reach {
-    address: Box<dyn Fn(&Key) -> String + Send + Sync>,
-    clusters: Mutex<BTreeMap<Key, ClusterConnection>>,
+pub(crate) struct Connections {
+    address: Box<dyn Fn(&ClusterKey) -> String + Send + Sync>,
+    clusters: Mutex<BTreeMap<ClusterKey, ClusterConnection>>,
 }
 
 #[derive(Default)]
 struct ClusterConnection {
     transport: Transport,
-    trust: Option<Arc<Trust>>,
+    trust: Option<Arc<ClusterTrust>>,
 }
 
-impl Reach {
+impl Connections {
     /// `address` maps a cluster to its bootstrap `host:port`.
     #[must_use]
-    pub(crate) fn new(address: Box<dyn Fn(&Key) -> String + Send + Sync>) -> Self {
+    pub(crate) fn new(address: Box<dyn Fn(&ClusterKey) -> String + Send + Sync>) -> Self {
         Self { address, clusters: Mutex::default() }
     }
 
     /// Creates an admin client for a cluster.
     #[must_use]
-    pub(crate) fn admin(&self, key: &Key) -> Admin {
+    pub(crate) fn admin(&self, key: &ClusterKey) -> Admin {
         let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
         Admin::new((self.address)(key), transport)
     }
 
     /// Sets the TLS config for connections to a cluster's nodes.
-    pub(crate) fn set_tls(&self, key: &Key, tls: Option<Tls>) {
+    pub(crate) fn set_tls(&self, key: &ClusterKey, tls: Option<Tls>) {
         self.clusters().entry(key.clone()).or_default().transport.set(tls);
     }
 
     /// Sets a cluster's CAs. Call this after the TLS config is set.
-    pub(crate) fn set_trust(&self, key: &Key, trust: Option<Arc<Trust>>) {
+    pub(crate) fn set_trust(&self, key: &ClusterKey, trust: Option<Arc<ClusterTrust>>) {
         self.clusters().entry(key.clone()).or_default().trust = trust;
     }
 
     /// A cluster's CAs, or `None` if they are not loaded yet.
     #[must_use]
-    pub(crate) fn trust(&self, key: &Key) -> Option<Arc<Trust>> {
+    pub(crate) fn trust(&self, key: &ClusterKey) -> Option<Arc<ClusterTrust>> {
         self.clusters().get(key)?.trust.clone()
     }
 
     /// Removes a deleted cluster. A transport still in use is kept, because a new cluster may reuse
     /// the name.
-    pub(crate) fn forget(&self, key: &Key) {
+    pub(crate) fn remove(&self, key: &ClusterKey) {
         let mut clusters = self.clusters();
         if let Some(connection) = clusters.get_mut(key) {
             connection.trust = None;
@@ -84,12 +84,12 @@ impl Reach {
         }
     }
 
-    fn clusters(&self) -> MutexGuard<'_, BTreeMap<Key, ClusterConnection>> {
+    fn clusters(&self) -> MutexGuard<'_, BTreeMap<ClusterKey, ClusterConnection>> {
         self.clusters.lock().unpoisoned()
     }
 }
 
-impl fmt::Debug for Reach {
+impl fmt::Debug for Connections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Reach").finish_non_exhaustive()
     }

@@ -16,12 +16,12 @@ use prometheus::IntGauge;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::connections::Reach;
+use crate::connections::Connections;
 use crate::event::Events;
 use crate::fingerprint;
 use crate::k8s::watch::watch;
-use crate::key::Key;
-use crate::managed::{Context, Member, Name};
+use crate::key::ClusterKey;
+use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
 use crate::worker::{self, Reconciler};
@@ -58,7 +58,8 @@ impl Revision {
 }
 
 /// A worker that reconciles the resources whose names it receives on the channel.
-type Work<K> = fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
+type Work<K> =
+    fn(ClusterKey, Arc<WorkerContext<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFuture<'static, ()>;
 
 /// Reconciles all resources of a kind, with one `R` per cluster, until `stop` completes.
 ///
@@ -68,7 +69,7 @@ type Work<K> = fn(Key, Arc<Context<K>>, mpsc::UnboundedReceiver<Name>) -> BoxFut
 pub(crate) async fn run<R: Reconciler>(
     client: Client,
     namespaces: &[Option<String>],
-    (reach, tenants): (Arc<Reach>, Arc<Tenants>),
+    (reach, tenants): (Arc<Connections>, Arc<Tenants>),
     (events, metrics): (Events, Metrics),
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
@@ -85,7 +86,15 @@ pub(crate) async fn run<R: Reconciler>(
     let cluster_events = watch(&client, at_once, &clusters, cluster_writer);
     let gated = namespaces.iter().cloned().zip(gates).collect();
     let member_events = watch(&client, gated, &members, member_writer);
-    let context = Arc::new(Context { client, members, clusters, reach, tenants, events, metrics });
+    let context = Arc::new(WorkerContext {
+        client,
+        members,
+        clusters,
+        connections: reach,
+        tenants,
+        events,
+        metrics,
+    });
     context.metrics.resources.watch(context.clusters.clone());
     context.metrics.resources.watch(context.members.clone());
     let count = R::metrics(&context.metrics).0.clone();
@@ -124,22 +133,22 @@ pub(crate) async fn run<R: Reconciler>(
     }
 }
 
-struct Workers<K: Member> {
-    context: Arc<Context<K>>,
+struct Workers<K: ManagedResource> {
+    context: Arc<WorkerContext<K>>,
     work: Work<K>,
     count: IntGauge,
-    running: BTreeMap<Key, (mpsc::UnboundedSender<Name>, AbortHandle)>,
+    running: BTreeMap<ClusterKey, (mpsc::UnboundedSender<Name>, AbortHandle)>,
     /// The worker tasks, aborted on drop.
     tasks: JoinSet<()>,
     seen: BTreeMap<Name, Revision>,
     /// Clusters with at least one ready broker.
-    serving: BTreeSet<Key>,
+    serving: BTreeSet<ClusterKey>,
     /// Whether a watch has completed its initial list of the resources.
     is_listed: bool,
 }
 
-impl<K: Member> Workers<K> {
-    fn new(context: Arc<Context<K>>, work: Work<K>, count: IntGauge) -> Self {
+impl<K: ManagedResource> Workers<K> {
+    fn new(context: Arc<WorkerContext<K>>, work: Work<K>, count: IntGauge) -> Self {
         let (running, seen, serving) = Default::default();
         Self {
             context,
@@ -168,8 +177,9 @@ impl<K: Member> Workers<K> {
         let deleted =
             matches!(event, Event::Delete(_)) || cluster.metadata.deletion_timestamp.is_some();
         let namespace = cluster.namespace().unwrap_or_default();
-        let key = Key { namespace, cluster: cluster.name_any() };
-        let serves = !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::serves);
+        let key = ClusterKey { namespace, cluster: cluster.name_any() };
+        let serves =
+            !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::has_ready_broker);
         let begins = serves && !self.serving.contains(&key);
         if serves {
             self.serving.insert(key.clone());
@@ -227,7 +237,7 @@ impl<K: Member> Workers<K> {
     }
 
     /// Starts the worker of a cluster unless it is running, and returns its channel.
-    fn start(&mut self, key: Key) -> &mpsc::UnboundedSender<Name> {
+    fn start(&mut self, key: ClusterKey) -> &mpsc::UnboundedSender<Name> {
         let (context, work, tasks) = (&self.context, self.work, &mut self.tasks);
         let (sender, _) = self.running.entry(key.clone()).or_insert_with(|| {
             let (sender, receiver) = mpsc::unbounded_channel();
@@ -240,7 +250,7 @@ impl<K: Member> Workers<K> {
 
     /// Stops the worker of a deleted cluster once no resource references the cluster. A later
     /// reference starts a new worker.
-    fn retire(&mut self, key: &Key) {
+    fn retire(&mut self, key: &ClusterKey) {
         let cluster = ObjectRef::new(&key.cluster).within(&key.namespace);
         if self.context.clusters.get(&cluster).is_none()
             && self.context.members.find(|member| member.key() == *key).is_none()

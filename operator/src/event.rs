@@ -53,7 +53,7 @@ impl Events {
             secondary: part,
         };
         match self.recorder.publish(&event, &resource.object_ref(&())).await {
-            Err(error) if !namespace_ends(&error) => {
+            Err(error) if !is_namespace_terminating(&error) => {
                 tracing::warn!(reason, error = error_text(&error), "failed to publish Event");
             }
             _ => {}
@@ -96,7 +96,7 @@ fn is_new_stall(before: &[Condition], reason: &str) -> bool {
 
 /// Whether the request was rejected because the namespace is terminating.
 #[must_use]
-pub(crate) fn namespace_ends(error: &kube::Error) -> bool {
+pub(crate) fn is_namespace_terminating(error: &kube::Error) -> bool {
     let kube::Error::Api(status) = error else { return false };
     let causes = status.details.as_ref().map_or(&[][..], |details| &details.causes);
     status.code == 403 && causes.iter().any(|cause| cause.reason == "NamespaceTerminating")

@@ -2,30 +2,30 @@
 
 use std::time::Duration;
 
-use crate::k8s::api_server::asked_to_wait;
+use crate::k8s::api_server::retry_after_delay;
 use crate::kafka;
 
 /// An error that requires retrying the reconciliation.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub(crate) enum Failure {
+pub(crate) enum ReconcileError {
     /// A Kubernetes API request failed.
     #[error("kubernetes: {0}")]
     Kube(#[from] kube::Error),
     /// The KafkaCluster has not been reconciled yet.
     #[error("the cluster's CAs are not loaded yet")]
-    Early,
+    TrustNotLoaded,
     /// A Kafka request failed.
     #[error("kafka: {0}")]
     Kafka(#[from] kafka::Error),
 }
 
-impl Failure {
+impl ReconcileError {
     /// The retry delay requested by the API server.
     #[must_use]
-    pub(crate) fn asked_to_wait(&self) -> Option<Duration> {
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
         let Self::Kube(kube::Error::Api(status)) = self else { return None };
-        asked_to_wait(status)
+        retry_after_delay(status)
     }
 }
 
@@ -37,8 +37,9 @@ pub(crate) struct Outage {
 
 impl Outage {
     /// Records a failure and returns whether to log it.
-    pub(crate) fn note(&mut self, failure: &Failure) -> bool {
-        !matches!(failure, Failure::Early) && !std::mem::replace(&mut self.is_logged, true)
+    pub(crate) fn record(&mut self, failure: &ReconcileError) -> bool {
+        !matches!(failure, ReconcileError::TrustNotLoaded)
+            && !std::mem::replace(&mut self.is_logged, true)
     }
 }
 
@@ -48,9 +49,10 @@ mod tests {
 
     #[test]
     fn logs_outage_once_even_if_it_predates_startup() {
-        let down = || Failure::Kafka(kafka::Error::Correlation);
+        let down = || ReconcileError::Kafka(kafka::Error::Correlation);
         let mut outage = Outage::default();
-        let logged = [Failure::Early, down(), down()].map(|failure| outage.note(&failure));
+        let logged =
+            [ReconcileError::TrustNotLoaded, down(), down()].map(|failure| outage.record(&failure));
         assert_eq!(logged, [false, true, false]);
     }
 }

@@ -17,10 +17,12 @@ mod tests;
 mod transport;
 mod users;
 
-pub(crate) use admin::{Admin, Answers, ConfigChange, Configs, Metadata, NewTopic, TopicState};
+pub(crate) use admin::{
+    Admin, ConfigChange, Configs, Metadata, NewTopic, ResultsByName, TopicState,
+};
 pub(crate) use cluster::{Broker, Quorum};
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
-pub(crate) use error::{Error, Refusal};
+pub(crate) use error::{ApiError, Error};
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::Assignment;
 pub(crate) use transport::{Tls, Transport};

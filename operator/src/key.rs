@@ -2,7 +2,7 @@
 
 /// A Kafka cluster, by namespace and name of its KafkaCluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Key {
+pub(crate) struct ClusterKey {
     /// Namespace of the KafkaCluster.
     pub namespace: String,
     /// Name of the KafkaCluster.

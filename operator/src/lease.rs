@@ -36,7 +36,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 #[error(
     "operator {holder} is running (it holds the lease {name}) and would undo this: remove it first"
 )]
-pub struct Held {
+pub struct LeaseHeldError {
     holder: String,
     name: String,
 }
@@ -57,7 +57,7 @@ impl Election {
     }
 
     /// Waits until this process holds the lease, and returns the acquisition time.
-    pub(crate) async fn win(&self) -> Instant {
+    pub(crate) async fn acquire(&self) -> Instant {
         let mut observed = ObservedLease::default();
         loop {
             if let (true, sent_at) = self.acquire_or_renew(&mut observed).await {
@@ -103,7 +103,7 @@ impl Election {
     /// # Errors
     ///
     /// Fails if an API request fails. The inner error means that the lease is still held.
-    pub(crate) async fn ended(&self) -> kube::Result<Result<(), Held>> {
+    pub(crate) async fn wait_until_free(&self) -> kube::Result<Result<(), LeaseHeldError>> {
         let (start, mut observed, mut free_since) =
             (Instant::now(), ObservedLease::default(), None);
         loop {
@@ -117,7 +117,7 @@ impl Election {
             } else if now - start >= SHUTDOWN_TIMEOUT {
                 let holder = found.and_then(|lease| lease.spec?.holder_identity);
                 let holder = holder.unwrap_or_default();
-                return Ok(Err(Held { holder, name: self.name.clone() }));
+                return Ok(Err(LeaseHeldError { holder, name: self.name.clone() }));
             } else {
                 free_since = None;
             }
@@ -220,7 +220,7 @@ mod tests {
         let address = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(warp::serve(lease).incoming(listener).run());
         let client = Client::try_from(Config::new(address.parse().unwrap())).unwrap();
-        Election::new(client, "kafka", "operator", "").ended().await.unwrap().is_ok()
+        Election::new(client, "kafka", "operator", "").wait_until_free().await.unwrap().is_ok()
     }
 
     #[tokio::test(start_paused = true)]

@@ -12,20 +12,20 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
-use crate::connections::{Reach, Trust};
+use crate::connections::{ClusterTrust, Connections};
 use crate::event::Events;
-use crate::failure::Failure;
-use crate::key::Key;
+use crate::failure::ReconcileError;
+use crate::key::ClusterKey;
 use crate::metrics::Metrics;
-use crate::resource_metrics::Reported;
+use crate::resource_metrics::StatusMetrics;
 use crate::tenant::{Grants, Tenants};
 
 /// Namespace and name of a resource.
 pub(crate) type Name = (String, String);
 
 /// A resource that belongs to a KafkaCluster.
-pub(crate) trait Member:
-    Reported
+pub(crate) trait ManagedResource:
+    StatusMetrics
     + Resource<DynamicType = (), Scope = NamespaceResourceScope>
     + Clone
     + Debug
@@ -44,14 +44,14 @@ pub(crate) trait Member:
     }
 
     /// Whether the KafkaCluster is in another namespace.
-    fn is_elsewhere(&self) -> bool {
-        self.cluster_ref().elsewhere(self.meta().namespace.as_deref()).is_some()
+    fn is_cross_namespace(&self) -> bool {
+        self.cluster_ref().foreign_namespace(self.meta().namespace.as_deref()).is_some()
     }
 
     /// The KafkaCluster.
-    fn key(&self) -> Key {
+    fn key(&self) -> ClusterKey {
         let namespace = self.cluster_namespace().to_owned();
-        Key { namespace, cluster: self.cluster_ref().name.clone() }
+        ClusterKey { namespace, cluster: self.cluster_ref().name.clone() }
     }
 
     /// Namespace and name of the resource itself.
@@ -60,20 +60,20 @@ pub(crate) trait Member:
     }
 }
 
-impl Member for KafkaTopic {
+impl ManagedResource for KafkaTopic {
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
     }
 }
 
-impl Member for KafkaUser {
+impl ManagedResource for KafkaUser {
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
     }
 }
 
 /// State shared by all workers of a resource kind.
-pub(crate) struct Context<K: Member> {
+pub(crate) struct WorkerContext<K: ManagedResource> {
     /// The Kubernetes client.
     pub client: Client,
     /// Watch cache of all resources of this kind.
@@ -81,16 +81,16 @@ pub(crate) struct Context<K: Member> {
     /// Every KafkaCluster.
     pub clusters: Store<KafkaCluster>,
     /// Connection settings of the clusters.
-    pub reach: Arc<Reach>,
+    pub connections: Arc<Connections>,
     /// Grants for other namespaces.
     pub tenants: Arc<Tenants>,
     pub events: Events,
     pub metrics: Metrics,
 }
 
-impl<K: Member> Context<K> {
+impl<K: ManagedResource> WorkerContext<K> {
     /// The resources of a cluster.
-    pub(crate) fn members_of(&self, key: &Key) -> Vec<Arc<K>> {
+    pub(crate) fn members_of(&self, key: &ClusterKey) -> Vec<Arc<K>> {
         self.members.state_filter(|member| {
             member.cluster_ref().name == key.cluster && member.cluster_namespace() == key.namespace
         })
@@ -98,13 +98,13 @@ impl<K: Member> Context<K> {
 
     /// A cluster's resources in other namespaces. The versions in `taken` override the cache, so
     /// that admission checks the same specs that the reconciliation applies.
-    pub(crate) fn elsewhere<'a>(
+    pub(crate) fn cross_namespace<'a>(
         &self,
-        key: &Key,
+        key: &ClusterKey,
         taken: impl Iterator<Item = &'a Arc<K>>,
     ) -> Vec<Arc<K>> {
         let all = self.members_of(key).into_iter().chain(taken.cloned());
-        let all = all.filter(|member| member.is_elsewhere());
+        let all = all.filter(|member| member.is_cross_namespace());
         let all: BTreeMap<Option<String>, Arc<K>> =
             all.map(|member| (member.uid(), member)).collect();
         all.into_values().collect()
@@ -112,7 +112,7 @@ impl<K: Member> Context<K> {
 
     /// Looks up a resource by namespace and name. Returns `None` if it now belongs to another
     /// cluster.
-    pub(crate) fn member(&self, key: &Key, (namespace, name): &Name) -> Option<Arc<K>> {
+    pub(crate) fn member(&self, key: &ClusterKey, (namespace, name): &Name) -> Option<Arc<K>> {
         let found = self.members.get(&ObjectRef::new(name).within(namespace));
         found.filter(|member| member.key() == *key)
     }
@@ -123,19 +123,19 @@ impl<K: Member> Context<K> {
     }
 
     /// The grants for the namespaces of these resources.
-    pub(crate) async fn grants(&self, key: &Key, elsewhere: &[Arc<K>]) -> Grants {
+    pub(crate) async fn grants(&self, key: &ClusterKey, elsewhere: &[Arc<K>]) -> Grants {
         let namespaces: BTreeSet<String> =
             elsewhere.iter().filter_map(|member| member.namespace()).collect();
         self.tenants.grants(&self.client, key, namespaces).await
     }
 
     /// The KafkaCluster itself.
-    pub(crate) fn cluster(&self, key: &Key) -> Option<Arc<KafkaCluster>> {
+    pub(crate) fn cluster(&self, key: &ClusterKey) -> Option<Arc<KafkaCluster>> {
         self.clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace))
     }
 
     /// Whether the KafkaCluster exists and is not being deleted.
-    pub(crate) fn cluster_lives(&self, key: &Key) -> bool {
+    pub(crate) fn cluster_exists(&self, key: &ClusterKey) -> bool {
         self.cluster(key).is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_none())
     }
 
@@ -144,15 +144,15 @@ impl<K: Member> Context<K> {
     /// # Errors
     ///
     /// Fails if the cluster's TLS config is not loaded yet.
-    pub(crate) fn trust(&self, key: &Key) -> Result<Arc<Trust>, Failure> {
-        let trust = self.cluster(key).and_then(|_| self.reach.trust(key));
-        trust.ok_or(Failure::Early)
+    pub(crate) fn trust(&self, key: &ClusterKey) -> Result<Arc<ClusterTrust>, ReconcileError> {
+        let trust = self.cluster(key).and_then(|_| self.connections.trust(key));
+        trust.ok_or(ReconcileError::TrustNotLoaded)
     }
 
     /// Whether the cluster's status reports a ready broker. Avoids futile requests during startup.
-    pub(crate) fn cluster_serves(&self, key: &Key) -> bool {
+    pub(crate) fn cluster_serves(&self, key: &ClusterKey) -> bool {
         let serves = |cluster: Arc<KafkaCluster>| {
-            cluster.status.as_ref().is_some_and(KafkaClusterStatus::serves)
+            cluster.status.as_ref().is_some_and(KafkaClusterStatus::has_ready_broker)
         };
         self.cluster(key).is_some_and(serves)
     }

@@ -6,19 +6,19 @@ use prometheus::{
     TextEncoder,
 };
 
-use crate::key::Key;
-use crate::resource_metrics::Resources;
+use crate::key::ClusterKey;
+use crate::resource_metrics::ResourceMetrics;
 
 /// The operator's metrics. Clones share the same values.
 #[derive(Clone)]
 pub(crate) struct Metrics {
     registry: Registry,
     /// Duration of a KafkaCluster reconciliation.
-    pub cluster_pass: Histogram,
+    pub cluster_duration: Histogram,
     /// Duration of a reconciliation of one cluster's KafkaTopics.
-    pub topic_pass: Histogram,
+    pub topic_duration: Histogram,
     /// Duration of a reconciliation of one cluster's KafkaUsers.
-    pub user_pass: Histogram,
+    pub user_duration: Histogram,
     /// Failed reconciliations, by kind.
     pub failures: IntCounterVec,
     /// Topics and users reverted after an external change.
@@ -30,7 +30,7 @@ pub(crate) struct Metrics {
     /// 1 while this process holds the lease.
     pub leader: IntGauge,
     /// Metrics derived from resource statuses.
-    pub resources: Resources,
+    pub resources: ResourceMetrics,
 }
 
 impl Metrics {
@@ -57,7 +57,7 @@ impl Metrics {
             "Topics and users reverted to their spec after an external change",
         )?;
         registry.register(Box::new(drift_reverted.clone()))?;
-        let resources = Resources::default();
+        let resources = ResourceMetrics::default();
         registry.register(Box::new(resources.clone()))?;
         let gauge = |name: &str, help: &str| {
             let gauge = IntGauge::new(name, help)?;
@@ -65,15 +65,15 @@ impl Metrics {
             Ok::<_, prometheus::Error>(gauge)
         };
         Ok(Self {
-            cluster_pass: histogram(
+            cluster_duration: histogram(
                 "barnabas_operator_cluster_pass_seconds",
                 "Duration of a KafkaCluster reconciliation",
             )?,
-            topic_pass: histogram(
+            topic_duration: histogram(
                 "barnabas_operator_topic_pass_seconds",
                 "Duration of a reconciliation of a cluster's KafkaTopics",
             )?,
-            user_pass: histogram(
+            user_duration: histogram(
                 "barnabas_operator_user_pass_seconds",
                 "Duration of a reconciliation of a cluster's KafkaUsers",
             )?,
@@ -88,7 +88,7 @@ impl Metrics {
     }
 
     /// Resets the metrics that only the leader exports.
-    pub(crate) fn stand_down(&self) {
+    pub(crate) fn step_down(&self) {
         self.leader.set(0);
         self.topics.set(0);
         self.users.set(0);
@@ -96,8 +96,8 @@ impl Metrics {
     }
 
     /// Records the expiry of a cluster's node certificate, if any.
-    pub(crate) fn note_certificate(&self, key: &Key, expires: Option<Timestamp>) {
-        self.resources.note_certificate(key, expires);
+    pub(crate) fn record_certificate(&self, key: &ClusterKey, expires: Option<Timestamp>) {
+        self.resources.record_certificate(key, expires);
     }
 
     /// Encodes all metrics in the Prometheus text format.

@@ -2,15 +2,15 @@
 //!
 //! A CA gets a successor long before it expires. The successor is distributed for half a year
 //! before it starts signing, so no client or node sees a certificate that it does not trust yet. A
-//! [`Replacement`] does the same within three weeks and then removes the old CA.
+//! [`CaRotation`] does the same within three weeks and then removes the old CA.
 
 mod chain;
 mod parent_ca;
 mod rotation;
 
 pub(crate) use chain::{ChainError, verify_server};
-pub(crate) use parent_ca::{Parent, Unfit};
-pub(crate) use rotation::Replacement;
+pub(crate) use parent_ca::{ParentCa, ParentCaError};
+pub(crate) use rotation::CaRotation;
 
 use std::net::IpAddr;
 
@@ -64,8 +64,8 @@ pub(crate) struct Identity {
 
 /// The CAs for one purpose, oldest first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Authorities {
-    all: Vec<Authority>,
+pub(crate) struct CaSet {
+    all: Vec<Ca>,
     takeover: Option<Takeover>,
 }
 
@@ -74,18 +74,18 @@ pub(crate) struct Authorities {
 enum Takeover {
     /// Older CAs keep signing if they have their keys. Running nodes trust the newest CA from
     /// `known_at`. It becomes the only signer at `signs_at`, unless the rotation is delayed.
-    Begun { known_at: i64, signs_at: i64 },
+    Started { known_at: i64, signs_at: i64 },
     /// Only the newest CA signs. Certificates of older CAs are still trusted but must be reissued.
     Complete,
 }
 
 #[derive(Clone, Debug)]
-struct Authority {
+struct Ca {
     certificate: String,
     /// `None` if the key is lost. The CA is then trusted but cannot sign.
     key: Option<Secret>,
     fields: CertificateFields,
-    /// The cross-certificate and the certificates of the [`Parent`], if there is one.
+    /// The cross-certificate and the certificates of the [`ParentCa`], if there is one.
     chain: String,
 }
 
@@ -126,8 +126,8 @@ impl Identity {
     }
 }
 
-impl Authorities {
-    /// Parses the output of [`Authorities::certificates`] and [`Authorities::keys`]. Missing keys
+impl CaSet {
+    /// Parses the output of [`CaSet::certificates`] and [`CaSet::keys`]. Missing keys
     /// are attributed to the oldest CAs.
     ///
     /// # Errors
@@ -140,7 +140,7 @@ impl Authorities {
         let ca = |(certificate, key): (String, Option<String>)| {
             let fields = read(&certificate).ok_or(Error::Malformed)?;
             let key = key.map(Secret::new);
-            Ok::<_, Error>(Authority { certificate, key, fields, chain: String::new() })
+            Ok::<_, Error>(Ca { certificate, key, fields, chain: String::new() })
         };
         let all = certificates.into_iter().zip(keys).map(ca).collect::<Result<_, Error>>()?;
         Ok(Self { all, takeover: None })
@@ -155,7 +155,7 @@ impl Authorities {
     pub(crate) fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
         let count = self.all.len();
         self.all.retain(|ca| ca.fields.ends > now);
-        let is_late = |last: &Authority| last.fields.ends - now < CA_RENEWAL;
+        let is_late = |last: &Ca| last.fields.ends - now < CA_RENEWAL;
         if self.signers().next_back().is_none_or(is_late) {
             self.add(name, now)?;
             return Ok(true);
@@ -171,7 +171,7 @@ impl Authorities {
     pub(crate) fn add(&mut self, name: &str, now: i64) -> Result<(), Error> {
         // CAs with different keys must have different subjects.
         let name = format!("{name}-{}", random_text(&rand::random::<[u8; 8]>()));
-        self.all.push(Authority::new(&name, now)?);
+        self.all.push(Ca::new(&name, now)?);
         Ok(())
     }
 
@@ -208,7 +208,7 @@ impl Authorities {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;
-        limit(&mut params, now, signer.fields.ends.min(now + CERTIFICATE_VALIDITY));
+        set_validity(&mut params, now, signer.fields.ends.min(now + CERTIFICATE_VALIDITY));
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &signer.issuer()?)?;
         let key = Secret::new(key.serialize_pem());
@@ -218,9 +218,11 @@ impl Authorities {
     /// Whether running nodes trust the current signer. Briefly false after all older CAs have lost
     /// their keys.
     #[must_use]
-    pub(crate) fn is_known(&self, now: i64) -> bool {
+    pub(crate) fn is_signer_trusted(&self, now: i64) -> bool {
         match self.takeover {
-            Some(Takeover::Begun { known_at, .. }) => now >= known_at || self.signers().count() > 1,
+            Some(Takeover::Started { known_at, .. }) => {
+                now >= known_at || self.signers().count() > 1
+            }
             Some(Takeover::Complete) | None => true,
         }
     }
@@ -228,7 +230,7 @@ impl Authorities {
     /// Whether a certificate can be kept: it matches the subject, hosts and key, its issuer is in
     /// use, and renewal is not due or would not extend it.
     #[must_use]
-    pub(crate) fn vouch_for(
+    pub(crate) fn is_current(
         &self,
         identity: &Identity,
         subject: &str,
@@ -236,10 +238,10 @@ impl Authorities {
         now: i64,
     ) -> bool {
         let is_good = |issuer: &str| self.in_use().iter().any(|ca| ca.fields.subject == issuer);
-        let has_begun = matches!(self.takeover, Some(Takeover::Begun { .. }));
+        let has_begun = matches!(self.takeover, Some(Takeover::Started { .. }));
         let renewal = if has_begun { RENEWAL_LATEST } else { RENEWAL };
         let lasts = |ends: i64| {
-            let is_last = |signer: &Authority| signer.fields.ends <= ends;
+            let is_last = |signer: &Ca| signer.fields.ends <= ends;
             ends - now > renewal || ends > now && self.signer(now).is_some_and(is_last)
         };
         read(&identity.certificate).is_some_and(|fields| {
@@ -253,22 +255,22 @@ impl Authorities {
 
     /// Whether the newest CA issued the certificate.
     #[must_use]
-    pub(crate) fn is_of_newest(&self, identity: &Identity) -> bool {
+    pub(crate) fn is_issued_by_newest(&self, identity: &Identity) -> bool {
         let issuer = read(&identity.certificate).map(|fields| fields.issuer);
         self.all.last().is_some_and(|newest| Some(&newest.fields.subject) == issuer.as_ref())
     }
 
     /// The expiry of the signing CA. Its successor takes over half a year earlier.
     #[must_use]
-    pub(crate) fn ends(&self, now: i64) -> Option<Timestamp> {
+    pub(crate) fn expires(&self, now: i64) -> Option<Timestamp> {
         Timestamp::from_second(self.signer(now)?.fields.ends).ok()
     }
 
     /// When the next CA, if any, starts signing. Peers must trust it by then.
     #[must_use]
-    pub(crate) fn succession(&self, now: i64) -> Option<Timestamp> {
+    pub(crate) fn next_signer_at(&self, now: i64) -> Option<Timestamp> {
         let rotation = match self.takeover {
-            Some(Takeover::Begun { signs_at, .. }) => Some(signs_at),
+            Some(Takeover::Started { signs_at, .. }) => Some(signs_at),
             Some(Takeover::Complete) | None => None,
         };
         let signer = self.signer(now)?;
@@ -278,21 +280,21 @@ impl Authorities {
     }
 
     /// The newest CA whose distribution period is over.
-    fn signer(&self, now: i64) -> Option<&Authority> {
+    fn signer(&self, now: i64) -> Option<&Ca> {
         self.signers()
             .reduce(|before, next| if now >= next.signs_after(before) { next } else { before })
     }
 
     /// The CAs that can sign.
-    fn signers(&self) -> impl DoubleEndedIterator<Item = &Authority> {
+    fn signers(&self) -> impl DoubleEndedIterator<Item = &Ca> {
         self.in_use().iter().filter(|ca| ca.key.is_some())
     }
 
     /// The CAs whose certificates need not be reissued.
-    fn in_use(&self) -> &[Authority] {
+    fn in_use(&self) -> &[Ca] {
         match self.takeover {
             Some(Takeover::Complete) => &self.all[self.newest()..],
-            Some(Takeover::Begun { .. }) | None => &self.all,
+            Some(Takeover::Started { .. }) | None => &self.all,
         }
     }
 
@@ -302,11 +304,11 @@ impl Authorities {
     }
 }
 
-impl Authority {
+impl Ca {
     fn new(name: &str, now: i64) -> Result<Self, Error> {
         let key = KeyPair::generate()?;
         let mut params = ca_params(name)?;
-        limit(&mut params, now, now + CA_VALIDITY);
+        set_validity(&mut params, now, now + CA_VALIDITY);
         let certificate = params.self_signed(&key)?.pem();
         let fields = read(&certificate).ok_or(Error::Malformed)?;
         let key = Some(Secret::new(key.serialize_pem()));
@@ -342,7 +344,7 @@ fn common_name(name: &str) -> DistinguishedName {
 }
 
 /// Sets the validity from the day before `from`, to allow for clock skew, to the day of `until`.
-fn limit(params: &mut CertificateParams, from: i64, until: i64) {
+fn set_validity(params: &mut CertificateParams, from: i64, until: i64) {
     let midnight = |second: i64| {
         let time = Timestamp::from_second(second).unwrap_or(Timestamp::UNIX_EPOCH);
         let date = time.to_zoned(TimeZone::UTC).date();
@@ -354,32 +356,36 @@ fn limit(params: &mut CertificateParams, from: i64, until: i64) {
 
 /// The hosts and validity period of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Outline {
+pub(crate) struct CertificateSummary {
     /// Subject alternative names.
     pub hosts: Vec<String>,
     /// Start of the validity period.
-    pub begins: i64,
+    pub not_before: i64,
     /// End of the validity period.
-    pub ends: i64,
+    pub not_after: i64,
 }
 
-impl Outline {
+impl CertificateSummary {
     /// Whether the certificate expires within `notice` seconds, capped at a quarter of its
     /// lifetime.
     #[must_use]
-    pub(crate) fn ends_soon(&self, notice: i64, now: i64) -> bool {
-        let notice = notice.min((self.ends - self.begins) / 4);
-        (0..notice).contains(&(self.ends - now))
+    pub(crate) fn expires_soon(&self, notice: i64, now: i64) -> bool {
+        let notice = notice.min((self.not_after - self.not_before) / 4);
+        (0..notice).contains(&(self.not_after - now))
     }
 }
 
 /// Parses the first certificate in PEM text, even if it has no common name.
 #[must_use]
-pub(crate) fn outline(text: &str) -> Option<Outline> {
+pub(crate) fn summarize(text: &str) -> Option<CertificateSummary> {
     first(text, |certificate| {
         let validity = certificate.validity();
         let (begins, ends) = (validity.not_before.timestamp(), validity.not_after.timestamp());
-        Some(Outline { hosts: hosts_of(certificate)?, begins, ends })
+        Some(CertificateSummary {
+            hosts: hosts_of(certificate)?,
+            not_before: begins,
+            not_after: ends,
+        })
     })
 }
 
@@ -446,8 +452,8 @@ mod tests {
 
     const START: i64 = 1_800_000_000;
 
-    fn cas() -> Authorities {
-        let mut cas = Authorities::default();
+    fn cas() -> CaSet {
+        let mut cas = CaSet::default();
         assert!(cas.renew("events-clients", START).unwrap());
         cas
     }
@@ -455,40 +461,40 @@ mod tests {
     #[test]
     fn stored_cas_round_trip() {
         let first = cas();
-        let second = Authorities::parse(&first.certificates(), first.keys().reveal()).unwrap();
+        let second = CaSet::parse(&first.certificates(), first.keys().reveal()).unwrap();
         assert_eq!(second.certificates(), first.certificates());
         let hosts = ["*.events-brokers.kafka.svc", "172.18.0.3", "fd00::3"].map(str::to_owned);
         let node = second.issue("events-node", &hosts, START).unwrap();
         let is_current = |subject: &str, hosts: &[String], days: i64| {
-            first.vouch_for(&node, subject, hosts, START + days * DAY)
+            first.is_current(&node, subject, hosts, START + days * DAY)
         };
         assert!(is_current("events-node", &hosts, 0));
         assert!(is_current("events-node", &hosts, 200));
         assert!(!is_current("events-node", &hosts, 300), "renewal is due");
         assert!(!is_current("other", &hosts, 0) && !is_current("events-node", &[], 0));
-        assert!(!cas().vouch_for(&node, "events-node", &hosts, START));
+        assert!(!cas().is_current(&node, "events-node", &hosts, START));
         let text = format!("{}{}", node.key.reveal(), node.certificate);
         let read = Identity::parse(&text).unwrap();
         assert_eq!(read.hosts(), hosts);
-        assert!(first.vouch_for(&read, "events-node", &hosts, START));
+        assert!(first.is_current(&read, "events-node", &hosts, START));
         let key = second.issue("events-node", &hosts, START).unwrap().key;
-        assert!(!first.vouch_for(&Identity { key, ..read }, "events-node", &hosts, START));
-        assert!(Authorities::parse("", first.keys().reveal()).is_err());
+        assert!(!first.is_current(&Identity { key, ..read }, "events-node", &hosts, START));
+        assert!(CaSet::parse("", first.keys().reveal()).is_err());
     }
 
     #[test]
     fn ca_with_lost_key_stays_trusted() {
         let first = cas();
         let old = first.issue("events-node", &[], START).unwrap();
-        let mut second = Authorities::parse(&first.certificates(), "").unwrap();
+        let mut second = CaSet::parse(&first.certificates(), "").unwrap();
         assert!(second.issue("events-node", &[], START).is_err());
         assert!(second.renew("events-nodes", START + DAY).unwrap(), "a new CA is created");
         let new = second.issue("events-node", &[], START + DAY).unwrap();
-        let third = Authorities::parse(&second.certificates(), second.keys().reveal()).unwrap();
+        let third = CaSet::parse(&second.certificates(), second.keys().reveal()).unwrap();
         for identity in [&old, &new] {
-            assert!(third.vouch_for(identity, "events-node", &[], START + DAY));
+            assert!(third.is_current(identity, "events-node", &[], START + DAY));
         }
-        assert!(!first.vouch_for(&new, "events-node", &[], START + DAY));
+        assert!(!first.is_current(&new, "events-node", &[], START + DAY));
         assert!(!second.renew("events-nodes", START + 2 * DAY).unwrap());
         assert!(third.issue("events-node", &[], START + 2 * DAY).is_ok());
     }
@@ -497,7 +503,7 @@ mod tests {
     fn a_successor_is_trusted_for_long_before_it_signs() {
         let mut all = cas();
         let first = all.certificates();
-        let issuer = |all: &Authorities, now: i64| {
+        let issuer = |all: &CaSet, now: i64| {
             read(&all.issue("app", &[], now).unwrap().certificate).unwrap().issuer
         };
         let old = issuer(&all, START);
@@ -507,15 +513,15 @@ mod tests {
             all.renew("events-clients", time).unwrap();
             let signer = issuer(&all, time);
             assert!(all.all.iter().any(|ca| ca.fields.subject == signer));
-            let left = all.ends(time).unwrap().as_second() - time;
+            let left = all.expires(time).unwrap().as_second() - time;
             assert!(left > 90 * DAY, "the alert KafkaCertificateExpires would fire");
             if signer != old && signed_by_new.is_none() {
                 signed_by_new = Some(time);
                 assert!(all.certificates().starts_with(&first), "both are trusted");
-                assert_eq!(all.succession(time), None);
+                assert_eq!(all.next_signer_at(time), None);
             }
             if signed_by_new.is_none() {
-                let date = all.succession(time);
+                let date = all.next_signer_at(time);
                 assert_eq!(date.is_some(), all.all.len() == 2);
                 assert!(announced.is_none() || announced == date, "the date stays");
                 announced = date;
@@ -537,14 +543,14 @@ mod tests {
         assert!(all.renew("events-clients", back).unwrap());
         let first = all.issue("app", &[], back).unwrap();
         assert!(first.expires().unwrap().as_second() <= end, "the successor is not trusted yet");
-        assert!(all.vouch_for(&first, "app", &[], back + DAY), "renewal would not extend it");
-        assert!(!all.vouch_for(&first, "app", &[], end));
+        assert!(all.is_current(&first, "app", &[], back + DAY), "renewal would not extend it");
+        assert!(!all.is_current(&first, "app", &[], end));
         let late = end - 20 * DAY;
         assert!(!all.renew("events-clients", late).unwrap());
-        assert!(!all.vouch_for(&first, "app", &[], late));
+        assert!(!all.is_current(&first, "app", &[], late));
         let second = all.issue("app", &[], late).unwrap();
         assert!(second.expires().unwrap().as_second() > end);
-        assert!(all.vouch_for(&second, "app", &[], late));
+        assert!(all.is_current(&second, "app", &[], late));
     }
 
     #[test]

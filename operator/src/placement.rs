@@ -115,7 +115,7 @@ impl Load {
 /// The partitions that do not have `wanted` replicas on eligible brokers, with the replicas that
 /// they should have. `None` if there are not enough brokers.
 #[must_use]
-pub(crate) fn settle(
+pub(crate) fn reassign(
     partitions: &[Partition],
     wanted: usize,
     eligible: &EligibleBrokers,
@@ -153,7 +153,7 @@ pub(crate) fn settle(
 /// The replicas of `count` new partitions of a topic that has `partitions`. `None` if there are
 /// not enough brokers.
 #[must_use]
-pub(crate) fn added(
+pub(crate) fn assign_new_partitions(
     partitions: &[Partition],
     count: usize,
     wanted: usize,

@@ -12,7 +12,7 @@ use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Gauge, Opts};
 
-use crate::key::Key;
+use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
 
 /// Maximum number of exported resources per kind, ordered by namespace and name.
@@ -21,10 +21,10 @@ const RESOURCES_MAX: usize = 10_000;
 const SECONDS_PER_DAY: f64 = 24.0 * 3600.0;
 
 /// Expiry of a cluster's signing CAs, by purpose.
-pub(crate) type AuthorityEnds = BTreeMap<&'static str, Timestamp>;
+pub(crate) type CaExpiries = BTreeMap<&'static str, Timestamp>;
 
 /// A resource whose status is exported as metrics.
-pub(crate) trait Reported:
+pub(crate) trait StatusMetrics:
     Resource<DynamicType = ()> + Clone + Send + Sync + 'static
 {
     /// `status.conditions`.
@@ -47,7 +47,7 @@ pub(crate) trait Reported:
     }
 }
 
-impl Reported for KafkaCluster {
+impl StatusMetrics for KafkaCluster {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }
@@ -71,19 +71,19 @@ impl Reported for KafkaCluster {
     }
 }
 
-impl Reported for KafkaTopic {
+impl StatusMetrics for KafkaTopic {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }
 }
 
-impl Reported for KafkaTenant {
+impl StatusMetrics for KafkaTenant {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }
 }
 
-impl Reported for KafkaUser {
+impl StatusMetrics for KafkaUser {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }
@@ -97,20 +97,20 @@ impl Reported for KafkaUser {
 /// Collector for watched resources. Series are rebuilt on each scrape, so they disappear with their
 /// resource. Clones share state.
 #[derive(Clone, Default)]
-pub(crate) struct Resources {
+pub(crate) struct ResourceMetrics {
     kinds: Arc<Mutex<BTreeMap<String, Scrape>>>,
     /// CA expiry, which is not part of any status.
-    cas: Arc<Mutex<BTreeMap<Key, AuthorityEnds>>>,
+    cas: Arc<Mutex<BTreeMap<ClusterKey, CaExpiries>>>,
     /// Node certificate expiry by cluster.
-    certificates: Arc<Mutex<BTreeMap<Key, Timestamp>>>,
+    certificates: Arc<Mutex<BTreeMap<ClusterKey, Timestamp>>>,
 }
 
 /// Collects the series of all resources of a kind.
 type Scrape = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
 
-impl Resources {
+impl ResourceMetrics {
     /// Starts exporting the resources in `store`.
-    pub(crate) fn watch<K: Reported>(&self, store: Store<K>) {
+    pub(crate) fn watch<K: StatusMetrics>(&self, store: Store<K>) {
         let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
@@ -122,7 +122,7 @@ impl Resources {
     }
 
     /// Records the expiry of a cluster's CAs, if any.
-    pub(crate) fn note_authorities(&self, cluster: &Key, expiry: AuthorityEnds) {
+    pub(crate) fn record_cas(&self, cluster: &ClusterKey, expiry: CaExpiries) {
         let mut cas = self.cas.lock().unpoisoned();
         if expiry.is_empty() {
             cas.remove(cluster);
@@ -132,7 +132,7 @@ impl Resources {
     }
 
     /// Records the expiry of a cluster's node certificate, if any.
-    pub(crate) fn note_certificate(&self, cluster: &Key, expires: Option<Timestamp>) {
+    pub(crate) fn record_certificate(&self, cluster: &ClusterKey, expires: Option<Timestamp>) {
         let mut certificates = self.certificates.lock().unpoisoned();
         if let Some(expires) = expires {
             certificates.insert(cluster.clone(), expires);
@@ -149,7 +149,7 @@ impl Resources {
     }
 }
 
-impl Collector for Resources {
+impl Collector for ResourceMetrics {
     /// Empty, because families are built on collection. A registry accepts only one such collector.
     fn desc(&self) -> Vec<&Desc> {
         Vec::new()
@@ -225,7 +225,7 @@ impl<const N: usize> Family<N> {
     }
 }
 
-fn status_series<K: Reported>(resource: &K, now: Timestamp) -> Vec<MetricFamily> {
+fn status_series<K: StatusMetrics>(resource: &K, now: Timestamp) -> Vec<MetricFamily> {
     let (kind, name) = (K::kind(&()), resource.name_any());
     let namespace = resource.namespace().unwrap_or_default();
     let mut series = Vec::new();
@@ -251,7 +251,7 @@ fn status_series<K: Reported>(resource: &K, now: Timestamp) -> Vec<MetricFamily>
     series
 }
 
-fn ca_series(cluster: &Key, expiry: &AuthorityEnds, now: Timestamp) -> Vec<MetricFamily> {
+fn ca_series(cluster: &ClusterKey, expiry: &CaExpiries, now: Timestamp) -> Vec<MetricFamily> {
     let kind = KafkaCluster::kind(&());
     let mut series = Vec::new();
     for (ca, expiry) in expiry {
@@ -280,8 +280,8 @@ mod tests {
     use crate::metrics::Metrics;
     use crate::tenant::{Tenants, tenant};
 
-    fn events() -> Key {
-        Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() }
+    fn events() -> ClusterKey {
+        ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() }
     }
 
     fn stalled() -> KafkaCluster {
@@ -316,7 +316,7 @@ mod tests {
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
         let now = at("2026-01-01T00:00:00Z");
         let (nodes, clients) = (at("2026-01-03T00:00:00Z"), at("2026-01-04T00:00:00Z"));
-        let expiry = AuthorityEnds::from([("nodes", nodes), ("clients", clients)]);
+        let expiry = CaExpiries::from([("nodes", nodes), ("clients", clients)]);
         let series = [status_series(&stalled(), now), ca_series(&events(), &expiry, now)].concat();
         let text = TextEncoder::new().encode_to_string(&series).unwrap();
         let certificate = |ca: &str, listener: &str, days: i32| {
@@ -349,14 +349,14 @@ mod tests {
         let metrics = Metrics::new().unwrap();
         metrics.resources.watch(store);
         for (namespace, name) in [("a", "bc"), ("ab", "c")] {
-            let key = Key { namespace: namespace.to_owned(), cluster: name.to_owned() };
+            let key = ClusterKey { namespace: namespace.to_owned(), cluster: name.to_owned() };
             let mut resource = stalled();
             resource.metadata.namespace = Some(key.namespace.clone());
             resource.metadata.name = Some(key.cluster.clone());
             writer.apply_watcher_event(&Event::Apply(resource));
-            metrics.note_certificate(&key, Some(Timestamp::UNIX_EPOCH));
-            let expiry = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
-            metrics.resources.note_authorities(&key, expiry);
+            metrics.record_certificate(&key, Some(Timestamp::UNIX_EPOCH));
+            let expiry = CaExpiries::from([("nodes", Timestamp::UNIX_EPOCH)]);
+            metrics.resources.record_cas(&key, expiry);
         }
         let text = metrics.text();
         let shown = |name: &str| text.lines().filter(|line| line.contains(name)).count();
@@ -408,7 +408,7 @@ mod tests {
     #[test]
     fn a_deleted_resource_has_no_series() {
         let (store, mut writer) = reflector::store();
-        let resources = Resources::default();
+        let resources = ResourceMetrics::default();
         resources.watch(store);
         writer.apply_watcher_event(&Event::Apply(stalled()));
         let series = || resources.collect().iter().map(|it| it.get_metric().len()).sum::<usize>();
@@ -425,11 +425,11 @@ mod tests {
         let shown = || metrics.text().lines().filter(|line| line.contains("\"events\"")).count();
         for _ in 0..2 {
             metrics.resources.watch(store.clone());
-            metrics.note_certificate(&events(), Some(Timestamp::UNIX_EPOCH));
-            let expiry = AuthorityEnds::from([("nodes", Timestamp::UNIX_EPOCH)]);
-            metrics.resources.note_authorities(&events(), expiry);
+            metrics.record_certificate(&events(), Some(Timestamp::UNIX_EPOCH));
+            let expiry = CaExpiries::from([("nodes", Timestamp::UNIX_EPOCH)]);
+            metrics.resources.record_cas(&events(), expiry);
             assert_eq!(shown(), 8);
-            metrics.stand_down();
+            metrics.step_down();
             assert_eq!(shown(), 0);
         }
     }

@@ -14,11 +14,11 @@ use tokio::time::{sleep, timeout};
 
 use crate::cli::{ReleaseTopics, Run};
 use crate::cluster::{self, Defaults};
-use crate::connections::Reach;
+use crate::connections::Connections;
 use crate::dispatcher;
 use crate::event::{Events, error_text};
-use crate::k8s::api_server::{answers, client};
-use crate::key::Key;
+use crate::k8s::api_server::{client, wait_until_available};
+use crate::key::ClusterKey;
 use crate::lease::{self, Election};
 use crate::metrics::Metrics;
 use crate::tenant::{self, Tenants};
@@ -55,7 +55,7 @@ pub enum Error {
     Metrics(#[from] prometheus::Error),
     /// An operator is still running.
     #[error("{0}")]
-    LeaseHeld(#[from] lease::Held),
+    LeaseHeld(#[from] lease::LeaseHeldError),
     /// A watch ended.
     #[error("{0}")]
     Watch(#[from] kube::runtime::watcher::Error),
@@ -97,7 +97,7 @@ async fn operate(
     let election = Election::new(client.clone(), &namespace, &options.lease_name, &identity);
     let events = Events::new(client.clone(), &identity);
     tokio::select! {
-        reachable = answers(client) => {
+        reachable = wait_until_available(client) => {
             reachable?;
             ready.store(true, Ordering::Relaxed);
         }
@@ -109,7 +109,7 @@ async fn operate(
                 return None;
             }
             tracing::info!(namespace, identity, "waiting for the lease");
-            Some(election.win().await)
+            Some(election.acquire().await)
         };
         let held_since = tokio::select! {
             biased;
@@ -132,10 +132,10 @@ async fn operate(
             () = Box::pin(controllers(client, options, &events, metrics, stop)) => break,
             () = stop.clone().then(|()| sleep(SHUTDOWN_TIMEOUT)) => break,
         }
-        metrics.stand_down();
+        metrics.step_down();
         tracing::warn!("lost the lease; stopped all controllers");
     }
-    leave(client, &namespace, &options.watched_namespaces()).await;
+    release_on_shutdown(client, &namespace, &options.watched_namespaces()).await;
     if !options.no_leader_election {
         election.release().await;
     }
@@ -144,8 +144,13 @@ async fn operate(
 
 /// Removes finalizers from topics and users if the operator's own namespace is terminating.
 /// Kubernetes deletes the pods first and then waits for finalizers.
-async fn leave(client: &Client, own: &str, namespaces: &[String]) {
-    match timeout(RELEASE_TIMEOUT, uninstall::leave(client, own, &scopes(namespaces))).await {
+async fn release_on_shutdown(client: &Client, own: &str, namespaces: &[String]) {
+    match timeout(
+        RELEASE_TIMEOUT,
+        uninstall::release_if_terminating(client, own, &scopes(namespaces)),
+    )
+    .await
+    {
         Ok(Ok(0)) => {}
         Ok(Ok(released)) => tracing::info!(
             released,
@@ -175,7 +180,7 @@ pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
     if let Some(name) = &options.lease_name {
         let namespace = options.lease_namespace;
         let namespace = namespace.unwrap_or_else(|| client.default_namespace().to_owned());
-        Election::new(client.clone(), &namespace, name, "").ended().await??;
+        Election::new(client.clone(), &namespace, name, "").wait_until_free().await??;
     }
     let released = uninstall::release(&client, &scopes(&options.namespaces)).await?;
     tracing::info!(released, "KafkaTopics and KafkaUsers can be deleted without the operator");
@@ -197,7 +202,7 @@ async fn controllers(
 ) {
     let namespaces = scopes(&options.watched_namespaces());
     let address = options.broker_address.clone();
-    let connections = Arc::new(Reach::new(Box::new(move |key: &Key| {
+    let connections = Arc::new(Connections::new(Box::new(move |key: &ClusterKey| {
         address.replace("{namespace}", &key.namespace).replace("{cluster}", &key.cluster)
     })));
     let context = Arc::new(cluster::Context {
@@ -208,10 +213,10 @@ async fn controllers(
             assigned_users: options.assigned_users,
             operator_namespace: pod_namespace(options),
         },
-        admins: cluster::Admins::new(Arc::clone(&connections)),
+        admins: cluster::AdminClients::new(Arc::clone(&connections)),
         certificates: cluster::Certificates::default(),
         failures: cluster::Failures::default(),
-        views: cluster::Views::default(),
+        cache: cluster::ObservedCache::default(),
         events: events.clone(),
         metrics: metrics.clone(),
     });

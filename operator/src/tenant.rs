@@ -1,6 +1,6 @@
 //! Multi-tenancy: KafkaTenants grant other namespaces access to a cluster.
 //!
-//! The topic and user workers get each namespace's grant from [`Tenants`], and [`rule`] checks
+//! The topic and user workers get each namespace's grant from [`Tenants`], and [`admit`] checks
 //! resources against it. Usage is reported in the KafkaTenant's status.
 
 mod admission;
@@ -16,12 +16,12 @@ mod reserved;
 mod status;
 mod warning;
 
-pub(crate) use admission::{Asked, Rulings, rule};
+pub(crate) use admission::{Admissions, GrantRequest, admit};
 pub(crate) use controller::run;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;
-pub(crate) use grant::{Broken, Grant, Grants};
-pub(crate) use limits::{Amounts, ClaimState, Used};
-pub(crate) use registry::{Kind, Tenants};
+pub(crate) use grant::{Grant, Grants, Violation};
+pub(crate) use limits::{Amounts, ClaimState, UsageByTenant};
+pub(crate) use registry::{Tenants, UsageKind};
 pub(crate) use reserved::is_name_rejected;
 pub(crate) use warning::{Warning, warn};

@@ -13,7 +13,7 @@ use kube::{Client, Error, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
-use crate::k8s::api_server::{api, asked_to_wait, may_pass};
+use crate::k8s::api_server::{api, is_retriable, retry_after_delay};
 use crate::k8s::patch;
 use crate::{topic, user};
 
@@ -32,7 +32,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// # Errors
 ///
 /// See [`release`].
-pub(crate) async fn leave(
+pub(crate) async fn release_if_terminating(
     client: &Client,
     own: &str,
     namespaces: &[Option<String>],
@@ -118,9 +118,12 @@ async fn with_retries<T, F: Future<Output = kube::Result<T>>>(
 ) -> kube::Result<T> {
     for _ in 1..ATTEMPTS {
         match send().await {
-            Err(error) if may_pass(&error) => {
-                let delay =
-                    if let Error::Api(response) = &error { asked_to_wait(response) } else { None };
+            Err(error) if is_retriable(&error) => {
+                let delay = if let Error::Api(response) = &error {
+                    retry_after_delay(response)
+                } else {
+                    None
+                };
                 sleep(delay.unwrap_or(RETRY_DELAY)).await;
             }
             response => return response,
@@ -223,7 +226,7 @@ mod tests {
         {
             let topics: Resources = Arc::new(Mutex::new([topic("a", &[FINALIZER])].into()));
             let client = serve(Arc::clone(&topics), terminating).await;
-            let released = leave(&client, "kafka", &[scope]).await.unwrap();
+            let released = release_if_terminating(&client, "kafka", &[scope]).await.unwrap();
             assert_eq!(released, usize::from(terminating));
             let left = &topics.lock().unwrap()["a"]["metadata"]["finalizers"];
             assert_eq!(left, &if terminating { json!([]) } else { json!([FINALIZER]) });

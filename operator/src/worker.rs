@@ -14,9 +14,9 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use crate::condition::Health;
-use crate::failure::{Failure, Outage};
-use crate::key::Key;
-use crate::managed::{Context, Member, Name};
+use crate::failure::{Outage, ReconcileError};
+use crate::key::ClusterKey;
+use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 
 /// Minimum time between the end of a resync and the start of the next.
@@ -48,17 +48,17 @@ pub(crate) struct ResyncPolicy {
 
 /// Reconciles the resources of one kind that belong to one Kafka cluster.
 pub(crate) trait Reconciler: Send + 'static {
-    type Resource: Member;
+    type Resource: ManagedResource;
 
     const RESYNC: ResyncPolicy;
 
-    fn new(key: Key, context: Arc<Context<Self::Resource>>) -> Self;
+    fn new(key: ClusterKey, context: Arc<WorkerContext<Self::Resource>>) -> Self;
 
     /// Selects this kind's resource count and reconciliation duration.
     fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram);
 
     /// The cluster and context that were passed to [`Self::new`].
-    fn scope(&self) -> (&Key, &Context<Self::Resource>);
+    fn scope(&self) -> (&ClusterKey, &WorkerContext<Self::Resource>);
 
     /// Reconciles a batch, which holds all resources if `full` is set. Returns the resources to
     /// requeue. Also called for empty batches, so that deleted resources can be cleaned up.
@@ -66,7 +66,7 @@ pub(crate) trait Reconciler: Send + 'static {
         &mut self,
         resources: &[Arc<Self::Resource>],
         full: bool,
-    ) -> impl Future<Output = Result<Vec<Name>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Vec<Name>, ReconcileError>> + Send;
 
     /// Drops the cached state of a changed resource that is about to be reconciled by a resync.
     fn invalidate(&mut self, _resource: &Self::Resource) {}
@@ -152,7 +152,7 @@ pub(crate) async fn run<R: Reconciler>(
                 if !full || R::RESYNC.retry_in_batches {
                     dirty.extend(batch.iter().map(|resource| resource.full_name()));
                 }
-                let delay = error.asked_to_wait().unwrap_or_default().max(RETRY_DELAY);
+                let delay = error.retry_after().unwrap_or_default().max(RETRY_DELAY);
                 let until = Instant::now() + delay;
                 while let Ok(received) = timeout_at(until, changed.recv()).await {
                     let Some(name) = received else { return };
@@ -163,11 +163,11 @@ pub(crate) async fn run<R: Reconciler>(
     }
 }
 
-fn record_failure<R: Reconciler>(reconciler: &R, error: &Failure, outage: &mut Outage) {
-    let (Key { cluster, namespace }, context) = reconciler.scope();
+fn record_failure<R: Reconciler>(reconciler: &R, error: &ReconcileError, outage: &mut Outage) {
+    let (ClusterKey { cluster, namespace }, context) = reconciler.scope();
     let kind = R::Resource::kind(&());
     context.metrics.failures.with_label_values(&[&*kind]).inc();
-    if outage.note(error) {
+    if outage.record(error) {
         tracing::warn!(cluster, namespace, %error, "failed to reconcile {kind}s");
     }
 }

@@ -137,7 +137,7 @@ pub fn broker() -> Result<PathBuf> {
 /// # Errors
 ///
 /// Fails if the build fails.
-pub fn command_line() -> Result<PathBuf> {
+pub fn cli() -> Result<PathBuf> {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     if let Some(program) = path_from_env("BARNABAS_CLI").or_else(|| BUILT.get().cloned()) {
         return Ok(program);
@@ -189,7 +189,7 @@ pub fn released_broker() -> Result<PathBuf> {
 /// # Errors
 ///
 /// Fails if the build fails.
-pub fn released_command_line() -> Result<PathBuf> {
+pub fn released_cli() -> Result<PathBuf> {
     progress::step("build the CLI (release)", || {
         release(Architecture::Amd64, "barnabas-cli", "barnabas")
     })
@@ -222,7 +222,7 @@ pub fn release(architecture: Architecture, package: &str, program: &str) -> Resu
 /// # Errors
 ///
 /// Fails if the build fails.
-pub fn macos_command_line(architecture: Architecture) -> Result<PathBuf> {
+pub fn macos_cli(architecture: Architecture) -> Result<PathBuf> {
     prepare_macos(architecture)?;
     let triple = architecture.macos_target();
     let mut build = in_repository(zig::cargo_build()?);
@@ -281,7 +281,7 @@ fn remap_path_flags() -> Vec<String> {
 /// # Errors
 ///
 /// Fails if the build fails.
-pub fn build_elsewhere(sources: &Path, packages: &[&str]) -> Result<PathBuf> {
+pub fn build_source_tree(sources: &Path, packages: &[&str]) -> Result<PathBuf> {
     prepare(Architecture::Amd64)?;
     // Shared by all such builds, so that dependencies are compiled once.
     let target = target().join("elsewhere");

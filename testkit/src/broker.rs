@@ -35,10 +35,10 @@ pub struct Broker {
 /// # Errors
 ///
 /// Fails if the binary is missing or the script cannot be written.
-pub fn after_line(line: &str, binary: &Path, dir: &Path) -> Result<PathBuf> {
+pub fn wrapper_script(line: &str, binary: &Path, dir: &Path) -> Result<PathBuf> {
     let binary = binary.canonicalize().context(binary.display())?;
     let script = dir.join("broker");
-    process::write_starter(&script, line, [binary.display().to_string()])?;
+    process::write_wrapper(&script, line, [binary.display().to_string()])?;
     Ok(script)
 }
 

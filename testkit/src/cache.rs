@@ -22,7 +22,7 @@ pub fn root() -> PathBuf {
 /// # Errors
 ///
 /// Fails if the lock file cannot be created.
-pub fn turn(name: &str) -> Result<File> {
+pub fn lock(name: &str) -> Result<File> {
     let file = lock_file(&root(), name)?;
     file.lock()?;
     Ok(file)
@@ -40,7 +40,7 @@ fn lock_file(root: &Path, name: &str) -> Result<File> {
 /// # Errors
 ///
 /// Fails if `make` fails or the directory cannot be written.
-pub fn folder(
+pub fn get_or_create(
     name: &str,
     inputs: &[&[u8]],
     make: impl FnOnce(&Path) -> Result<()>,
@@ -77,7 +77,7 @@ fn get_or_create_in(
 }
 
 /// Whether the entry is cached.
-pub fn has(name: &str, inputs: &[&[u8]]) -> bool {
+pub fn contains(name: &str, inputs: &[&[u8]]) -> bool {
     root().join(format!("{name}-{}", hash(inputs))).exists()
 }
 

@@ -19,7 +19,7 @@ pub fn check() -> Result<Command> {
     // Some packages are compiled for a specific Python version.
     let python = process::output(Command::new("python3").arg("--version"))?;
     let inputs = [REQUIREMENT.as_bytes(), python.as_bytes()];
-    let dir = cache::folder("checkov", &inputs, |dir| {
+    let dir = cache::get_or_create("checkov", &inputs, |dir| {
         progress::step("fetch checkov (once, minutes)", || {
             let requirements = dir.join("requirements.txt");
             fs::write(&requirements, REQUIREMENT).context(requirements.display())?;

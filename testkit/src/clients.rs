@@ -57,7 +57,7 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
     ];
     let mut content = contents(&sources, &names)?;
     content.extend(contents(&sources, &["pom.xml"])?);
-    let classes = cache::folder("java-clients", &[&content], |dir| {
+    let classes = cache::get_or_create("java-clients", &[&content], |dir| {
         progress::step("compile the Java clients", || {
             let mut javac = Command::new("javac");
             javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(dir);
@@ -81,7 +81,7 @@ pub fn kafka_libs() -> Result<PathBuf> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let pom = crate::repository().join("e2e/clients/java/pom.xml");
     let content = fs::read(&pom).context(pom.display())?;
-    let dir = cache::folder("kafka", &[&content], |dir| {
+    let dir = cache::get_or_create("kafka", &[&content], |dir| {
         progress::step("fetch Apache Kafka", || fetch(&pom, &dir.join("libs")))
     })?;
     Ok(dir.join("libs"))
@@ -97,7 +97,7 @@ pub fn flink(sources: &Path, class: &str) -> Result<Command> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let sources = sources.join("flink");
     let content = contents(&sources, &["Copy.java", "pom.xml"])?;
-    let dir = cache::folder("flink", &[&content], |dir| {
+    let dir = cache::get_or_create("flink", &[&content], |dir| {
         progress::step("fetch Flink", || {
             let libs = dir.join("libs");
             fetch(&sources.join("pom.xml"), &libs)?;
@@ -127,7 +127,7 @@ fn fetch(pom: &Path, libs: &Path) -> Result<()> {
         .args(["dependency:copy-dependencies", "-DincludeScope=runtime"])
         .arg(format!("-DoutputDirectory={}", libs.display()));
     // Maven does not lock the files that it keeps in `~/.m2`.
-    let _lock = cache::turn("maven")?;
+    let _lock = cache::lock("maven")?;
     process::output(&mut maven).map(|_| ())
 }
 
@@ -147,7 +147,7 @@ fn python(sources: &Path, script: &str) -> Result<Command> {
     let content = fs::read(&requirements).context(requirements.display())?;
     let version = process::output(Command::new("python3").arg("--version"))?;
     // A virtual environment cannot be moved, so install into a plain directory.
-    let dir = cache::folder("python", &[&content, version.as_bytes()], |dir| {
+    let dir = cache::get_or_create("python", &[&content, version.as_bytes()], |dir| {
         progress::step("fetch the Python clients", || {
             pip::install(&requirements, &dir.join("site"))
         })
@@ -177,7 +177,7 @@ pub fn node(sources: &Path) -> Result<Command> {
     let sources = sources.join("node");
     let manifest = fs::read(sources.join("package.json"))?;
     let lock = fs::read(sources.join("package-lock.json"))?;
-    let dir = cache::folder("node", &[&manifest, &lock], |dir| {
+    let dir = cache::get_or_create("node", &[&manifest, &lock], |dir| {
         progress::step("fetch KafkaJS", || {
             fs::write(dir.join("package.json"), &manifest)?;
             fs::write(dir.join("package-lock.json"), &lock)?;
@@ -214,7 +214,7 @@ fn go(sources: &Path, client: &str) -> Result<Command> {
         "segmentio_security.go",
     ];
     let content = contents(&sources, &names)?;
-    let dir = cache::folder("go-clients", &[&content], |dir| {
+    let dir = cache::get_or_create("go-clients", &[&content], |dir| {
         progress::step("build the Go clients", || {
             let mut build = Command::new("go");
             build.current_dir(&sources).args(["build", "-o"]).arg(dir.join("clients")).arg(".");
@@ -232,7 +232,7 @@ pub fn rdkafka(sources: &Path) -> Result<Command> {
     let sources = sources.join("rdkafka");
     let names = ["Cargo.toml", "Cargo.lock", "src/main.rs", "src/security.rs"];
     let content = contents(&sources, &names)?;
-    let dir = cache::folder("rdkafka", &[&content], |dir| {
+    let dir = cache::get_or_create("rdkafka", &[&content], |dir| {
         progress::step("build the rdkafka client", || {
             let mut cargo = Command::new("cargo");
             cargo

@@ -18,7 +18,7 @@ use crate::system::System;
 use crate::usage;
 use tunnel::Tunnel;
 
-pub use certificates::{Authority, Certificates};
+pub use certificates::{Ca, Certificates};
 pub use node::Node;
 pub use state::{Partition, Quorum};
 
@@ -38,7 +38,7 @@ pub enum Controllers {
 
 /// The configuration of a cluster to start.
 #[derive(Clone, Debug)]
-pub struct Plan<'a> {
+pub struct ClusterOptions<'a> {
     /// The broker implementation.
     pub system: &'a System,
     /// The number of brokers.
@@ -49,7 +49,7 @@ pub struct Plan<'a> {
     pub properties: &'a [(&'a str, &'a str)],
 }
 
-impl<'a> Plan<'a> {
+impl<'a> ClusterOptions<'a> {
     /// Three combined nodes with default settings.
     pub fn three(system: &'a System) -> Self {
         Self { system, brokers: 3, controllers: Controllers::Combined, properties: &[] }
@@ -76,7 +76,7 @@ impl Cluster {
     /// # Errors
     ///
     /// Fails if the cluster does not start. The error includes the log tails.
-    pub fn start(plan: &Plan<'_>) -> Result<Self> {
+    pub fn start(plan: &ClusterOptions<'_>) -> Result<Self> {
         let dir = TempDir::with_prefix("barnabas-cluster-")?;
         let mut nodes = node::plan(plan, dir.path())?;
         node::format(&mut nodes)?;
@@ -86,7 +86,7 @@ impl Cluster {
         let cluster = Self { system: plan.system.clone(), nodes, tunnel: None, _dir: dir };
         cluster
             .await_brokers(plan.brokers, START_TIMEOUT)
-            .map_err(|error| cluster.explain(&error))?;
+            .map_err(|error| cluster.with_log_tails(&error))?;
         Ok(cluster)
     }
 
@@ -95,7 +95,7 @@ impl Cluster {
     /// # Errors
     ///
     /// Fails if the tunnel's runtime cannot be created.
-    pub fn ask_through(&mut self, dialer: &Arc<dyn Dialer>) -> Result<()> {
+    pub fn use_dialer(&mut self, dialer: &Arc<dyn Dialer>) -> Result<()> {
         self.tunnel = Some(Tunnel::new(Arc::clone(dialer))?);
         Ok(())
     }
@@ -176,7 +176,7 @@ impl Cluster {
     }
 
     /// Appends the nodes' log tails to an error.
-    pub fn explain(&self, error: &Failure) -> Failure {
+    pub fn with_log_tails(&self, error: &Failure) -> Failure {
         let logs: Vec<String> = self.nodes.iter().map(Node::tail).collect();
         Failure::new(format!("{error}\n{}", logs.join("\n")))
     }

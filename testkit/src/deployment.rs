@@ -7,14 +7,14 @@ use crate::error::{Failure, Result};
 use crate::image::Image;
 use crate::kubernetes::Kubernetes;
 use crate::repository;
-use crate::test_cluster::Bed;
+use crate::test_cluster::LocalCluster;
 
 /// The image that the chart installs.
 pub const OPERATOR_IMAGE: &str = concat!("localhost/barnabas/operator:", env!("CARGO_PKG_VERSION"));
 /// The image that the operator runs.
 pub const BROKER_IMAGE: &str = concat!("localhost/barnabas/broker:", env!("CARGO_PKG_VERSION"));
 /// The operator's namespace.
-pub const SYSTEM: &str = "barnabas-system";
+pub const OPERATOR_NAMESPACE: &str = "barnabas-system";
 
 const RELEASE: &str = "barnabas-operator";
 
@@ -34,7 +34,7 @@ pub fn install(kubernetes: &Kubernetes, values: &[&str]) -> Result<()> {
 /// See [`install`].
 pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> Result<()> {
     // The operator also runs under the `restricted` Pod Security Standard.
-    kubernetes.restricted_namespace(SYSTEM)?;
+    kubernetes.restricted_namespace(OPERATOR_NAMESPACE)?;
     let chart = chart.display().to_string();
     let mut arguments = vec![
         "upgrade",
@@ -42,7 +42,7 @@ pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> 
         RELEASE,
         &chart,
         "--namespace",
-        SYSTEM,
+        OPERATOR_NAMESPACE,
         "--wait",
         "--timeout",
         "120s",
@@ -52,7 +52,7 @@ pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> 
     }
     let installed = kubernetes.helm(&arguments);
     installed.map(|_| ()).map_err(|error| {
-        let pods = kubernetes.kubectl(&["describe", "pods", "--namespace", SYSTEM]);
+        let pods = kubernetes.kubectl(&["describe", "pods", "--namespace", OPERATOR_NAMESPACE]);
         Failure::new(format!("{error}\n{}", pods.unwrap_or_default()))
     })
 }
@@ -63,7 +63,8 @@ pub fn install_chart(kubernetes: &Kubernetes, chart: &Path, values: &[&str]) -> 
 ///
 /// Fails if helm fails.
 pub fn uninstall(kubernetes: &Kubernetes) -> Result<()> {
-    let arguments = ["uninstall", RELEASE, "--namespace", SYSTEM, "--wait", "--ignore-not-found"];
+    let arguments =
+        ["uninstall", RELEASE, "--namespace", OPERATOR_NAMESPACE, "--wait", "--ignore-not-found"];
     kubernetes.helm(&arguments).map(|_| ())
 }
 
@@ -72,7 +73,7 @@ pub fn uninstall(kubernetes: &Kubernetes) -> Result<()> {
 /// # Errors
 ///
 /// Fails if containerd rejects an image.
-pub fn load_into_bed(cluster: &Bed, binaries: &Binaries) -> Result<()> {
+pub fn load_images(cluster: &LocalCluster, binaries: &Binaries) -> Result<()> {
     for image in images(binaries) {
         cluster.load(&image)?;
     }

@@ -32,7 +32,7 @@ impl EarlierRelease {
     ///
     /// Fails if the commit is missing or the build fails.
     pub fn build(commit: &str) -> Result<Self> {
-        let dir = cache::folder("release", &[commit.as_bytes()], |dir| {
+        let dir = cache::get_or_create("release", &[commit.as_bytes()], |dir| {
             let what = format!("build the release {commit:.7} (once, many minutes)");
             progress::step(&what, || make(commit, dir))
         })?;
@@ -79,7 +79,7 @@ fn make(commit: &str, dir: &Path) -> Result<()> {
     files.set_preserve_mtime(false);
     files.unpack(&sources)?;
     fs::remove_file(&archive)?;
-    let built = artifacts::build_elsewhere(&sources, &PROGRAMS)?;
+    let built = artifacts::build_source_tree(&sources, &PROGRAMS)?;
     for name in PROGRAMS {
         fs::copy(built.join(name), dir.join(name)).context(name)?;
     }

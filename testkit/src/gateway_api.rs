@@ -20,7 +20,7 @@ const FILE: &str = "tlsroutes.yaml";
 ///
 /// Fails if Go is missing or the module cannot be fetched.
 pub fn tls_routes() -> Result<PathBuf> {
-    let dir = cache::folder("gateway-api", &[MODULE.as_bytes()], |dir| {
+    let dir = cache::get_or_create("gateway-api", &[MODULE.as_bytes()], |dir| {
         progress::step("fetch the Gateway API (once)", || fetch(&dir.join(FILE)))
     })?;
     Ok(dir.join(FILE))

@@ -48,7 +48,7 @@ pub struct Image {
     /// The files of the single layer.
     pub entries: Vec<Entry>,
     /// Directories that the user owns, parents first.
-    pub folders: Vec<String>,
+    pub dirs: Vec<String>,
     /// The entry point.
     pub entrypoint: Vec<String>,
     /// The default arguments.
@@ -63,7 +63,7 @@ impl Image {
     /// The broker image, equivalent to its `Dockerfile`.
     pub fn of_broker(name: &str, binary: &Path) -> Self {
         let mut image = Self::of_binary(name, binary, "barnabas-broker");
-        image.folders = MOUNT_POINTS.map(str::to_owned).into();
+        image.dirs = MOUNT_POINTS.map(str::to_owned).into();
         image.command = vec!["container".to_owned()];
         image.ports = vec![CLIENT_PORT];
         image
@@ -74,7 +74,7 @@ impl Image {
         Self {
             name: name.to_owned(),
             entries: vec![Entry { path: path.to_owned(), from: binary.to_owned() }],
-            folders: Vec::new(),
+            dirs: Vec::new(),
             entrypoint: vec![format!("/{path}")],
             command: Vec::new(),
             user: format!("{USER}:{USER}"),
@@ -154,18 +154,18 @@ impl Image {
     pub fn layer(&self) -> Result<Vec<u8>> {
         let mut builder = Builder::new(Vec::new());
         // List every directory: some runtimes make implicit ones accessible only to root.
-        let paths = self.entries.iter().map(|entry| &entry.path).chain(&self.folders);
+        let paths = self.entries.iter().map(|entry| &entry.path).chain(&self.dirs);
         let mut dirs: Vec<&str> = paths.flat_map(|path| parents(path)).chain(["tmp"]).collect();
         dirs.sort_unstable();
         dirs.dedup();
-        dirs.retain(|dir| !self.folders.iter().any(|owned| owned.as_str() == *dir));
+        dirs.retain(|dir| !self.dirs.iter().any(|owned| owned.as_str() == *dir));
         for dir in dirs {
             let mode = if dir == "tmp" { 0o1777 } else { 0o755 };
             let mut header = header(mode, 0);
             header.set_entry_type(tar::EntryType::Directory);
             builder.append_data(&mut header, format!("{dir}/"), std::io::empty())?;
         }
-        for dir in &self.folders {
+        for dir in &self.dirs {
             let mut header = header(0o755, 0);
             header.set_entry_type(tar::EntryType::Directory);
             header.set_uid(USER);

@@ -6,7 +6,7 @@ mod authentication;
 mod socket;
 mod state;
 
-pub use authentication::Access;
+pub use authentication::ClientSecurity;
 pub use socket::Socket;
 pub use state::{Partition, Quorum};
 
@@ -53,7 +53,7 @@ impl Connection {
     /// # Errors
     ///
     /// Fails if the socket option cannot be set.
-    pub fn answer_within(&self, limit: Duration) -> Result<()> {
+    pub fn set_read_timeout(&self, limit: Duration) -> Result<()> {
         Ok(self.stream.tcp().set_read_timeout(Some(limit))?)
     }
 
@@ -78,8 +78,8 @@ impl Connection {
     /// # Errors
     ///
     /// Fails if the socket cannot be duplicated or uses TLS.
-    pub fn share(&self) -> Result<Self> {
-        Ok(Self { stream: self.stream.share()? })
+    pub fn try_clone(&self) -> Result<Self> {
+        Ok(Self { stream: self.stream.try_clone()? })
     }
 
     /// Sends a request and waits for its response.
@@ -154,7 +154,7 @@ impl Connection {
     ///
     /// Fails if any partition returns an error.
     pub fn fetch(&mut self, topic: &str, from: &[(i32, i64)]) -> Result<FetchResponse> {
-        self.fetch_by(topic, &fetch_request(topic, from))
+        self.fetch_with(topic, &fetch_request(topic, from))
     }
 
     /// Like [`Connection::fetch`], with a custom request.
@@ -162,7 +162,7 @@ impl Connection {
     /// # Errors
     ///
     /// See [`Connection::fetch`].
-    pub fn fetch_by(&mut self, topic: &str, request: &FetchRequest) -> Result<FetchResponse> {
+    pub fn fetch_with(&mut self, topic: &str, request: &FetchRequest) -> Result<FetchResponse> {
         let response = self.request(request, FETCH_VERSION)?;
         for partition in response.responses.iter().flat_map(|topic| &topic.partitions) {
             let code = partition.error_code;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::error::{Context, Failure, Result};
-use crate::test_cluster::{Bed, binaries};
+use crate::test_cluster::{LocalCluster, binaries};
 use crate::{fail, process};
 
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
@@ -23,8 +23,8 @@ pub struct Kubernetes {
 
 impl Kubernetes {
     /// Targets a local test cluster.
-    pub fn of(cluster: &Bed) -> Self {
-        Self { kubeconfig: Some(cluster.kubeconfig()), programs: cluster.programs().to_owned() }
+    pub fn of(cluster: &LocalCluster) -> Self {
+        Self { kubeconfig: Some(cluster.kubeconfig()), programs: cluster.bin_dir().to_owned() }
     }
 
     /// Targets the cluster of `KUBECONFIG` or `~/.kube/config`.
@@ -33,7 +33,7 @@ impl Kubernetes {
     ///
     /// Fails if kubectl and helm cannot be installed or built.
     pub fn current() -> Result<Self> {
-        Ok(Self { kubeconfig: None, programs: binaries::folder()? })
+        Ok(Self { kubeconfig: None, programs: binaries::dir()? })
     }
 
     /// An API client, for operations that kubectl does not support.
@@ -207,7 +207,7 @@ impl Kubernetes {
             let mut kubectl = self.command("kubectl");
             kubectl.args(["get", kind, "-n", namespace, &selector, "-o", "json", "--watch"]);
             kubectl.arg(timeout).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-            let mut watch = process::Running(kubectl.spawn().context("kubectl")?);
+            let mut watch = process::ChildGuard(kubectl.spawn().context("kubectl")?);
             let printed = watch.0.stdout.take().context("no pipe from kubectl")?;
             let states = serde_json::Deserializer::from_reader(BufReader::new(printed));
             for state in states.into_iter::<Value>().map_while(std::result::Result::ok) {
@@ -228,13 +228,13 @@ impl Kubernetes {
     /// # Errors
     ///
     /// Fails if kubectl cannot forward it.
-    pub fn forward(&self, namespace: &str, object: &str, port: u16) -> Result<Forward> {
+    pub fn forward(&self, namespace: &str, object: &str, port: u16) -> Result<PortForward> {
         let mut kubectl = self.command("kubectl");
         kubectl.args(["port-forward", "-n", namespace, object, &format!(":{port}")]);
         let mut child =
             kubectl.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
         let output = child.stdout.take().context("no pipe from kubectl")?;
-        let mut forward = Forward { child, address: String::new() };
+        let mut forward = PortForward { child, address: String::new() };
         let mut line = String::new();
         let mut output = BufReader::new(output);
         output.read_line(&mut line)?;
@@ -263,19 +263,19 @@ impl Kubernetes {
 }
 
 /// A forwarded port.
-pub struct Forward {
+pub struct PortForward {
     child: Child,
     address: String,
 }
 
-impl Forward {
+impl PortForward {
     /// The local address.
     pub fn address(&self) -> &str {
         &self.address
     }
 }
 
-impl Drop for Forward {
+impl Drop for PortForward {
     fn drop(&mut self) {
         // kubectl may have exited with the pod.
         let _ignored = self.child.kill();

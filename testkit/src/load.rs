@@ -29,7 +29,7 @@ use client::Client;
 use consumer::Reader;
 use producer::{Due, PartitionProducer};
 
-pub use history::{Ack, History, Verdict};
+pub use history::{Ack, ConsistencyReport, History};
 pub use remote::{Remote, serve};
 
 /// Timeout for all acknowledged records to become readable.
@@ -64,7 +64,7 @@ impl Backoff {
 
 /// Client timeouts and backoffs.
 #[derive(Clone, Copy, Debug)]
-pub struct Patience {
+pub struct Timeouts {
     /// `request.timeout.ms`.
     pub request: Duration,
     /// `socket.connection.setup.timeout.ms`.
@@ -79,7 +79,7 @@ pub struct Patience {
     pub reconnect: Backoff,
 }
 
-impl Patience {
+impl Timeouts {
     /// The Java client's defaults.
     pub const DEFAULT: Self = Self {
         request: Duration::from_secs(30),
@@ -114,7 +114,7 @@ pub struct Options {
     /// The value size in bytes.
     pub record_bytes: usize,
     /// The clients' timeouts.
-    pub patience: Patience,
+    pub timeouts: Timeouts,
     /// Opens the clients' connections.
     pub dialer: Arc<dyn Dialer>,
 }
@@ -128,7 +128,7 @@ impl Options {
             partitions,
             rate: 1_000.0,
             record_bytes: 100,
-            patience: Patience::DEFAULT,
+            timeouts: Timeouts::DEFAULT,
             dialer: Arc::new(TcpDialer),
         }
     }
@@ -151,14 +151,14 @@ pub struct Load {
     history: Arc<Mutex<History>>,
     partitions: Vec<i32>,
     stop: oneshot::Sender<()>,
-    thread: JoinHandle<Result<Verdict>>,
+    thread: JoinHandle<Result<ConsistencyReport>>,
 }
 
 /// The result of a load run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Outcome {
+pub struct LoadReport {
     /// The result of the consistency check.
-    pub verdict: Verdict,
+    pub verdict: ConsistencyReport,
     /// Median latency from scheduled send to acknowledgement.
     pub p50_ms: f64,
     /// The 99th percentile of that latency.
@@ -167,14 +167,14 @@ pub struct Outcome {
     pub max_ms: f64,
 }
 
-impl Outcome {
-    /// Like [`Self::must_be_safe`], but also requires every send to be acknowledged.
+impl LoadReport {
+    /// Like [`Self::ensure_safe`], but also requires every send to be acknowledged.
     ///
     /// # Errors
     ///
     /// Fails if a send failed or a guarantee was violated.
-    pub fn must_be_whole(&self) -> Result<()> {
-        self.must_be_safe()?;
+    pub fn ensure_all_delivered(&self) -> Result<()> {
+        self.ensure_safe()?;
         let failed = self.verdict.failed;
         if failed > 0 {
             fail!("{failed} sends failed");
@@ -187,7 +187,7 @@ impl Outcome {
     /// # Errors
     ///
     /// Fails if a guarantee was violated.
-    pub fn must_be_safe(&self) -> Result<()> {
+    pub fn ensure_safe(&self) -> Result<()> {
         if !self.verdict.is_safe() {
             fail!("{:#?}", self.verdict);
         }
@@ -277,7 +277,7 @@ impl Load {
     /// # Errors
     ///
     /// Fails if the topic cannot be read.
-    pub fn finish(self) -> Result<Outcome> {
+    pub fn finish(self) -> Result<LoadReport> {
         // If the thread has already stopped, its result has the cause.
         let _ignored = self.stop.send(());
         let verdict = self.thread.join().map_err(|_| Failure::new("the load panicked"))??;
@@ -290,7 +290,7 @@ impl Load {
     }
 }
 
-fn outcome(verdict: Verdict, history: &History) -> Result<Outcome> {
+fn outcome(verdict: ConsistencyReport, history: &History) -> Result<LoadReport> {
     let mut latencies = Histogram::<u64>::new_with_bounds(1, LATENCY_MAX_MICROS, 3)
         .map_err(|error| Failure::new(format!("{error:?}")))?;
     for ack in history.acks() {
@@ -299,7 +299,7 @@ fn outcome(verdict: Verdict, history: &History) -> Result<Outcome> {
     }
     #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
     let ms = |micros: u64| micros as f64 / 1e3;
-    Ok(Outcome {
+    Ok(LoadReport {
         verdict,
         p50_ms: ms(latencies.value_at_quantile(0.5)),
         p99_ms: ms(latencies.value_at_quantile(0.99)),
@@ -312,7 +312,7 @@ async fn run(
     clients: &Clients,
     history: &Arc<Mutex<History>>,
     stopped: oneshot::Receiver<()>,
-) -> Result<Verdict> {
+) -> Result<ConsistencyReport> {
     let Clients { producing, reading } = clients;
     for client in [producing, reading] {
         client.request_metadata();

@@ -14,7 +14,7 @@ use rustls::pki_types::CertificateDer;
 use crate::error::{Context, Result};
 
 /// A CA that writes its files to a directory.
-pub struct Authority {
+pub struct Ca {
     issuer: CertifiedIssuer<'static, KeyPair>,
     dir: PathBuf,
 }
@@ -33,7 +33,7 @@ pub struct Subject<'a> {
     pub addresses: &'a [Ipv4Addr],
 }
 
-impl Authority {
+impl Ca {
     /// Creates a CA and writes `ca.crt` and `ca.key`.
     ///
     /// # Errors
@@ -57,7 +57,7 @@ impl Authority {
     }
 
     /// The output directory.
-    pub fn folder(&self) -> &Path {
+    pub fn dir(&self) -> &Path {
         &self.dir
     }
 
@@ -70,11 +70,11 @@ impl Authority {
         self.sign(subject, &params(subject)?)
     }
 
-    /// Like [`Authority::issue`], with a certificate that expires after `validity`.
+    /// Like [`Ca::issue`], with a certificate that expires after `validity`.
     ///
     /// # Errors
     ///
-    /// See [`Authority::issue`].
+    /// See [`Ca::issue`].
     pub fn issue_for(&self, validity: Duration, subject: &Subject<'_>) -> Result<()> {
         let mut params = params(subject)?;
         params.not_after = date_time_ymd(1970, 1, 1) + SystemTime::UNIX_EPOCH.elapsed()? + validity;

@@ -67,7 +67,7 @@ pub fn output_with_input(command: &mut Command, input: &[u8]) -> Result<String> 
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write_starter(
+pub fn write_wrapper(
     script: &Path,
     first: &str,
     program: impl IntoIterator<Item = String>,
@@ -150,9 +150,9 @@ pub fn require(programs: &[(&str, &str)]) -> Result<()> {
 }
 
 /// A child process that is killed on drop.
-pub struct Running(pub Child);
+pub struct ChildGuard(pub Child);
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         // The process may have exited already.
         let _ignored = self.0.kill();
@@ -295,7 +295,7 @@ mod tests {
 
     #[test]
     fn stop_waits_until_process_is_suspended() {
-        let process = Running(Command::new("sleep").arg("600").spawn().unwrap());
+        let process = ChildGuard(Command::new("sleep").arg("600").spawn().unwrap());
         let pid = process.0.id();
         for _ in 0..20 {
             stop_process(pid).unwrap();
@@ -306,7 +306,7 @@ mod tests {
 
     #[test]
     fn stop_succeeds_for_exited_process() {
-        let mut process = Running(Command::new("sleep").arg("600").spawn().unwrap());
+        let mut process = ChildGuard(Command::new("sleep").arg("600").spawn().unwrap());
         process.0.kill().unwrap();
         assert!(stop_process(process.0.id()).is_ok());
     }

@@ -23,10 +23,10 @@ use commit::Commit;
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The default registry, for unpublished images.
-pub const NOWHERE: &str = "localhost/barnabas";
+pub const LOCAL_REGISTRY: &str = "localhost/barnabas";
 
 /// The binaries for one architecture.
-pub struct Programs {
+pub struct ReleaseBinaries {
     /// The target architecture.
     pub architecture: Architecture,
     /// `barnabas-broker`.
@@ -34,9 +34,9 @@ pub struct Programs {
     /// `barnabas-operator`.
     pub operator: PathBuf,
     /// `barnabas`.
-    pub command_line: PathBuf,
+    pub cli: PathBuf,
     /// The macOS CLI, if built. The others are static Linux binaries.
-    pub macos_command_line: Option<PathBuf>,
+    pub macos_cli: Option<PathBuf>,
 }
 
 /// Writes the release artifacts to a directory, replacing its contents.
@@ -44,7 +44,7 @@ pub struct Programs {
 /// # Errors
 ///
 /// Fails if a file cannot be read or written.
-pub fn write(dir: &Path, registry: &str, programs: &[Programs]) -> Result<()> {
+pub fn write(dir: &Path, registry: &str, programs: &[ReleaseBinaries]) -> Result<()> {
     if dir.exists() {
         fs::remove_dir_all(dir).context(dir.display())?;
     }
@@ -73,8 +73,8 @@ pub fn write(dir: &Path, registry: &str, programs: &[Programs]) -> Result<()> {
     let linux = programs.iter().map(|it| it.architecture.target()).collect::<Vec<_>>();
     let mut cli_targets = linux.clone();
     for it in programs {
-        save(&command_line_file(it.architecture), &pack(&it.command_line)?)?;
-        if let Some(program) = &it.macos_command_line {
+        save(&cli_file(it.architecture), &pack(&it.cli)?)?;
+        if let Some(program) = &it.macos_cli {
             save(&macos_cli_file(it.architecture), &pack(program)?)?;
             cli_targets.push(it.architecture.macos_target());
         }
@@ -116,7 +116,7 @@ pub fn samples_file() -> String {
 }
 
 /// The archive with the CLI for Linux.
-pub fn command_line_file(architecture: Architecture) -> String {
+pub fn cli_file(architecture: Architecture) -> String {
     format!("barnabas_{VERSION}_linux_{}.tar.gz", architecture.name())
 }
 

@@ -4,21 +4,21 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 
 use crate::clients::security::SCRAM_LOGIN;
 use crate::error::Result;
-use crate::kafka::Access;
-use crate::pki::{Authority, Subject};
+use crate::kafka::ClientSecurity;
+use crate::pki::{Ca, Subject};
 
 /// The statically configured admin user.
 pub const ADMIN: &str = "admin";
 
 /// Certificates, and the password of [`ADMIN`].
-pub struct Secured {
+pub struct SecurityConfig {
     dir: PathBuf,
     password: String,
     tls: Arc<ClientConfig>,
@@ -40,14 +40,14 @@ pub fn trusting(ca: CertificateDer<'static>) -> Result<Arc<ClientConfig>> {
     Ok(Arc::new(config))
 }
 
-impl Secured {
+impl SecurityConfig {
     /// Creates the certificates in a directory.
     ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
     pub fn create(dir: &Path, password: &str) -> Result<Self> {
-        let ca = Authority::create(dir)?;
+        let ca = Ca::create(dir)?;
         ca.issue(&Subject {
             file: "broker",
             common_name: "broker",
@@ -104,7 +104,7 @@ impl Secured {
     }
 
     /// Client settings for [`ADMIN`], with SASL/PLAIN.
-    pub fn admin(&self, protocol: &str) -> Access {
+    pub fn admin(&self, protocol: &str) -> ClientSecurity {
         self.access(protocol, Mechanism::Plain, ADMIN, &self.password)
     }
 
@@ -115,9 +115,10 @@ impl Secured {
         mechanism: Mechanism,
         user: &str,
         password: &str,
-    ) -> Access {
-        let login = Login { mechanism, user: user.to_owned(), password: Secret::new(password) };
-        Access {
+    ) -> ClientSecurity {
+        let login =
+            SaslCredentials { mechanism, user: user.to_owned(), password: Secret::new(password) };
+        ClientSecurity {
             tls: protocol.ends_with("SSL").then(|| Arc::clone(&self.tls)),
             login: protocol.starts_with("SASL").then_some(login),
         }

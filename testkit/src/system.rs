@@ -25,7 +25,7 @@ impl System {
     }
 
     /// Whether this is Barnabas.
-    pub fn is_ours(&self) -> bool {
+    pub fn is_barnabas(&self) -> bool {
         matches!(self, Self::Barnabas(_))
     }
 

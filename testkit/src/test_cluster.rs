@@ -28,7 +28,7 @@ use crate::progress::step;
 use crate::{ensure, fail};
 use address::Slot;
 use node::Node;
-use pki::Authority;
+use pki::Ca;
 
 /// Checks for the privileges that a test cluster needs.
 ///
@@ -82,7 +82,7 @@ impl Layout {
 
     /// A Kubernetes component's command, in the cluster's network namespace.
     fn kubernetes(&self, name: &str) -> Command {
-        network::first_inside_of(self.slot, self.programs.join(name))
+        network::in_namespace_with_priority(self.slot, self.programs.join(name))
     }
 
     fn kubectl(&self) -> Command {
@@ -106,12 +106,12 @@ struct ClusterState {
 
 /// A running local Kubernetes cluster.
 #[derive(Debug)]
-pub struct Bed {
+pub struct LocalCluster {
     layout: Layout,
     record: ClusterState,
 }
 
-impl Bed {
+impl LocalCluster {
     /// Starts the named cluster, or returns it if it is already running.
     ///
     /// # Errors
@@ -126,7 +126,7 @@ impl Bed {
             cluster.down();
         }
         packages::ensure_node()?;
-        let programs = binaries::folder()?;
+        let programs = binaries::dir()?;
         let layout = Layout { slot: claim_slot()?, programs: programs.clone() };
         let record = ClusterState { name: name.to_owned(), programs, daemons: Vec::new() };
         let mut cluster = Self { layout, record };
@@ -194,7 +194,7 @@ impl Bed {
     }
 
     /// The directory with the matching `kubectl` and `helm`.
-    pub fn programs(&self) -> &Path {
+    pub fn bin_dir(&self) -> &Path {
         &self.layout.programs
     }
 
@@ -203,7 +203,7 @@ impl Bed {
     /// # Errors
     ///
     /// Fails if the directory cannot be created.
-    pub fn folder(&self, name: &str) -> Result<PathBuf> {
+    pub fn private_dir(&self, name: &str) -> Result<PathBuf> {
         let dir = self.layout.dir(name)?;
         fs::set_permissions(&dir, fs::Permissions::from_mode(0o700))?;
         Ok(dir)
@@ -342,7 +342,7 @@ impl Bed {
     fn start(&mut self) -> Result<()> {
         let layout = self.layout.clone();
         self.save()?;
-        let ca = Authority::create(&layout.pki())?;
+        let ca = Ca::create(&layout.pki())?;
         ca.service_accounts()?;
         control_plane::certificates(&layout, &ca)?;
         network::build(layout.slot, NODES).context("failed to set up the cluster network")?;
@@ -407,8 +407,8 @@ impl Bed {
     }
 
     fn start_provisioner(&self) -> Result<Daemon> {
-        let own = self.own_program()?;
-        let mut command = network::inside_of(self.layout.slot, own);
+        let own = self.harness_binary()?;
+        let mut command = network::in_namespace(self.layout.slot, own);
         command.args(["bed", "provisioner", "--folder"]).arg(self.layout.dir("volumes")?);
         command.env("KUBECONFIG", self.kubeconfig());
         Daemon::start("provisioner", &mut command, &self.layout.logs())
@@ -420,7 +420,7 @@ impl Bed {
     /// # Errors
     ///
     /// Fails if it cannot be copied.
-    pub fn own_program(&self) -> Result<PathBuf> {
+    pub fn harness_binary(&self) -> Result<PathBuf> {
         let own = self.layout.dir("programs")?.join("barnabas-e2e");
         if !own.exists() {
             fs::copy("/proc/self/exe", &own).context("copying this program")?;

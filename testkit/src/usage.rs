@@ -18,16 +18,16 @@ const WITH_CHILDREN: usize = 4;
 
 /// Elapsed wall-clock and CPU time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Spent {
+pub struct Elapsed {
     /// Wall-clock time.
     pub wall: Duration,
     /// CPU time of this process and its children.
     pub cpu: Duration,
 }
 
-impl Display for Spent {
+impl Display for Elapsed {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, with {} of CPU time", shown(self.wall), shown(self.cpu))
+        write!(f, "{}, with {} of CPU time", format_duration(self.wall), format_duration(self.cpu))
     }
 }
 
@@ -45,14 +45,14 @@ impl Stopwatch {
     }
 
     /// The time since the start.
-    pub fn spent(&self) -> Spent {
+    pub fn spent(&self) -> Elapsed {
         let cpu = cpu_with_children().saturating_sub(self.cpu);
-        Spent { wall: self.started_at.elapsed(), cpu }
+        Elapsed { wall: self.started_at.elapsed(), cpu }
     }
 }
 
 /// Formats a duration for display.
-pub fn shown(time: Duration) -> String {
+pub fn format_duration(time: Duration) -> String {
     let seconds = time.as_secs();
     if seconds < 60 {
         return format!("{:.1} s", time.as_secs_f64());
@@ -114,13 +114,13 @@ pub fn resident_mib(pid: u32) -> Result<f64> {
 }
 
 /// Watches the resident memory of a process and keeps the largest value.
-pub struct Peak {
+pub struct PeakRss {
     largest_kib: Arc<AtomicU64>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Peak {
+impl PeakRss {
     /// Starts sampling.
     pub fn watch(pid: u32) -> Self {
         let largest_kib = Arc::new(AtomicU64::new(0));
@@ -159,7 +159,7 @@ impl Peak {
     }
 }
 
-impl Drop for Peak {
+impl Drop for PeakRss {
     fn drop(&mut self) {
         self.end();
     }
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn formats_elapsed_time() {
-        let spent = Spent { wall: Duration::from_secs(61), cpu: Duration::from_millis(2_500) };
+        let spent = Elapsed { wall: Duration::from_secs(61), cpu: Duration::from_millis(2_500) };
         assert_eq!(spent.to_string(), "1 min 01 s, with 2.5 s of CPU time");
     }
 }

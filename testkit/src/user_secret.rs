@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_runtime::network::{Dialer, TcpDialer};
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -17,7 +17,7 @@ use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
 
 use crate::error::{Context, Result};
-use crate::kafka::Access;
+use crate::kafka::ClientSecurity;
 
 /// Secret keys that are single-line librdkafka properties.
 const PROPERTIES: [&str; 5] =
@@ -55,7 +55,7 @@ impl UserFiles {
     }
 
     /// The directory of the files.
-    pub fn folder(&self) -> &Path {
+    pub fn dir(&self) -> &Path {
         &self.dir
     }
 
@@ -120,7 +120,7 @@ impl UserFiles {
     /// # Errors
     ///
     /// Fails if a required key is missing.
-    pub fn access(&self) -> Result<Access> {
+    pub fn access(&self) -> Result<ClientSecurity> {
         let mut trusted = RootCertStore::empty();
         for certificate in CertificateDer::pem_file_iter(self.path("ca.crt"))? {
             trusted.add(certificate?)?;
@@ -132,19 +132,19 @@ impl UserFiles {
         let (own, key) = (self.path("user.crt"), self.path("user.key"));
         if !own.exists() {
             let config = config.with_no_client_auth();
-            return Ok(Access { tls: Some(Arc::new(config)), login: Some(self.login()?) });
+            return Ok(ClientSecurity { tls: Some(Arc::new(config)), login: Some(self.login()?) });
         }
         let mut chain = Vec::new();
         for certificate in CertificateDer::pem_file_iter(own)? {
             chain.push(certificate?);
         }
         let config = config.with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(key)?)?;
-        Ok(Access { tls: Some(Arc::new(config)), login: None })
+        Ok(ClientSecurity { tls: Some(Arc::new(config)), login: None })
     }
 
-    fn login(&self) -> Result<Login> {
+    fn login(&self) -> Result<SaslCredentials> {
         let mechanism = Mechanism::from_name(&self.text("sasl.mechanisms")?);
-        Ok(Login {
+        Ok(SaslCredentials {
             mechanism: mechanism.context("an unknown mechanism")?,
             user: self.text("sasl.username")?,
             password: Secret::new(self.text("sasl.password")?),

@@ -36,7 +36,7 @@ pub fn macos_libraries() -> Result<PathBuf> {
 }
 
 fn fetch() -> Result<PathBuf> {
-    cache::folder("zig", &[REQUIREMENTS.as_bytes()], |dir| {
+    cache::get_or_create("zig", &[REQUIREMENTS.as_bytes()], |dir| {
         progress::step("fetch zig, the C compiler for other architectures (once)", || {
             let requirements = dir.join("requirements.txt");
             fs::write(&requirements, REQUIREMENTS).context(requirements.display())?;

@@ -9,9 +9,9 @@ mod up;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use barnabas_bench::Against;
-use barnabas_e2e::client_matrix::Target;
-use barnabas_e2e::faults::Setting;
+use barnabas_bench::Baseline;
+use barnabas_e2e::client_matrix::BrokerSource;
+use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{authorization, cli, faults, partitions, scenario};
 use barnabas_testkit::artifacts::Architecture;
@@ -19,7 +19,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::system::System;
-use barnabas_testkit::test_cluster::{Bed, storage};
+use barnabas_testkit::test_cluster::{LocalCluster, storage};
 use barnabas_testkit::user_secret::UserFiles;
 use clap::{Args, Parser, Subcommand};
 
@@ -53,7 +53,11 @@ enum Command {
     /// Build and verify the release artifacts of the current commit.
     Release {
         /// The image registry that the chart and manifest refer to.
-        #[arg(long, value_name = "HOST/PATH", default_value = barnabas_testkit::release::NOWHERE)]
+        #[arg(
+            long,
+            value_name = "HOST/PATH",
+            default_value = barnabas_testkit::release::LOCAL_REGISTRY
+        )]
         registry: String,
         /// Also build for arm64. Downloads a cross-compiler.
         #[arg(long)]
@@ -373,9 +377,9 @@ fn build_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> 
 
 fn bench(arguments: BenchArguments) -> Result<()> {
     let against = match arguments.against {
-        Some(binary) => Against::Binary(binary),
-        None if arguments.control => Against::Itself,
-        None => Against::Apache,
+        Some(binary) => Baseline::Binary(binary),
+        None if arguments.control => Baseline::Itself,
+        None => Baseline::Apache,
     };
     let options = barnabas_bench::Options { quick: arguments.quick, against };
     if arguments.cluster {
@@ -383,9 +387,9 @@ fn bench(arguments: BenchArguments) -> Result<()> {
     } else if arguments.consume {
         barnabas_bench::run_consume(&options)
     } else if arguments.secured {
-        barnabas_bench::run_secured(&options)
+        barnabas_bench::run_security(&options)
     } else if arguments.coordinated {
-        barnabas_bench::run_coordinated(&options)
+        barnabas_bench::run_coordinators(&options)
     } else if arguments.openmessaging {
         barnabas_bench::run_openmessaging(&options)
     } else {
@@ -396,19 +400,19 @@ fn bench(arguments: BenchArguments) -> Result<()> {
 fn cluster(arguments: &FaultArguments) -> Result<()> {
     let FaultArguments { cluster, json } = arguments;
     let system = cluster.system();
-    let setting = Setting { system: &system, is_short: cluster.short };
+    let setting = RunOptions { system: &system, is_short: cluster.short };
     faults::run(setting, &cluster.names, json.as_deref())?.conclude()
 }
 
 fn tools(arguments: &ClusterArguments) -> Result<()> {
     let system = arguments.system();
-    let setting = Setting { system: &system, is_short: arguments.short };
+    let setting = RunOptions { system: &system, is_short: arguments.short };
     barnabas_e2e::tools::run(setting, &arguments.names)?.conclude()
 }
 
 fn frameworks(arguments: &ClusterArguments) -> Result<()> {
     let system = arguments.system();
-    let setting = Setting { system: &system, is_short: arguments.short };
+    let setting = RunOptions { system: &system, is_short: arguments.short };
     barnabas_e2e::frameworks::run(setting, &arguments.names)?.conclude()
 }
 
@@ -423,7 +427,7 @@ fn load(arguments: &LoadArguments) -> Result<()> {
         load::Options::new(&arguments.bootstrap, &arguments.topic, arguments.partitions);
     options.rate = arguments.rate;
     if arguments.impatient {
-        options.patience = load::Patience::SHORT;
+        options.timeouts = load::Timeouts::SHORT;
     }
     if let Some(dir) = &arguments.secret {
         options.dialer = UserFiles::of(dir).dialer()?;
@@ -432,7 +436,7 @@ fn load(arguments: &LoadArguments) -> Result<()> {
 }
 
 fn scenarios(names: &[String], keep: bool) -> Result<()> {
-    let local = Bed::up(&scenario::bed_name())?;
+    let local = LocalCluster::up(&scenario::test_cluster_name())?;
     let outcome = scenario::run(&local, names);
     if !keep {
         local.down();
@@ -442,24 +446,26 @@ fn scenarios(names: &[String], keep: bool) -> Result<()> {
 
 fn clients(arguments: &ClientsArguments) -> Result<()> {
     let target = match &arguments.target {
-        ClientsTarget { broker: Some(binary), .. } => Target::Binary(binary),
-        ClientsTarget { bootstrap, .. } => Target::Bootstrap(bootstrap.as_deref().unwrap_or("")),
+        ClientsTarget { broker: Some(binary), .. } => BrokerSource::Binary(binary),
+        ClientsTarget { bootstrap, .. } => {
+            BrokerSource::Bootstrap(bootstrap.as_deref().unwrap_or(""))
+        }
     };
     barnabas_e2e::client_matrix::run(&target, arguments.only.as_deref().as_slice())?.conclude()
 }
 
-fn find_cluster(name: &str) -> Result<Bed> {
-    Bed::find(name)?.context(format!("test cluster {name} not found"))
+fn find_cluster(name: &str) -> Result<LocalCluster> {
+    LocalCluster::find(name)?.context(format!("test cluster {name} not found"))
 }
 
 fn test_cluster(command: TestClusterCommand) -> Result<()> {
     match command {
         TestClusterCommand::Up { name } => {
-            let local = Bed::up(&name)?;
+            let local = LocalCluster::up(&name)?;
             println!("export KUBECONFIG={}", local.kubeconfig().display());
-            println!("export PATH={}:$PATH", local.programs().display());
+            println!("export PATH={}:$PATH", local.bin_dir().display());
         }
-        TestClusterCommand::Down { name } => match Bed::find(&name)? {
+        TestClusterCommand::Down { name } => match LocalCluster::find(&name)? {
             Some(local) => {
                 local.down();
                 println!("{name} is down");
@@ -469,7 +475,7 @@ fn test_cluster(command: TestClusterCommand) -> Result<()> {
         TestClusterCommand::KillNode { name, node } => find_cluster(&name)?.kill_node(&node)?,
         TestClusterCommand::StartNode { name, node } => find_cluster(&name)?.start_node(&node)?,
         TestClusterCommand::Status => {
-            for local in Bed::all()? {
+            for local in LocalCluster::all()? {
                 let state = if local.is_alive() { "running" } else { "broken" };
                 println!("{} {state} {}", local.name(), local.kubeconfig().display());
                 for daemon in local.daemons() {

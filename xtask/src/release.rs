@@ -11,7 +11,7 @@ use barnabas_testkit::artifacts::{self, Architecture};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::progress::step;
-use barnabas_testkit::release::{Programs, VERSION, commit, write};
+use barnabas_testkit::release::{ReleaseBinaries, VERSION, commit, write};
 
 const NO_MACOS: &str = "failed to build the macOS CLI (MACOS=0 skips it)";
 
@@ -45,18 +45,18 @@ pub(crate) fn make(
     Ok(dir)
 }
 
-fn build_binaries(architecture: Architecture, has_macos: bool) -> Result<Programs> {
+fn build_binaries(architecture: Architecture, has_macos: bool) -> Result<ReleaseBinaries> {
     let build = |package: &str, binary: &str| {
         step(&format!("build {binary} for {}", architecture.name()), || {
             artifacts::release(architecture, package, binary)
         })
     };
-    Ok(Programs {
+    Ok(ReleaseBinaries {
         architecture,
         broker: build("barnabas-broker", "barnabas-broker")?,
         operator: build("barnabas-operator", "barnabas-operator")?,
-        command_line: build("barnabas-cli", "barnabas")?,
-        macos_command_line: has_macos.then(|| build_for_macos(architecture)).transpose()?,
+        cli: build("barnabas-cli", "barnabas")?,
+        macos_cli: has_macos.then(|| build_for_macos(architecture)).transpose()?,
     })
 }
 
@@ -73,7 +73,7 @@ fn prepare(architecture: Architecture) -> Result<()> {
 
 fn build_for_macos(architecture: Architecture) -> Result<PathBuf> {
     step(&format!("build barnabas for macOS on {}", architecture.name()), || {
-        let binary = artifacts::macos_command_line(architecture).context(NO_MACOS)?;
+        let binary = artifacts::macos_cli(architecture).context(NO_MACOS)?;
         let content = fs::read(&binary).context(binary.display())?;
         mach_o::check(&content, architecture).context(binary.display())?;
         Ok(binary)
@@ -93,7 +93,7 @@ fn is_registry(text: &str) -> bool {
 mod tests {
     use std::process::Command;
 
-    use barnabas_testkit::release::NOWHERE;
+    use barnabas_testkit::release::LOCAL_REGISTRY;
     use barnabas_testkit::{process, repository};
 
     use super::*;
@@ -117,7 +117,9 @@ mod tests {
     #[test]
     fn a_registry_is_a_host_and_a_path() {
         assert!(
-            [NOWHERE, "ghcr.io/acme/kafka", "10.0.0.1:5000/a"].iter().all(|it| is_registry(it))
+            [LOCAL_REGISTRY, "ghcr.io/acme/kafka", "10.0.0.1:5000/a"]
+                .iter()
+                .all(|it| is_registry(it))
         );
         for wrong in
             ["", "ghcr.io", "https://ghcr.io/acme", "ghcr.io/Acme", "ghcr.io/acme/", "a/b c"]

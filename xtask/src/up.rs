@@ -5,13 +5,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use barnabas_testkit::artifacts::Binaries;
 use barnabas_testkit::deployment::{
-    BROKER_IMAGE, OPERATOR_IMAGE, images, install, load_into_bed, uninstall,
+    BROKER_IMAGE, OPERATOR_IMAGE, images, install, load_images, uninstall,
 };
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::kubernetes::Kubernetes;
 use barnabas_testkit::progress::step;
-use barnabas_testkit::test_cluster::{self, Bed, binaries, packages};
+use barnabas_testkit::test_cluster::{self, LocalCluster, binaries, packages};
 use barnabas_testkit::usage::{self, Stopwatch};
 use barnabas_testkit::user_secret::UserFiles;
 use barnabas_testkit::{cache, ensure, fail, process, repository};
@@ -49,7 +49,7 @@ pub(crate) fn up(target: Target) -> Result<()> {
     let before = elapsed_since(started.as_deref(), SystemTime::now());
     let stopwatch = Stopwatch::start();
     let suggested = start(target, &cluster_name())?;
-    let total = usage::shown(before + stopwatch.spent().wall);
+    let total = usage::format_duration(before + stopwatch.spent().wall);
     println!("\nBarnabas is up after {total}.\n\n{suggested}");
     Ok(())
 }
@@ -74,14 +74,14 @@ fn start(target: Target, name: &str) -> Result<String> {
         Target::Local => {
             // The suggested commands use kcat.
             packages::ensure(&[("kcat", "kcat")])?;
-            let local = Bed::up(name)?;
+            let local = LocalCluster::up(name)?;
             let kubernetes = Kubernetes::of(&local);
             (Some(local), kubernetes)
         }
         Target::Current => (None, Kubernetes::current()?),
     };
     step("load the images", || match &local {
-        Some(local) => load_into_bed(local, &binaries),
+        Some(local) => load_images(local, &binaries),
         None => load_into_current(&kubernetes, &binaries),
     })?;
     step("install the operator", || install(&kubernetes, &[]))?;
@@ -94,7 +94,7 @@ fn start(target: Target, name: &str) -> Result<String> {
     })?;
     let temporary = tempfile::tempdir()?;
     let dir = match &local {
-        Some(local) => local.folder(USER)?,
+        Some(local) => local.private_dir(USER)?,
         None => temporary.path().to_owned(),
     };
     let secret = kubernetes.get(NAMESPACE, &format!("secret/{USER}"))?;
@@ -126,7 +126,7 @@ pub(crate) fn down(target: Target) -> Result<()> {
 
 /// Removes the named test cluster.
 fn end(name: &str) -> Result<()> {
-    match Bed::find(name)? {
+    match LocalCluster::find(name)? {
         Some(local) => {
             local.down();
             println!(
@@ -186,10 +186,14 @@ fn round_trip(kubernetes: &Kubernetes, user: &UserFiles, topic: &str) -> Result<
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let (port, access) = (port.parse()?, user.access()?);
     let forward = kubernetes.forward(NAMESPACE, "service/events-bootstrap", port)?;
-    let partitions = Connection::open_to(forward.address(), host, &access)?.topic_state(topic)?;
+    let partitions =
+        Connection::open_with_server_name(forward.address(), host, &access)?.topic_state(topic)?;
     let leader = partitions.first().context("the topic has no partition")?.leader;
     let forward = kubernetes.forward(NAMESPACE, &format!("pod/events-brokers-{leader}"), port)?;
-    file_round_trip(&mut Connection::open_to(forward.address(), host, &access)?, topic)
+    file_round_trip(
+        &mut Connection::open_with_server_name(forward.address(), host, &access)?,
+        topic,
+    )
 }
 
 /// Round-trips over 10 MB of text through partition 0, one record per line.
@@ -272,7 +276,7 @@ fn sample_text() -> String {
 }
 
 /// The suggested next steps. Commands are indented.
-fn next_steps(local: Option<&Bed>, user: &UserFiles) -> Result<String> {
+fn next_steps(local: Option<&LocalCluster>, user: &UserFiles) -> Result<String> {
     let first = match local {
         Some(local) => local_next_steps(local, user)?,
         None => format!(
@@ -305,7 +309,7 @@ Stop: make down{target}"
     ))
 }
 
-fn local_next_steps(local: &Bed, user: &UserFiles) -> Result<String> {
+fn local_next_steps(local: &LocalCluster, user: &UserFiles) -> Result<String> {
     Ok(format!(
         "\
 Look around:
@@ -318,7 +322,7 @@ Produce and consume as the KafkaUser {USER}, with Debian's kcat in the cluster's
   echo hello | $kcat -P -t orders
   $kcat -C -t orders -o -5 -e",
         kubeconfig = local.kubeconfig().display(),
-        programs = local.programs().display(),
+        programs = local.bin_dir().display(),
         namespace = local.slot().namespace(),
         configuration = user.kcat()?.display(),
     ))

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use barnabas_e2e::docs::{Fate, blocks, fates, pages, rows};
+use barnabas_e2e::docs::{Coverage, blocks, coverage, pages, rows};
 
 /// Allowed code fence languages. Untagged blocks contain output.
 const LANGUAGES: [&str; 4] = ["", "properties", "sh", "yaml"];
@@ -43,7 +43,7 @@ fn every_command_block_is_tested_or_skipped() {
     let texts = texts();
     let wrong: Vec<String> = texts
         .iter()
-        .filter_map(|(name, text)| fates(name, text, rows(name)).err())
+        .filter_map(|(name, text)| coverage(name, text, rows(name)).err())
         .map(|error| error.to_string())
         .collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -59,8 +59,10 @@ fn every_test_opens_its_assigned_pages() {
         let readers: BTreeSet<String> = rows(page)
             .iter()
             .filter_map(|(_, fate)| match fate {
-                Fate::Typed(reader) => Some(format!("Page::open(\"{page}\", Reader::{reader:?})")),
-                Fate::LeftOut(_) => None,
+                Coverage::RunBy(reader) => {
+                    Some(format!("Page::open(\"{page}\", Reader::{reader:?})"))
+                }
+                Coverage::Skipped(_) => None,
             })
             .collect();
         for opens in readers {

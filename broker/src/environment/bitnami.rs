@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_security::SecurityProtocol;
-use barnabas_server::config::{Origin, Settings, SettingsError, Unknown, read_text};
+use barnabas_server::config::{Origin, Settings, SettingsError, UnknownConfigPolicy, read_text};
 
 use super::{DEFAULTS, SINGLE_REPLICA, Variables, config_name, non_empty, set_default};
 
@@ -141,7 +141,7 @@ impl<'a> Bitnami<'a> {
                 settings.apply_variable(variable, &name, value)?;
                 continue;
             };
-            let mut alone = Settings::new(Unknown::Ignore);
+            let mut alone = Settings::new(UnknownConfigPolicy::Ignore);
             let is_valid = alone.apply_variable(variable, &name, value).is_ok();
             if is_valid && alone.values().get(&name) == Some(other) {
                 continue;

@@ -184,11 +184,11 @@ fn storage_format_args_apply_to_empty_directories() {
         variables.insert("STORAGE_FORMAT_ARGS".to_owned(), options.to_owned());
         start(&variables)
     };
-    assert_eq!(with("").unwrap().voters, FirstVoters::Unspecified);
+    assert_eq!(with("").unwrap().voters, InitialVoters::Unspecified);
     let initial = with("--initial-controllers 1@a:1:J8aAPcfLQt2bqs1JT_rMgQ").unwrap();
-    assert!(matches!(initial.voters, FirstVoters::Initial(_)));
+    assert!(matches!(initial.voters, InitialVoters::Initial(_)));
     let all = with("-s -g --release-version=4.1 -S 'SCRAM-SHA-256=[name=a,password=b]'").unwrap();
-    assert_eq!(all.voters, FirstVoters::Standalone);
+    assert_eq!(all.voters, InitialVoters::Standalone);
     assert_eq!(all.bootstrap.version.name(), "4.1-IV1");
     assert_eq!(scram_users(&all), [("a", 1)]);
     let error = with("-S SCRAM-SHA-256=[name=a, password=hunter2]").unwrap_err().to_string();

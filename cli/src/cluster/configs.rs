@@ -33,7 +33,7 @@ pub(crate) struct Resource {
 
 /// An incremental config update.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Change {
+pub(crate) struct ConfigChange {
     /// New values by name.
     pub set: Vec<(String, String)>,
     /// Configs to reset to their defaults.
@@ -80,7 +80,7 @@ impl Display for Resource {
     }
 }
 
-impl Change {
+impl ConfigChange {
     pub(crate) fn is_empty(&self) -> bool {
         self.set.is_empty() && self.unset.is_empty()
     }
@@ -121,7 +121,7 @@ impl Cluster {
     pub(crate) async fn change_configs(
         &self,
         of: &Resource,
-        change: &Change,
+        change: &ConfigChange,
         dry_run: bool,
     ) -> Result<()> {
         let resource = AlterConfigsResource {
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn change_maps_to_set_and_delete() {
         let set = vec![("a".to_owned(), "1".to_owned())];
-        let operations = Change { set, unset: vec!["b".to_owned()] }.operations();
+        let operations = ConfigChange { set, unset: vec!["b".to_owned()] }.operations();
         let shown: Vec<_> = operations
             .iter()
             .map(|one| (one.name.as_str(), one.config_operation, one.value.as_deref()))

@@ -53,7 +53,7 @@ async fn copy(
     mut to: impl AsyncWrite + Unpin,
     change: impl Fn(Bytes) -> Result<Bytes, String>,
 ) -> Result<(), String> {
-    let mut input = FrameBuffer::of_responses(FRAME_MAX);
+    let mut input = FrameBuffer::for_responses(FRAME_MAX);
     loop {
         while let Some(frame) = input.next_frame().map_err(|error| error.to_string())? {
             if write(&mut to, &change(frame)?).await.is_err() {
@@ -61,7 +61,7 @@ async fn copy(
             }
         }
         // A disconnect ends the relay normally.
-        match from.read_buf(&mut input.room()).await {
+        match from.read_buf(&mut input.spare_capacity()).await {
             Ok(0) | Err(_) => return Ok(()),
             Ok(_) => {}
         }

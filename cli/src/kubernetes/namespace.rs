@@ -15,13 +15,13 @@ use super::{failed, pods};
 use crate::error::Result;
 use crate::text::print_note;
 
-pub(crate) const KAFKA_CLUSTER: Kind = custom_kind("KafkaCluster", "kafkaclusters");
-pub(crate) const KAFKA_TOPIC: Kind = custom_kind("KafkaTopic", "kafkatopics");
-pub(crate) const KAFKA_USER: Kind = custom_kind("KafkaUser", "kafkausers");
-pub(crate) const KAFKA_TENANT: Kind = custom_kind("KafkaTenant", "kafkatenants");
-pub(crate) const POD: Kind = core_kind("Pod", "pods");
-pub(crate) const EVENT: Kind = core_kind("Event", "events");
-pub(super) const SECRET: Kind = core_kind("Secret", "secrets");
+pub(crate) const KAFKA_CLUSTER: ApiKind = custom_kind("KafkaCluster", "kafkaclusters");
+pub(crate) const KAFKA_TOPIC: ApiKind = custom_kind("KafkaTopic", "kafkatopics");
+pub(crate) const KAFKA_USER: ApiKind = custom_kind("KafkaUser", "kafkausers");
+pub(crate) const KAFKA_TENANT: ApiKind = custom_kind("KafkaTenant", "kafkatenants");
+pub(crate) const POD: ApiKind = core_kind("Pod", "pods");
+pub(crate) const EVENT: ApiKind = core_kind("Event", "events");
+pub(super) const SECRET: ApiKind = core_kind("Secret", "secrets");
 
 /// Maximum number of objects in a list.
 const OBJECTS_MAX: u32 = 5_000;
@@ -31,7 +31,7 @@ const LOG_MAX: i64 = 2 << 20;
 
 /// A Kubernetes group, version and kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Kind {
+pub(crate) struct ApiKind {
     group: &'static str,
     version: &'static str,
     pub name: &'static str,
@@ -39,15 +39,15 @@ pub(crate) struct Kind {
 }
 
 /// A kind that the operator reconciles.
-const fn custom_kind(name: &'static str, plural: &'static str) -> Kind {
-    Kind { group: "kafka.barnabas.dev", version: "v1alpha1", name, plural }
+const fn custom_kind(name: &'static str, plural: &'static str) -> ApiKind {
+    ApiKind { group: "kafka.barnabas.dev", version: "v1alpha1", name, plural }
 }
 
-const fn core_kind(name: &'static str, plural: &'static str) -> Kind {
-    Kind { group: "", version: "v1", name, plural }
+const fn core_kind(name: &'static str, plural: &'static str) -> ApiKind {
+    ApiKind { group: "", version: "v1", name, plural }
 }
 
-impl Kind {
+impl ApiKind {
     pub(crate) fn new(
         group: &'static str,
         version: &'static str,
@@ -70,7 +70,7 @@ pub(crate) struct Namespace {
 }
 
 impl Namespace {
-    pub(crate) async fn get(&self, kind: Kind, name: &str) -> Result<DynamicObject> {
+    pub(crate) async fn get(&self, kind: ApiKind, name: &str) -> Result<DynamicObject> {
         let found = self.api(kind).get(name).await;
         found.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
     }
@@ -78,7 +78,7 @@ impl Namespace {
     /// Sets or removes an annotation, optionally as a server-side dry run.
     pub(crate) async fn annotate(
         &self,
-        (kind, name): (Kind, &str),
+        (kind, name): (ApiKind, &str),
         (annotation, value): (&str, Option<&str>),
         is_dry_run: bool,
     ) -> Result<()> {
@@ -91,7 +91,7 @@ impl Namespace {
 
     /// Lists an object's Events. A failure only prints a note, because RBAC may allow reading the
     /// object but not its Events.
-    pub(crate) async fn events(&self, kind: Kind, name: &str) -> Vec<Value> {
+    pub(crate) async fn events(&self, kind: ApiKind, name: &str) -> Vec<Value> {
         let about = format!("involvedObject.kind={},involvedObject.name={name}", kind.name);
         match self.api(EVENT).list(&ListParams::default().fields(&about)).await {
             Ok(list) => list.items.into_iter().map(|event| event.data).collect(),
@@ -105,21 +105,21 @@ impl Namespace {
     /// Lists up to [`OBJECTS_MAX`] objects that match a label selector.
     pub(crate) async fn list(
         &self,
-        kind: Kind,
+        kind: ApiKind,
         labels: Option<&str>,
     ) -> Result<Vec<DynamicObject>> {
         list_limited(&self.api(kind), kind, labels).await
     }
 
     /// Lists all objects of a kind, without a limit.
-    pub(crate) async fn list_unlimited(&self, kind: Kind) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_unlimited(&self, kind: ApiKind) -> Result<Vec<DynamicObject>> {
         let (api, all) = (self.api(kind), ListParams::default());
         let found = Box::pin(api.list(&all)).await;
         Ok(found.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?.items)
     }
 
     /// Lists the objects that refer to the KafkaCluster `cluster` in this namespace.
-    pub(crate) async fn list_of(&self, kind: Kind, cluster: &str) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_of(&self, kind: ApiKind, cluster: &str) -> Result<Vec<DynamicObject>> {
         let mut found = self.list(kind, None).await?;
         found.retain(|it| belongs_to(&it.data, cluster, &self.name));
         Ok(found)
@@ -128,7 +128,7 @@ impl Namespace {
     /// Lists the objects that match a label selector across all namespaces.
     pub(crate) async fn list_all_namespaces(
         &self,
-        kind: Kind,
+        kind: ApiKind,
         labels: &str,
     ) -> Result<Vec<DynamicObject>> {
         let api: Api<DynamicObject> = Api::all_with(self.client.clone(), &kind.resource());
@@ -168,14 +168,14 @@ impl Namespace {
         Api::namespaced(self.client.clone(), &namespace)
     }
 
-    pub(super) fn api(&self, kind: Kind) -> Api<DynamicObject> {
+    pub(super) fn api(&self, kind: ApiKind) -> Api<DynamicObject> {
         Api::namespaced_with(self.client.clone(), &self.name, &kind.resource())
     }
 }
 
 async fn list_limited(
     api: &Api<DynamicObject>,
-    kind: Kind,
+    kind: ApiKind,
     labels: Option<&str>,
 ) -> Result<Vec<DynamicObject>> {
     let mut params = ListParams::default().limit(OBJECTS_MAX);

@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use barnabas_client::LoginFailure;
+use barnabas_client::SaslFailure;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
 
@@ -32,7 +32,7 @@ impl Dialer for CharsetFallback {
         Box::pin(async move {
             if !self.is_java.load(Ordering::Relaxed) {
                 match self.utf8.dial(&host, port).await {
-                    Err(error) if LoginFailure::of(&error) == Some(LoginFailure::Rejected) => {}
+                    Err(error) if SaslFailure::of(&error) == Some(SaslFailure::Rejected) => {}
                     outcome => return outcome,
                 }
             }
@@ -51,7 +51,7 @@ mod tests {
 
     /// Counts connection attempts and fails each with the given error, if any.
     #[derive(Debug)]
-    struct Broker(Option<LoginFailure>, AtomicUsize);
+    struct Broker(Option<SaslFailure>, AtomicUsize);
 
     impl Dialer for Broker {
         fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
@@ -69,8 +69,8 @@ mod tests {
     async fn only_rejected_credentials_are_retried_and_only_once() {
         let cases = [
             (None, [2, 0]),
-            (Some(LoginFailure::Rejected), [1, 2]),
-            (Some(LoginFailure::Mechanism), [2, 0]),
+            (Some(SaslFailure::Rejected), [1, 2]),
+            (Some(SaslFailure::Mechanism), [2, 0]),
         ];
         for (failure, expected) in cases {
             let brokers = [failure, None].map(|it| Arc::new(Broker(it, AtomicUsize::new(0))));
@@ -78,7 +78,7 @@ mod tests {
             let charset = CharsetFallback::new(utf8, java);
             for _ in 0..2 {
                 let is_connected = charset.dial("b", 1).await.is_ok();
-                assert_eq!(is_connected, failure != Some(LoginFailure::Mechanism));
+                assert_eq!(is_connected, failure != Some(SaslFailure::Mechanism));
             }
             assert_eq!(brokers.map(|broker| broker.1.load(Ordering::Relaxed)), expected);
         }

@@ -1,6 +1,6 @@
 //! Converts broker and topic configs. No I/O.
 
-use barnabas_crds::config::definition::Kind;
+use barnabas_crds::config::definition::ValueType;
 use serde_json::{Map, Value, json};
 
 use super::numbers::quoted_integer;
@@ -19,7 +19,7 @@ const CIPHER_SUITES: &str = "ssl.cipher.suites";
 const SEGMENT_MIN: i64 = 1 << 20;
 
 /// Converts the configs at `path` that are in `known`, and reports the others.
-pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, Kind)]) -> Value {
+pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, ValueType)]) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
     let mut taken = Map::new();
     for (name, value) in given {
@@ -86,14 +86,14 @@ pub(super) fn integer(value: &Value) -> Option<i64> {
 }
 
 /// Explains why `value` is not supported for a known config, or returns `None` if it is.
-fn rejection(name: &str, kind: Kind, value: &Value) -> Option<String> {
+fn rejection(name: &str, kind: ValueType, value: &Value) -> Option<String> {
     let is_segment = ["segment.bytes", "log.segment.bytes"].contains(&name);
     if is_segment && integer(value).is_some_and(|bytes| bytes < SEGMENT_MIN) {
         return Some(format!("left out: must be at least {SEGMENT_MIN}"));
     }
     let values = match &kind {
-        Kind::Only(default) => std::slice::from_ref(default),
-        Kind::OneOf(values) if LIMITED.contains(&name) => values,
+        ValueType::Only(default) => std::slice::from_ref(default),
+        ValueType::OneOf(values) if LIMITED.contains(&name) => values,
         _ => return None,
     };
     let is_possible = values.contains(&text(value).as_str());

@@ -4,7 +4,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use crate::error::{Error, Result};
-use crate::kubernetes::{Kind, Namespace};
+use crate::kubernetes::{ApiKind, Namespace};
 use crate::text::print_note;
 
 const GROUP: &str = "kafka.strimzi.io";
@@ -46,7 +46,7 @@ async fn list_kind(
     (name, plural): (&'static str, &'static str),
 ) -> Result<Vec<Value>> {
     for version in VERSIONS {
-        match namespace.list_unlimited(Kind::new(GROUP, version, name, plural)).await {
+        match namespace.list_unlimited(ApiKind::new(GROUP, version, name, plural)).await {
             Ok(found) => return Ok(found.iter().map(|it| document(it, version, name)).collect()),
             Err(Error::NotFound(_)) => {}
             Err(error) => return Err(error),

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use super::Create;
 use crate::error::{Error, Result};
-use crate::manifest::{Home, document};
+use crate::manifest::{ManifestCluster, document};
 use crate::output::Report;
 
 /// Maximum topic name length.
@@ -12,7 +12,7 @@ const NAME_MAX: usize = 249;
 
 impl Create {
     /// Renders a KafkaTopic manifest for each topic.
-    pub(crate) fn manifests(&self, home: Home<'_>) -> Result<Report> {
+    pub(crate) fn manifests(&self, home: ManifestCluster<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
             if name.len() > NAME_MAX || name.starts_with("__") || matches!(&name[..], "." | "..") {
                 let text = "must be at most 249 characters, must not start with __, and must not \
@@ -56,7 +56,7 @@ mod tests {
             dry_run: false,
             yaml: true,
         };
-        let report = create.manifests(Home { cluster: "events", namespace: None })?;
+        let report = create.manifests(ManifestCluster { cluster: "events", namespace: None })?;
         Ok(report.render(Format::Table))
     }
 

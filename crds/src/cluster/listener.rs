@@ -185,7 +185,7 @@ impl Listener {
 
     /// The listener's type, or the default.
     #[must_use]
-    pub fn reach(&self) -> ListenerType {
+    pub fn effective_type(&self) -> ListenerType {
         self.type_.unwrap_or(ListenerType::Internal)
     }
 

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use barnabas_metadata::config::{ConfigDef, ConfigType, Scope, Support, Validator, definitions};
 
 use super::definition::{
-    ASSIGNORS, CLEANUP_POLICIES, I32_MAX, I32_MIN, Kind, MIGRATION_POLICIES, REBALANCE_PROTOCOLS,
-    REPLICA_SELECTORS, TLS_PROTOCOLS,
+    ASSIGNORS, CLEANUP_POLICIES, I32_MAX, I32_MIN, MIGRATION_POLICIES, REBALANCE_PROTOCOLS,
+    REPLICA_SELECTORS, TLS_PROTOCOLS, ValueType,
 };
 
 /// Name prefixes of the configs that the operator derives from other fields of the resource.
@@ -80,22 +80,22 @@ pub const REJECTED: &[(&[&str], &str)] = &[
 
 /// Configs for which the CRD accepts fewer values or spellings than the broker, because the CEL
 /// rules compare exact strings.
-const RESTRICTED: &[(&str, Kind)] = &[
-    ("group.consumer.assignors", Kind::OneOf(ASSIGNORS)),
-    ("group.consumer.migration.policy", Kind::OneOf(MIGRATION_POLICIES)),
-    ("group.coordinator.rebalance.protocols", Kind::OneOf(REBALANCE_PROTOCOLS)),
-    ("group.share.assignors", Kind::Only("simple")),
-    ("log.cleanup.policy", Kind::OneOf(CLEANUP_POLICIES)),
-    ("max.connections.per.ip.overrides", Kind::Only("")),
-    ("replica.selector.class", Kind::OneOf(REPLICA_SELECTORS)),
-    ("ssl.enabled.protocols", Kind::OneOf(TLS_PROTOCOLS)),
+const RESTRICTED: &[(&str, ValueType)] = &[
+    ("group.consumer.assignors", ValueType::OneOf(ASSIGNORS)),
+    ("group.consumer.migration.policy", ValueType::OneOf(MIGRATION_POLICIES)),
+    ("group.coordinator.rebalance.protocols", ValueType::OneOf(REBALANCE_PROTOCOLS)),
+    ("group.share.assignors", ValueType::Only("simple")),
+    ("log.cleanup.policy", ValueType::OneOf(CLEANUP_POLICIES)),
+    ("max.connections.per.ip.overrides", ValueType::Only("")),
+    ("replica.selector.class", ValueType::OneOf(REPLICA_SELECTORS)),
+    ("ssl.enabled.protocols", ValueType::OneOf(TLS_PROTOCOLS)),
 ];
 
 /// A Barnabas extension that users may set, although the broker's table marks it as internal.
 const OTLP_ENDPOINT: &str = "barnabas.telemetry.otlp.endpoint";
 
 /// All public broker configs that are neither [`MANAGED`] nor [`REJECTED`], sorted by name.
-pub static CONFIGS: LazyLock<Vec<(&str, Kind)>> = LazyLock::new(|| {
+pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {
     let settable = definitions(Scope::Broker).filter(|config| is_settable(config));
     let mut configs: Vec<_> = settable.map(|config| (config.name, value_type(config))).collect();
     configs.sort_unstable();
@@ -108,26 +108,26 @@ fn is_settable(config: &ConfigDef) -> bool {
     is_public && !excluded.any(|prefix| config.name.starts_with(prefix))
 }
 
-fn value_type(config: &ConfigDef) -> Kind {
+fn value_type(config: &ConfigDef) -> ValueType {
     if let Some((_, restricted)) = RESTRICTED.iter().find(|(name, _)| *name == config.name) {
         return *restricted;
     }
     if matches!(config.support, Support::DefaultOnly(_)) {
-        return Kind::Only(config.default.unwrap_or_default());
+        return ValueType::Only(config.default.unwrap_or_default());
     }
     let integer = |lowest: i64, highest: i64| match config.validator {
-        Validator::Range { min, max } => Kind::Integer(min.max(lowest), max.min(highest)),
-        Validator::RangeOrDefault { min, max } => Kind::IntegerOrDefault(min, max),
-        _ => Kind::Integer(lowest, highest),
+        Validator::Range { min, max } => ValueType::Integer(min.max(lowest), max.min(highest)),
+        Validator::RangeOrDefault { min, max } => ValueType::IntegerOrDefault(min, max),
+        _ => ValueType::Integer(lowest, highest),
     };
     match (config.config_type, config.validator) {
-        (ConfigType::Boolean, _) => Kind::Boolean,
+        (ConfigType::Boolean, _) => ValueType::Boolean,
         (ConfigType::Short, _) => integer(i16::MIN.into(), i16::MAX.into()),
         (ConfigType::Int, _) => integer(I32_MIN, I32_MAX),
         (ConfigType::Long, _) => integer(i64::MIN, i64::MAX),
-        (ConfigType::Double, Validator::Fraction { .. }) => Kind::Fraction,
-        (ConfigType::Double, _) => Kind::Decimal,
-        (_, Validator::OneOf(values)) => Kind::OneOf(values),
-        _ => Kind::Text,
+        (ConfigType::Double, Validator::Fraction { .. }) => ValueType::Fraction,
+        (ConfigType::Double, _) => ValueType::Decimal,
+        (_, Validator::OneOf(values)) => ValueType::OneOf(values),
+        _ => ValueType::Text,
     }
 }

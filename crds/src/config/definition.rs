@@ -55,7 +55,7 @@ pub const REPLICA_SELECTORS: &[&str] = &[
 
 /// Type and bounds of a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum ValueType {
     /// An integer within inclusive bounds.
     Integer(i64, i64),
     /// An integer within inclusive bounds, or -1.
@@ -74,7 +74,7 @@ pub enum Kind {
     Text,
 }
 
-impl Kind {
+impl ValueType {
     /// Normalizes a value to the form that DescribeConfigs returns.
     #[must_use]
     pub fn canonical(self, text: &str) -> String {
@@ -94,7 +94,7 @@ impl Kind {
 }
 
 /// Normalizes the value of config `name`. Values of unknown configs are returned unchanged.
-pub(super) fn canonical_in(configs: &[(&str, Kind)], name: &str, text: String) -> String {
+pub(super) fn canonical_in(configs: &[(&str, ValueType)], name: &str, text: String) -> String {
     let known = configs.iter().find(|(known, _)| *known == name);
     match known {
         Some((_, kind)) => kind.canonical(&text),

@@ -1,12 +1,12 @@
 //! The configs of a group that a `KafkaUser` may set: Kafka's names, types and bounds.
 
 use super::ConfigValue;
-use super::definition::{I32_MAX, ISOLATION_LEVELS, Kind, canonical_in};
-use Kind::{Boolean, Integer, OneOf, Text};
+use super::definition::{I32_MAX, ISOLATION_LEVELS, ValueType, canonical_in};
+use ValueType::{Boolean, Integer, OneOf, Text};
 
 /// All supported group configs, sorted by name. Brokers may enforce narrower bounds, such as
 /// `group.consumer.max.session.timeout.ms`.
-pub const CONFIGS: &[(&str, Kind)] = &[
+pub const CONFIGS: &[(&str, ValueType)] = &[
     ("consumer.assignment.interval.ms", Integer(0, I32_MAX)),
     ("consumer.heartbeat.interval.ms", Integer(1, I32_MAX)),
     ("consumer.session.timeout.ms", Integer(1, I32_MAX)),

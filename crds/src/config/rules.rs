@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::definition::Kind;
+use super::definition::ValueType;
 
 /// Bounds shared by at most this many configs go into the combined range rule. For more configs, a
 /// separate rule is shorter.
@@ -16,7 +16,7 @@ const COMBINED_MAX: usize = 5;
 /// specific reasons.
 pub(super) fn rules(
     scope: &str,
-    configs: &[(&str, Kind)],
+    configs: &[(&str, ValueType)],
     managed: &[&str],
     rejected: &[(&[&str], &str)],
 ) -> Vec<Value> {
@@ -31,7 +31,7 @@ pub(super) fn rules(
     }
     rules.push(known_rule(scope, configs, &explained));
     rules.extend(default_rules(configs));
-    let mut groups: BTreeMap<Kind, Vec<&str>> = BTreeMap::new();
+    let mut groups: BTreeMap<ValueType, Vec<&str>> = BTreeMap::new();
     for (name, kind) in configs {
         groups.entry(*kind).or_default().push(name);
     }
@@ -43,15 +43,15 @@ pub(super) fn rules(
     rules
 }
 
-fn is_range(kind: Kind) -> bool {
-    matches!(kind, Kind::Integer(min, max) if min > i64::MIN && max < i64::MAX)
+fn is_range(kind: ValueType) -> bool {
+    matches!(kind, ValueType::Integer(min, max) if min > i64::MIN && max < i64::MAX)
 }
 
 /// Builds one combined rule for all rarely used bounds, to keep the CRD small.
-fn range_rule(groups: &[(Kind, Vec<&str>)]) -> Option<Value> {
+fn range_rule(groups: &[(ValueType, Vec<&str>)]) -> Option<Value> {
     let mut ranges = Vec::new();
     for (kind, names) in groups {
-        let Kind::Integer(min, max) = kind else { continue };
+        let ValueType::Integer(min, max) = kind else { continue };
         let (min, max) = (min.to_string(), max.to_string());
         ranges.extend(names.iter().map(|name| list([*name, &min, &max].into_iter())));
     }
@@ -72,7 +72,7 @@ fn managed_rule(managed: &[&str]) -> Value {
     rule(&format!("!({is_managed})"), "is set by the operator from other fields: remove it here")
 }
 
-fn known_rule(scope: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Value {
+fn known_rule(scope: &str, configs: &[(&str, ValueType)], managed: &[&str]) -> Value {
     let names = list(configs.iter().map(|(name, _)| *name));
     let known = if managed.is_empty() {
         format!("k in {names}")
@@ -88,9 +88,9 @@ fn known_rule(scope: &str, configs: &[(&str, Kind)], managed: &[&str]) -> Value 
 /// Builds the rules for configs that must keep their default: one for integers and one for strings.
 /// They iterate over the table rather than the resource, so that the message can include the
 /// default.
-fn default_rules(configs: &[(&str, Kind)]) -> impl Iterator<Item = Value> {
+fn default_rules(configs: &[(&str, ValueType)]) -> impl Iterator<Item = Value> {
     let only = configs.iter().filter_map(|(name, kind)| match kind {
-        Kind::Only(default) => Some((*name, *default)),
+        ValueType::Only(default) => Some((*name, *default)),
         _ => None,
     });
     let (numbers, texts): (Vec<_>, Vec<_>) =
@@ -116,7 +116,7 @@ fn is_managed(managed: &[&str]) -> String {
     format!("{}.exists(m, k.startsWith(m))", list(managed.iter().copied()))
 }
 
-fn value_rule(kind: Kind, names: &[&str]) -> Option<Value> {
+fn value_rule(kind: ValueType, names: &[&str]) -> Option<Value> {
     let (test, advice) = value_test(kind)?;
     if let [name] = names {
         let test = test.replace("self[k]", &format!("self['{name}']"));
@@ -130,35 +130,35 @@ fn value_rule(kind: Kind, names: &[&str]) -> Option<Value> {
 }
 
 /// Returns the CEL check for `self[k]` and its error message.
-fn value_test(kind: Kind) -> Option<(String, String)> {
+fn value_test(kind: ValueType) -> Option<(String, String)> {
     let (test, advice) = match kind {
-        Kind::Integer(i64::MIN, i64::MAX) => {
+        ValueType::Integer(i64::MIN, i64::MAX) => {
             ("int(self[k]) == int(self[k])".to_owned(), "must be an integer".to_owned())
         }
-        Kind::Integer(min, i64::MAX) => {
+        ValueType::Integer(min, i64::MAX) => {
             (format!("int(self[k]) >= {min}"), format!("must be an integer, {min} or more"))
         }
-        Kind::Integer(min, max) => (
+        ValueType::Integer(min, max) => (
             format!("int(self[k]) >= {min} && int(self[k]) <= {max}"),
             format!("must be an integer from {min} to {max}"),
         ),
-        Kind::IntegerOrDefault(min, max) => (
+        ValueType::IntegerOrDefault(min, max) => (
             format!("int(self[k]) == -1 || int(self[k]) >= {min} && int(self[k]) <= {max}"),
             format!("must be an integer from {min} to {max}, or -1"),
         ),
-        Kind::Decimal => (
+        ValueType::Decimal => (
             "double(self[k]) == double(self[k])".to_owned(),
             "must be a decimal number, quoted".to_owned(),
         ),
-        Kind::Fraction => (
+        ValueType::Fraction => (
             "double(self[k]) >= 0.0 && double(self[k]) <= 1.0".to_owned(),
             "must be a decimal number from 0 to 1, quoted".to_owned(),
         ),
-        Kind::Boolean => (
+        ValueType::Boolean => (
             "self[k] in ['true', 'false']".to_owned(),
             "must be the string 'true' or 'false', quoted".to_owned(),
         ),
-        Kind::OneOf(words) => {
+        ValueType::OneOf(words) => {
             // The message omits variants that differ only in whitespace.
             let shown =
                 words.iter().copied().filter(|word| !word.is_empty() && !word.contains(' '));
@@ -167,7 +167,7 @@ fn value_test(kind: Kind) -> Option<(String, String)> {
                 format!("must be one of: {}", shown.collect::<Vec<_>>().join(" | ")),
             )
         }
-        Kind::Only(_) | Kind::Text => return None,
+        ValueType::Only(_) | ValueType::Text => return None,
     };
     Some((test, advice))
 }

@@ -2,12 +2,12 @@
 
 use super::ConfigValue;
 use super::definition::{
-    CLEANUP_POLICIES, COMPRESSION_TYPES, I32_MAX, Kind, TIMESTAMP_TYPES, canonical_in,
+    CLEANUP_POLICIES, COMPRESSION_TYPES, I32_MAX, TIMESTAMP_TYPES, ValueType, canonical_in,
 };
-use Kind::{Boolean, Fraction, Integer, IntegerOrDefault, OneOf, Only, Text};
+use ValueType::{Boolean, Fraction, Integer, IntegerOrDefault, OneOf, Only, Text};
 
 /// All supported topic configs, sorted by name.
-pub const CONFIGS: &[(&str, Kind)] = &[
+pub const CONFIGS: &[(&str, ValueType)] = &[
     ("cleanup.policy", OneOf(CLEANUP_POLICIES)),
     ("compression.gzip.level", IntegerOrDefault(1, 9)),
     ("compression.lz4.level", Integer(1, 17)),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_crds::config::definition::Kind;
+use barnabas_crds::config::definition::ValueType;
 use barnabas_crds::config::{ConfigValue, broker, group, topic};
 use barnabas_metadata::config::{
     ConfigDef, ConfigType, Scope, Support, Validator, check, definition, definitions,
@@ -65,8 +65,8 @@ fn names(scope: Scope) -> impl Iterator<Item = &'static str> {
 }
 
 /// Describes each mismatch between `table` and the broker's definitions.
-fn disagreements(scope: Scope, table: &[(&str, Kind)]) -> Vec<String> {
-    let differing = |(name, kind): &(&str, Kind)| match definition(scope, name) {
+fn disagreements(scope: Scope, table: &[(&str, ValueType)]) -> Vec<String> {
+    let differing = |(name, kind): &(&str, ValueType)| match definition(scope, name) {
         None => Some(format!("{name} is not known to the broker")),
         Some(definition) if !agrees(*kind, scope, definition) => {
             Some(format!("{name} is {kind:?}, the broker has {definition:?}"))
@@ -77,7 +77,7 @@ fn disagreements(scope: Scope, table: &[(&str, Kind)]) -> Vec<String> {
 }
 
 /// Whether `kind` and the broker agree on boundary values.
-fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
+fn agrees(kind: ValueType, scope: Scope, definition: &ConfigDef) -> bool {
     let accepts = |value: i128| check(definition, definition.name, &value.to_string()).is_ok();
     let accepts_text = |text: &str| check(definition, definition.name, text).is_ok();
     let only_default = matches!(definition.support, Support::DefaultOnly(_));
@@ -85,7 +85,7 @@ fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
     let is_integer = is_type(&[ConfigType::Short, ConfigType::Int, ConfigType::Long]);
     match kind {
         // No CEL rule can parse an address list, so only the default is allowed.
-        Kind::Only(default) => {
+        ValueType::Only(default) => {
             let is_address_list = definition.validator == Validator::AddressLimits;
             // Other values would have no effect.
             let is_inert = matches!(definition.support, Support::Inert(_));
@@ -93,29 +93,29 @@ fn agrees(kind: Kind, scope: Scope, definition: &ConfigDef) -> bool {
         }
         // The rules would admit values that prevent the broker from starting.
         _ if only_default => false,
-        Kind::Integer(min, max) => {
+        ValueType::Integer(min, max) => {
             let (min, max) = (i128::from(min), i128::from(max));
             let between = [min, max, 0, 1].into_iter().filter(|value| (min..=max).contains(value));
             is_integer && between.into_iter().all(accepts) && !accepts(min - 1) && !accepts(max + 1)
         }
-        Kind::IntegerOrDefault(min, max) => {
+        ValueType::IntegerOrDefault(min, max) => {
             let (min, max) = (i128::from(min), i128::from(max));
             is_integer
                 && [-1, min, max].into_iter().all(accepts)
                 && !accepts(min - 1)
                 && !accepts(max + 1)
         }
-        Kind::Decimal => is_type(&[ConfigType::Double]),
-        Kind::Fraction => {
+        ValueType::Decimal => is_type(&[ConfigType::Double]),
+        ValueType::Fraction => {
             is_type(&[ConfigType::Double])
                 && ["0", "1"].into_iter().all(accepts_text)
                 && !["-0.1", "1.1"].into_iter().any(accepts_text)
         }
-        Kind::Boolean => is_type(&[ConfigType::Boolean]),
-        Kind::OneOf(words) => words.iter().copied().all(accepts_text),
+        ValueType::Boolean => is_type(&[ConfigType::Boolean]),
+        ValueType::OneOf(words) => words.iter().copied().all(accepts_text),
         // An invalid topic or group config is reported in the status, but an invalid broker config
         // prevents startup.
-        Kind::Text => {
+        ValueType::Text => {
             scope != Scope::Broker || definition.validator == Validator::Any && !is_integer
         }
     }

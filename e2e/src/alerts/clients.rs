@@ -9,7 +9,7 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 
 use super::quotas;
 
@@ -33,13 +33,13 @@ const LIMITED_MAX: Duration = Duration::from_secs(30);
 pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let broker = Broker::start(binary, dir.path(), PROPERTIES)?;
-    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
-    let prometheus = Prometheus::of_alerts(&[target])?;
+    let target = ScrapeTarget::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
+    let prometheus = Prometheus::with_chart_alerts(&[target])?;
     let mut client = Connection::open(&broker.bootstrap())?;
     client.create_topic(TOPIC, 1, &[])?;
 
     // Prometheus sees no increase where a series begins with the fault.
-    prometheus.until_shown(&format!("{TIMED_OUT} == 0"))?;
+    prometheus.until_present(&format!("{TIMED_OUT} == 0"))?;
     for number in 0..TRANSACTIONS {
         client.begin_transaction(&format!("abandoned-{number}"), TOPIC, TRANSACTION_TIMEOUT_MS)?;
     }
@@ -50,7 +50,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     until("a client is throttled", LIMITED_MAX, || {
         send(&broker, short)?;
         thread::sleep(Duration::from_secs(1));
-        Ok(prometheus.ask(THROTTLED)?.is_empty().then(|| "no client was throttled".to_owned()))
+        Ok(prometheus.query(THROTTLED)?.is_empty().then(|| "no client was throttled".to_owned()))
     })?;
     send(&broker, long)?;
     prometheus.until_raised("KafkaClientsThrottled")

@@ -10,7 +10,7 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION, acknowledged, produce_request};
-use barnabas_testkit::prometheus::{CLUSTER_LABEL, Prometheus, Target};
+use barnabas_testkit::prometheus::{CLUSTER_LABEL, Prometheus, ScrapeTarget};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{process, usage};
 use barnabas_wire::ErrorCode;
@@ -39,14 +39,14 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     // The first directory holds the metadata log.
     let dirs = format!("log.dirs={},{}", dir.path().join("data").display(), logs.display());
     let mut broker = Broker::start(binary, dir.path(), &[&dirs])?;
-    let target = Target::node(broker.http().to_string(), [NAMESPACE, "alone", "alone-0"]);
+    let target = ScrapeTarget::node(broker.http().to_string(), [NAMESPACE, "alone", "alone-0"]);
     let kubelet = Kubelet::start(&volume.0)?;
-    let prometheus = Prometheus::of_alerts(&[target, kubelet.target()])?;
+    let prometheus = Prometheus::with_chart_alerts(&[target, kubelet.target()])?;
 
     let mut client = Connection::open(&broker.bootstrap())?;
     client.create_topic(TOPIC, PARTITIONS, &[])?;
     // Prometheus extrapolates even from less than six hours of samples.
-    prometheus.until_shown(MOSTLY_FREE)?;
+    prometheus.until_present(MOSTLY_FREE)?;
     let filler = volume.0.join("filler");
     fs::write(&filler, vec![0_u8; FILLER_BYTES]).context("the filler")?;
     rejects_records(&mut client, true)?;
@@ -54,8 +54,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_raised("KafkaDiskFillsUp")?;
     fs::remove_file(&filler)?;
     rejects_records(&mut client, false)?;
-    prometheus.until_ended("KafkaDiskFull")?;
-    prometheus.until_ended("KafkaDiskFillsUp")?;
+    prometheus.until_resolved("KafkaDiskFull")?;
+    prometheus.until_resolved("KafkaDiskFillsUp")?;
 
     let aside = volume.0.join("aside");
     crash(&mut broker, &prometheus, || {
@@ -69,8 +69,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
         Ok(fs::rename(&aside, &logs)?)
     })?;
     // The alert is also absent while the broker is down.
-    prometheus.until_shown("kafka_log_logmanager_offlinelogdirectorycount == 0")?;
-    prometheus.until_ended("KafkaLogDirOffline")?;
+    prometheus.until_present("kafka_log_logmanager_offlinelogdirectorycount == 0")?;
+    prometheus.until_resolved("KafkaLogDirOffline")?;
 
     crash(&mut broker, &prometheus, || Ok(()))?;
     prometheus.until_raised("KafkaNodeRestarts")
@@ -108,7 +108,7 @@ fn crash(
         client.brokers()?;
     }
     let used = format!("process_cpu_seconds_total{{{CLUSTER_LABEL}!=\"\"}}");
-    prometheus.until_shown(&format!("{used} >= {enough}"))?;
+    prometheus.until_present(&format!("{used} >= {enough}"))?;
     broker.kill();
     change()?;
     broker.restart()

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use barnabas_testkit::cluster::{Cluster, Node, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node};
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 use barnabas_testkit::system::System;
 
 const TOPIC: &str = "careless";
@@ -20,12 +20,12 @@ const ELECTED_MAX: Duration = Duration::from_secs(60);
 /// The third broker has no replica: with it, the controllers keep their majority.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
-    let mut cluster = Cluster::start(&Plan::three(&system))?;
+    let mut cluster = Cluster::start(&ClusterOptions::three(&system))?;
     cluster.create_with(TOPIC, 1, 2, &CONFIGS)?;
     let targets = cluster.nodes().iter().map(target).collect::<Result<Vec<_>>>()?;
-    let prometheus = Prometheus::of_alerts(&targets)?;
+    let prometheus = Prometheus::with_chart_alerts(&targets)?;
     // Prometheus sees no increase where a series begins with the fault.
-    prometheus.until_shown(&format!("count({ELECTIONS} == 0) == 3"))?;
+    prometheus.until_present(&format!("count({ELECTIONS} == 0) == 3"))?;
 
     let partition = cluster.topic(TOPIC)?.into_iter().next().context("no partition")?;
     let last = partition.leader;
@@ -42,10 +42,10 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_raised("KafkaUncleanElection")
 }
 
-fn target(node: &Node) -> Result<Target> {
+fn target(node: &Node) -> Result<ScrapeTarget> {
     let settings = fs::read_to_string(node.properties())?;
     let address = settings.lines().find_map(|line| line.strip_prefix("barnabas.http.listener="));
     let address = address.context("the node has no metrics listener")?;
     let pod = format!("three-{}", node.id());
-    Ok(Target::node(address.to_owned(), ["here", "three", &pod]))
+    Ok(ScrapeTarget::node(address.to_owned(), ["here", "three", &pod]))
 }

@@ -7,7 +7,7 @@ use std::thread;
 use barnabas_testkit::broker::{self, Broker};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use bytes::Bytes;
 
@@ -26,11 +26,11 @@ const BROKER: i8 = 4;
 /// the client, and a thread that waits for a processor is not idle.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let program = broker::after_line(ONE_THREAD, binary, dir.path())?;
+    let program = broker::wrapper_script(ONE_THREAD, binary, dir.path())?;
     let broker = Broker::start(&program, dir.path(), &[])?;
-    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
-    let prometheus = Prometheus::of_alerts(&[target])?;
-    prometheus.until_shown(&format!("{IDLE} > 0.5"))?;
+    let target = ScrapeTarget::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
+    let prometheus = Prometheus::with_chart_alerts(&[target])?;
+    prometheus.until_present(&format!("{IDLE} > 0.5"))?;
 
     let (address, expensive_request) = (broker.bootstrap(), expensive_request()?);
     let is_done = AtomicBool::new(false);
@@ -44,7 +44,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
         }
         raised
     })?;
-    prometheus.until_ended(ALERT)
+    prometheus.until_resolved(ALERT)
 }
 
 /// A request for which the broker computes all its configs but returns only one.

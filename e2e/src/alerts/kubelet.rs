@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use barnabas_testkit::error::Result;
-use barnabas_testkit::prometheus::Target;
+use barnabas_testkit::prometheus::ScrapeTarget;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
@@ -40,9 +40,9 @@ impl Kubelet {
         Ok(Self { address, _runtime: runtime })
     }
 
-    pub(super) fn target(&self) -> Target {
+    pub(super) fn target(&self) -> ScrapeTarget {
         let (address, namespace) = (self.address.clone(), NAMESPACE.to_owned());
-        Target { address, namespace, ..Target::default() }
+        ScrapeTarget { address, namespace, ..ScrapeTarget::default() }
     }
 }
 

@@ -8,7 +8,7 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::prometheus::{self, Prometheus, Target};
+use barnabas_testkit::prometheus::{self, Prometheus, ScrapeTarget};
 
 const TOPIC: &str = "orders";
 const GROUP: &str = "billing";
@@ -23,8 +23,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let broker = Broker::start(binary, dir.path(), &["offsets.topic.num.partitions=1"])?;
     let rules = dir.path().join("alerts.yaml");
     fs::write(&rules, in_seconds()?).context(rules.display())?;
-    let target = Target::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
-    let prometheus = Prometheus::of_rules(&[target], &rules)?;
+    let target = ScrapeTarget::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
+    let prometheus = Prometheus::with_rules(&[target], &rules)?;
 
     let mut client = Connection::open(&broker.bootstrap())?;
     client.create_topic(TOPIC, 1, &[])?;
@@ -34,8 +34,8 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     client.commit(GROUP, TOPIC, 0, offset + 1)?;
     // The alert is also absent while the broker is unresponsive.
-    prometheus.until_shown(&format!("{AGE} == 0"))?;
-    prometheus.until_ended(ALERT)
+    prometheus.until_present(&format!("{AGE} == 0"))?;
+    prometheus.until_resolved(ALERT)
 }
 
 /// Returns the chart's alerts with [`TIMES`] applied.

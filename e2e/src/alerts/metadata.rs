@@ -6,7 +6,7 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::ports;
-use barnabas_testkit::prometheus::{Prometheus, Target};
+use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 use barnabas_testkit::proxy::Proxy;
 
 use super::quotas;
@@ -31,11 +31,12 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{other}");
     let properties = ["node.id=2", "process.roles=broker", &voters, &listeners];
     let second = Broker::start_on(other, binary, &dir.path().join("second"), &properties)?;
-    let target =
-        |broker: &Broker, pod| Target::node(broker.http().to_string(), ["here", "apart", pod]);
+    let target = |broker: &Broker, pod| {
+        ScrapeTarget::node(broker.http().to_string(), ["here", "apart", pod])
+    };
     let prometheus =
-        Prometheus::of_alerts(&[target(&first, "apart-1"), target(&second, "apart-2")])?;
-    prometheus.until_shown(&format!("count({END} > 0) == 2"))?;
+        Prometheus::with_chart_alerts(&[target(&first, "apart-1"), target(&second, "apart-2")])?;
+    prometheus.until_present(&format!("count({END} > 0) == 2"))?;
 
     drop(proxy);
     let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
@@ -43,6 +44,6 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_raised(ALERT)?;
     let _proxy = Proxy::listen(entrance, controller)?;
     // The alert would also be absent without the second broker's metrics.
-    prometheus.until_shown(&format!("count({END} > {QUOTAS}) == 2"))?;
-    prometheus.until_ended(ALERT)
+    prometheus.until_present(&format!("count({END} > {QUOTAS}) == 2"))?;
+    prometheus.until_resolved(ALERT)
 }

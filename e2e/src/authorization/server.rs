@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_testkit::clients::security::AUTHORIZER;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
@@ -49,7 +49,7 @@ impl Server {
         let dir = TempDir::with_prefix("barnabas-rights-")?;
         let ports = ports::free()?;
         let mut content = properties(dir.path(), ports, users) + more;
-        if system.is_ours() {
+        if system.is_barnabas() {
             let [http] = ports::free()?;
             content.push_str(&format!("barnabas.http.listener=127.0.0.1:{http}\n"));
         }
@@ -81,10 +81,14 @@ impl Server {
             (Side::Controller, None) => open_controllers,
         };
         let mut connection = Connection::open(&format!("127.0.0.1:{port}"))?;
-        connection.answer_within(RESPONSE_TIMEOUT)?;
+        connection.set_read_timeout(RESPONSE_TIMEOUT)?;
         if let Some(user) = user {
             let (mechanism, password) = (Mechanism::Plain, Secret::new(PASSWORD));
-            connection.log_in(&Login { mechanism, user: user.to_owned(), password })?;
+            connection.authenticate(&SaslCredentials {
+                mechanism,
+                user: user.to_owned(),
+                password,
+            })?;
         }
         Ok(connection)
     }

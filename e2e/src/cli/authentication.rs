@@ -8,7 +8,7 @@ use std::process::Command;
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::security_config::{ADMIN, Secured};
+use barnabas_testkit::security_config::{ADMIN, SecurityConfig};
 use barnabas_testkit::{ensure, process};
 use tempfile::TempDir;
 
@@ -20,7 +20,7 @@ const LOGIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginMod
 
 pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-logins-")?;
-    let secured = Secured::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
+    let secured = SecurityConfig::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
     let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
     let broker = Broker::start(broker, dir.path(), &secured)?;
     let (file, jaas) = (dir.path().join("client.properties"), dir.path().join("jaas.conf"));

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::security_config::{ADMIN, Secured};
+use barnabas_testkit::security_config::{ADMIN, SecurityConfig};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{clients, ensure, process, repository, system};
 use tempfile::TempDir;
@@ -37,7 +37,7 @@ const LISTS: &str = "
 pub(super) fn clients_accept(program: &Path, broker: &Path) -> Result<()> {
     packages::ensure(&[("kcat", "kcat")])?;
     let dir = TempDir::with_prefix("barnabas-settings-")?;
-    let secured = Secured::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
+    let secured = SecurityConfig::create(dir.path(), PASSWORD)?.lines(PROTOCOL);
     let secured: Vec<&str> = secured.iter().map(String::as_str).collect();
     let broker = Broker::start(broker, dir.path(), &secured)?;
     let bootstrap = broker.bootstrap();

@@ -14,7 +14,7 @@ use barnabas_testkit::{ensure, ports};
 use tempfile::TempDir;
 
 use super::{Cli, VISIBLE_TIMEOUT};
-use crate::docs::{Page, Reader, Shell};
+use crate::docs::{DocTest, Page, Shell};
 use crate::quickstart::{Budget, format_with_budget};
 
 /// A stub for `cargo` that compiles nothing: `run` executes `$0` with the arguments after `--`, and
@@ -54,7 +54,7 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     shell.install("cargo", cargo.args(["-c", CARGO]).arg(std::path::absolute(broker)?))?;
     let mut barnabas = Command::new(std::path::absolute(program)?);
     shell.install("barnabas", barnabas.args(["--bootstrap", &format!("127.0.0.1:{port}")]))?;
-    let mut page = Page::open("README.md", Reader::Commands)?;
+    let mut page = Page::open("README.md", DocTest::Commands)?;
     let started_at = Instant::now();
     let dev = page.start(&shell, "-p barnabas-broker -- dev")?;
     dev.listens(port)?;
@@ -85,7 +85,7 @@ pub(super) fn examples(cli: &Cli<'_>) -> Result<()> {
     let shell = Shell::new(dir.path(), Vec::new());
     let mut program = Command::new(std::path::absolute(cli.program)?);
     shell.install("barnabas", program.args(["--bootstrap", &cli.bootstrap]))?;
-    let mut page = Page::open("docs/cli.md", Reader::Commands)?;
+    let mut page = Page::open("docs/cli.md", DocTest::Commands)?;
     let greetings = page.run(&shell, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
     // Prerequisites of the next examples. `topics` has created the topic.

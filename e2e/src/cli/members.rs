@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::Running;
+use barnabas_testkit::process::ChildGuard;
 use barnabas_testkit::test_cluster::packages;
 
 use super::{Cli, VISIBLE_TIMEOUT};
@@ -17,7 +17,7 @@ pub(super) fn rejects_reset(cli: &Cli<'_>) -> Result<()> {
     let mut kcat = Command::new("kcat");
     kcat.args(["-b", &cli.bootstrap, "-G", "followers", "followed"]);
     kcat.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    let _kcat = Running(kcat.spawn().context("kcat")?);
+    let _kcat = ChildGuard(kcat.spawn().context("kcat")?);
     until("kcat is a member", VISIBLE_TIMEOUT, || {
         let found = cli.json("group describe followers")?;
         Ok((found["groups"][0]["members"] != 1).then(|| found.to_string()))

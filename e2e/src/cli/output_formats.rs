@@ -7,7 +7,7 @@ use barnabas_crds::{KafkaTopic, KafkaUser};
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::{self, Running, signal_process};
+use barnabas_testkit::process::{self, ChildGuard, signal_process};
 use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -96,7 +96,7 @@ pub(super) fn watch(cli: &Cli<'_>) -> Result<()> {
     let mut terminal = Command::new("script");
     terminal.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
     terminal.stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut running = Running(terminal.spawn().context("script")?);
+    let mut running = ChildGuard(terminal.spawn().context("script")?);
     let mut keyboard = running.0.stdin.take().context("no keyboard")?;
     let mut screen = running.0.stdout.take().context("no screen")?;
     read_twice(&mut screen, "BROKER")?;
@@ -109,7 +109,7 @@ pub(super) fn watch(cli: &Cli<'_>) -> Result<()> {
     ensure!(running.0.wait()?.success(), "nonzero exit status after Ctrl-C");
 
     let mut command = cli.command("status --watch --output json");
-    let mut running = Running(command.stdout(Stdio::piped()).spawn().context("status")?);
+    let mut running = ChildGuard(command.stdout(Stdio::piped()).spawn().context("status")?);
     let mut pipe = running.0.stdout.take().context("no pipe")?;
     let text = read_twice(&mut pipe, "underReplicated")?;
     ensure!(!text.contains('\x1b'), "escape sequences in a pipe: {text:?}");

@@ -11,7 +11,7 @@ use barnabas_testkit::broker::Broker;
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::Connection;
-use barnabas_testkit::process::Running;
+use barnabas_testkit::process::ChildGuard;
 use barnabas_testkit::{ensure, fail};
 
 pub(super) const NAME: &str = "java metrics";
@@ -46,18 +46,18 @@ pub(super) fn run(sources: &Path, binary: &Path, dir: &Path) -> Result<()> {
 }
 
 /// Sends records until it is killed.
-fn start_producer(sources: &Path, bootstrap: &str, log: &Path) -> Result<Running> {
+fn start_producer(sources: &Path, bootstrap: &str, log: &Path) -> Result<ChildGuard> {
     let mut java = clients::jvm(sources, "org.apache.kafka.tools.VerifiableProducer")?;
     java.args(["--bootstrap-server", bootstrap, "--topic", "measured", "--throughput", "10"])
         .env("JAVA_TOOL_OPTIONS", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(File::create(log)?);
-    Ok(Running(java.spawn().context("java")?))
+    Ok(ChildGuard(java.spawn().context("java")?))
 }
 
 /// Returns the first request that contains the metrics and labels, as lossy UTF-8.
-fn await_metrics(collector: &TcpListener, producer: &mut Running) -> Result<String> {
+fn await_metrics(collector: &TcpListener, producer: &mut ChildGuard) -> Result<String> {
     let started_at = Instant::now();
     let mut last = String::new();
     while started_at.elapsed() < TIMEOUT {

@@ -12,7 +12,7 @@ use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::process::{self, signal_process};
-use barnabas_testkit::test_cluster::Bed;
+use barnabas_testkit::test_cluster::LocalCluster;
 use rustix::process::Signal;
 use tempfile::NamedTempFile;
 
@@ -62,7 +62,7 @@ impl Shell {
             Some(path) if word == name => path.display().to_string(),
             _ => word.to_string_lossy().into_owned(),
         });
-        process::write_starter(&self.dir.join(name), "", words)
+        process::write_wrapper(&self.dir.join(name), "", words)
     }
 
     /// Installs a symlink, for a directory or a binary that inspects its own name.
@@ -79,10 +79,10 @@ impl Shell {
     /// # Errors
     ///
     /// See [`Self::install`].
-    pub fn install_for(&self, bed: &Bed, name: &str) -> Result<()> {
+    pub fn install_for(&self, bed: &LocalCluster, name: &str) -> Result<()> {
         let mut program = Command::new("env");
         program.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
-        self.install(name, program.arg(bed.programs().join(name)))
+        self.install(name, program.arg(bed.bin_dir().join(name)))
     }
 
     /// Installs Apache Kafka's tools.
@@ -99,7 +99,7 @@ impl Shell {
     /// # Errors
     ///
     /// See [`Self::install_kafka_tools`].
-    pub fn install_kafka_tools_in(&self, bed: &Bed) -> Result<()> {
+    pub fn install_kafka_tools_in(&self, bed: &LocalCluster) -> Result<()> {
         self.install_tools(&|| bed.inside("java"))
     }
 

@@ -1,13 +1,13 @@
 //! Assigns each command block in the documentation to a test.
 
-use self::Fate::{LeftOut, Typed};
-use self::Reader::{
+use self::Coverage::{RunBy, Skipped};
+use self::DocTest::{
     Commands, Configuration, Kubernetes, Outside, Release, Security, ServiceAccounts,
 };
 
 /// A test that runs documentation examples.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum DocTest {
     /// The stage `cli`.
     Commands,
     /// The `configuration` test of the stage `tools`.
@@ -26,17 +26,17 @@ pub enum Reader {
 
 /// Whether a command block is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum Coverage {
     /// Run by this test.
-    Typed(Reader),
+    RunBy(DocTest),
     /// Skipped for this reason.
-    LeftOut(&'static str),
+    Skipped(&'static str),
 }
 
 /// A substring that identifies a block, and the block's coverage.
-pub type Row = (&'static str, Fate);
+pub type Row = (&'static str, Coverage);
 
-const COMPILES: Fate = LeftOut("it compiles for minutes: the trial of `make release` does it");
+const COMPILES: Coverage = Skipped("it compiles for minutes: the trial of `make release` does it");
 
 /// The blocks of each page, in their order.
 const PAGES: &[(&str, &[Row])] = &[
@@ -45,48 +45,48 @@ const PAGES: &[(&str, &[Row])] = &[
         &[
             (
                 "make test",
-                LeftOut("it would start itself: the stage `up` does what `make up` does"),
+                Skipped("it would start itself: the stage `up` does what `make up` does"),
             ),
-            ("helm install", Typed(Release)),
-            ("-p barnabas-broker -- dev", Typed(Commands)),
-            ("barnabas produce greetings", Typed(Commands)),
-            ("make up TARGET=current", Typed(Kubernetes)),
-            ("kafka-console-producer.sh", Typed(Kubernetes)),
+            ("helm install", RunBy(Release)),
+            ("-p barnabas-broker -- dev", RunBy(Commands)),
+            ("barnabas produce greetings", RunBy(Commands)),
+            ("make up TARGET=current", RunBy(Kubernetes)),
+            ("kafka-console-producer.sh", RunBy(Kubernetes)),
         ],
     ),
     (
         "docs/alerts.md",
-        &[("describe certificates", LeftOut("it needs cert-manager, which Debian does not have"))],
+        &[("describe certificates", Skipped("it needs cert-manager, which Debian does not have"))],
     ),
     (
         "docs/cli.md",
         &[
             ("cargo install", COMPILES),
-            ("barnabas produce greetings", Typed(Commands)),
-            ("--grep refund", Typed(Commands)),
-            ("ln -s", Typed(Kubernetes)),
-            ("topic create orders", Typed(Release)),
-            ("user config", Typed(Kubernetes)),
-            ("--profile production forward", Typed(Commands)),
-            ("kcat -b", Typed(Commands)),
-            ("barnabas bench", Typed(Commands)),
-            ("import-strimzi", Typed(Release)),
+            ("barnabas produce greetings", RunBy(Commands)),
+            ("--grep refund", RunBy(Commands)),
+            ("ln -s", RunBy(Kubernetes)),
+            ("topic create orders", RunBy(Release)),
+            ("user config", RunBy(Kubernetes)),
+            ("--profile production forward", RunBy(Commands)),
+            ("kcat -b", RunBy(Commands)),
+            ("barnabas bench", RunBy(Commands)),
+            ("import-strimzi", RunBy(Release)),
         ],
     ),
     (
         "docs/configuration.md",
         &[
-            ("barnabas-broker format", Typed(Configuration)),
-            ("barnabas-broker run", Typed(Configuration)),
+            ("barnabas-broker format", RunBy(Configuration)),
+            ("barnabas-broker run", RunBy(Configuration)),
             (
                 "docker run",
-                LeftOut(
+                Skipped(
                     "Docker changes the host's network: `container-images` runs the same image",
                 ),
             ),
-            ("kafka-features.sh", Typed(Configuration)),
-            ("kafka-client-metrics.sh", Typed(Configuration)),
-            ("broker-loggers", Typed(Configuration)),
+            ("kafka-features.sh", RunBy(Configuration)),
+            ("kafka-client-metrics.sh", RunBy(Configuration)),
+            ("broker-loggers", RunBy(Configuration)),
         ],
     ),
     (
@@ -94,18 +94,18 @@ const PAGES: &[(&str, &[Row])] = &[
         &[
             (
                 "barnabas-broker run",
-                LeftOut("the stage `migration` does it with Kafka's directories"),
+                Skipped("the stage `migration` does it with Kafka's directories"),
             ),
-            ("--export", Typed(Configuration)),
-            ("--from-file", Typed(Configuration)),
+            ("--export", RunBy(Configuration)),
+            ("--from-file", RunBy(Configuration)),
             (
                 "connect-mirror-maker.sh",
-                LeftOut("the case `mirror` of the stage `frameworks` runs the same program"),
+                Skipped("the case `mirror` of the stage `frameworks` runs the same program"),
             ),
-            ("create namespace", Typed(Release)),
-            ("import-strimzi", Typed(Release)),
-            ("get secret app", Typed(Release)),
-            ("kubectl apply", Typed(Release)),
+            ("create namespace", RunBy(Release)),
+            ("import-strimzi", RunBy(Release)),
+            ("get secret app", RunBy(Release)),
+            ("kubectl apply", RunBy(Release)),
         ],
     ),
     ("docs/operator-reference.md", OPERATOR_REFERENCE),
@@ -113,80 +113,80 @@ const PAGES: &[(&str, &[Row])] = &[
     (
         "docs/outside.md",
         &[
-            ("kubectl barnabas", Typed(Kubernetes)),
-            ("port-forward", Typed(Outside)),
-            ("get secret", Typed(Outside)),
-            ("echo hello | kcat", Typed(Outside)),
-            ("minikube start", LeftOut("it needs minikube, which Debian does not have")),
+            ("kubectl barnabas", RunBy(Kubernetes)),
+            ("port-forward", RunBy(Outside)),
+            ("get secret", RunBy(Outside)),
+            ("echo hello | kcat", RunBy(Outside)),
+            ("minikube start", Skipped("it needs minikube, which Debian does not have")),
         ],
     ),
     (
         "docs/releases.md",
         &[
-            ("make release", LeftOut("`release-install` makes the files with the same function")),
-            ("helm push", Typed(Release)),
-            ("helm install", Typed(Release)),
-            ("cosign sign", LeftOut("cosign writes to a public log, which keeps it for ever")),
-            ("xattr", LeftOut("it needs a Mac")),
+            ("make release", Skipped("`release-install` makes the files with the same function")),
+            ("helm push", RunBy(Release)),
+            ("helm install", RunBy(Release)),
+            ("cosign sign", Skipped("cosign writes to a public log, which keeps it for ever")),
+            ("xattr", Skipped("it needs a Mac")),
             ("cargo install", COMPILES),
         ],
     ),
     (
         "docs/security.md",
         &[
-            ("openssl req -x509", Typed(Security)),
-            ("-noout -subject", Typed(Security)),
-            ("barnabas-broker format", Typed(Security)),
-            ("barnabas-broker run", Typed(Security)),
-            ("'SCRAM-SHA-512=[password=PASSWORD]'", Typed(Security)),
-            ("'SCRAM-SHA-256=[password=NEW]'", Typed(Security)),
-            ("--delete-config SCRAM-SHA-512", Typed(Security)),
-            ("kafka-acls.sh", Typed(Security)),
-            ("--entity-name ann", Typed(Security)),
-            ("kafka-delegation-tokens.sh", Typed(Security)),
+            ("openssl req -x509", RunBy(Security)),
+            ("-noout -subject", RunBy(Security)),
+            ("barnabas-broker format", RunBy(Security)),
+            ("barnabas-broker run", RunBy(Security)),
+            ("'SCRAM-SHA-512=[password=PASSWORD]'", RunBy(Security)),
+            ("'SCRAM-SHA-256=[password=NEW]'", RunBy(Security)),
+            ("--delete-config SCRAM-SHA-512", RunBy(Security)),
+            ("kafka-acls.sh", RunBy(Security)),
+            ("--entity-name ann", RunBy(Security)),
+            ("kafka-delegation-tokens.sh", RunBy(Security)),
         ],
     ),
     (
         "docs/internals/fuzzing.md",
         &[
-            ("cargo test -p barnabas-fuzz", LeftOut("the stage `tests` runs the same targets")),
-            ("cargo install cargo-fuzz", LeftOut("it needs a nightly Rust, and takes an hour")),
+            ("cargo test -p barnabas-fuzz", Skipped("the stage `tests` runs the same targets")),
+            ("cargo install cargo-fuzz", Skipped("it needs a nightly Rust, and takes an hour")),
         ],
     ),
     (
         "docs/internals/simulation.md",
-        &[("make soak", LeftOut("the stages `simulation` and `seeded-bugs` run the same program"))],
+        &[("make soak", Skipped("the stages `simulation` and `seeded-bugs` run the same program"))],
     ),
 ];
 
 const OPERATOR: &[Row] = &[
-    ("skopeo copy", Typed(Release)),
-    ("barnabas-samples", Typed(Kubernetes)),
-    ("--user orders-app forward", Typed(Kubernetes)),
-    ("manifests/client.yaml", Typed(Kubernetes)),
-    ("kafka-console-consumer.sh", Typed(Kubernetes)),
-    ("kcat -F", Typed(Kubernetes)),
-    ("JAVA_TOOL_OPTIONS", Typed(ServiceAccounts)),
-    ("metadata: {name: admin}", Typed(Kubernetes)),
-    ("kafka-topics.sh", Typed(Kubernetes)),
-    ("create rolebinding", Typed(Kubernetes)),
-    ("-f cluster.yaml", Typed(Kubernetes)),
-    ("drain 2", Typed(Kubernetes)),
-    ("kafka-reassign-partitions.sh", Typed(Kubernetes)),
-    ("delete pvc", Typed(Kubernetes)),
-    ("helm upgrade", Typed(Release)),
-    ("restart 1", Typed(Kubernetes)),
-    ("rollout restart", Typed(Kubernetes)),
-    ("helm uninstall", Typed(Release)),
-    ("finalizers", Typed(Release)),
-    ("get kafkacluster events", Typed(Kubernetes)),
+    ("skopeo copy", RunBy(Release)),
+    ("barnabas-samples", RunBy(Kubernetes)),
+    ("--user orders-app forward", RunBy(Kubernetes)),
+    ("manifests/client.yaml", RunBy(Kubernetes)),
+    ("kafka-console-consumer.sh", RunBy(Kubernetes)),
+    ("kcat -F", RunBy(Kubernetes)),
+    ("JAVA_TOOL_OPTIONS", RunBy(ServiceAccounts)),
+    ("metadata: {name: admin}", RunBy(Kubernetes)),
+    ("kafka-topics.sh", RunBy(Kubernetes)),
+    ("create rolebinding", RunBy(Kubernetes)),
+    ("-f cluster.yaml", RunBy(Kubernetes)),
+    ("drain 2", RunBy(Kubernetes)),
+    ("kafka-reassign-partitions.sh", RunBy(Kubernetes)),
+    ("delete pvc", RunBy(Kubernetes)),
+    ("helm upgrade", RunBy(Release)),
+    ("restart 1", RunBy(Kubernetes)),
+    ("rollout restart", RunBy(Kubernetes)),
+    ("helm uninstall", RunBy(Release)),
+    ("finalizers", RunBy(Release)),
+    ("get kafkacluster events", RunBy(Kubernetes)),
 ];
 
 const OPERATOR_REFERENCE: &[Row] = &[
-    ("drain-2=true", Typed(Kubernetes)),
-    ("plaintext-nodes=true", Typed(Kubernetes)),
-    ("get secret events-tls", Typed(Kubernetes)),
-    ("replace=true", Typed(Kubernetes)),
+    ("drain-2=true", RunBy(Kubernetes)),
+    ("plaintext-nodes=true", RunBy(Kubernetes)),
+    ("get secret events-tls", RunBy(Kubernetes)),
+    ("replace=true", RunBy(Kubernetes)),
 ];
 
 /// The rows of a page.

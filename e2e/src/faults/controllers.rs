@@ -2,28 +2,31 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Controllers, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
 use barnabas_testkit::error::Result;
-use barnabas_testkit::load::{Load, Patience};
+use barnabas_testkit::load::{Load, Timeouts};
 
-use super::{Figure, RECOVERY_TIMEOUT, Setting, load_measurements, under_load};
+use super::{Measurement, RECOVERY_TIMEOUT, RunOptions, load_measurements, under_load};
 
 /// How long the load is watched after a kill.
 const WATCHED: Duration = Duration::from_secs(3);
 
 /// Checks that topic creation recovers quickly and producers are unaffected.
-pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let kills = if setting.is_short { 3 } else { 12 };
-    let plan = Plan { controllers: Controllers::Separate(3), ..Plan::three(setting.system) };
-    let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
+    let plan = ClusterOptions {
+        controllers: Controllers::Separate(3),
+        ..ClusterOptions::three(setting.system)
+    };
+    let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let created: Vec<Duration> = times.iter().map(|(created, _)| *created).collect();
     let waits: Vec<Duration> = times.iter().map(|(_, wait)| *wait).collect();
     let mut measurements =
-        Figure::spread("kill -9 of the active controller to a new topic", &created, 2.0);
+        Measurement::spread("kill -9 of the active controller to a new topic", &created, 2.0);
     // A delay shorter than a retry backoff is invisible to clients.
-    measurements.extend(Figure::spread("meanwhile the longest wait of a send", &waits, 0.5));
+    measurements.extend(Measurement::spread("meanwhile the longest wait of a send", &waits, 0.5));
     measurements.extend(load_measurements(&outcome));
     Ok(measurements)
 }
@@ -34,7 +37,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duratio
     cluster.node_mut(active)?.kill();
     let name = format!("created-{number}");
     let created = until("a topic is created", RECOVERY_TIMEOUT, || {
-        cluster.ask(|connection| connection.create_replicated(&name, 1, 3, &[]))?;
+        cluster.query(|connection| connection.create_replicated(&name, 1, 3, &[]))?;
         Ok(None)
     })?;
     std::thread::sleep(WATCHED.saturating_sub(started_at.elapsed()));

@@ -2,21 +2,21 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::load::{Load, Patience};
+use barnabas_testkit::load::{Load, Timeouts};
 
 use super::{
-    Figure, PARTITIONS, RECOVERY_TIMEOUT, RESUMED_MAX, Setting, TOPIC, load_measurements,
+    Measurement, PARTITIONS, RECOVERY_TIMEOUT, RESUMED_MAX, RunOptions, TOPIC, load_measurements,
     under_load,
 };
 
 /// Kills each partition's leader in turn, and measures the time until all partitions it led
 /// acknowledge a default client again.
-pub(super) fn kill(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let kills = if setting.is_short { 6 } else { 36 };
-    let plan = Plan::three(setting.system);
-    let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
+    let plan = ClusterOptions::three(setting.system);
+    let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let mut measurements = spread("kill -9 of a leader to the next acked send", &times, 2.5);
@@ -30,15 +30,15 @@ struct Loss {
     was_controller: bool,
 }
 
-fn spread(what: &str, losses: &[Loss], goal: f64) -> Vec<Figure> {
+fn spread(what: &str, losses: &[Loss], goal: f64) -> Vec<Measurement> {
     let all: Vec<Duration> = losses.iter().map(|loss| loss.took).collect();
-    let mut measurements = Figure::spread(what, &all, goal);
+    let mut measurements = Measurement::spread(what, &all, goal);
     for (who, controller) in [("a broker", false), ("the active controller too", true)] {
         let of_them = losses.iter().filter(|loss| loss.was_controller == controller);
         let times: Vec<Duration> = of_them.map(|loss| loss.took).collect();
         if let Some(longest) = times.iter().max() {
             let name = format!("of these {who} ({} times), longest", times.len());
-            measurements.push(Figure::seconds(&name, *longest, None));
+            measurements.push(Measurement::seconds(&name, *longest, None));
         }
     }
     measurements
@@ -56,10 +56,10 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
 }
 
 /// Sends SIGSTOP to a leader, which leaves its connections open but silent.
-pub(super) fn stop(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn stop(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let stops = if setting.is_short { 3 } else { 12 };
-    let plan = Plan::three(setting.system);
-    let (times, outcome) = under_load(&plan, Patience::SHORT, |cluster, load| {
+    let plan = ClusterOptions::three(setting.system);
+    let (times, outcome) = under_load(&plan, Timeouts::SHORT, |cluster, load| {
         (0..stops).map(|number| stop_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
     let what = "SIGSTOP of a leader to the next acked send (client waits 1 s)";
@@ -83,13 +83,13 @@ fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
 }
 
 /// Sends SIGSTOP to a broker and measures how long the partitions it follows stall.
-pub(super) fn stop_follower(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn stop_follower(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let stops = if setting.is_short { 2 } else { 9 };
-    let plan = Plan::three(setting.system);
-    let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
+    let plan = ClusterOptions::three(setting.system);
+    let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..stops).map(|number| stall_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
-    let mut measurements = Figure::spread("a stopped follower stalls acks=all", &times, 2.0);
+    let mut measurements = Measurement::spread("a stopped follower stalls acks=all", &times, 2.0);
     measurements.extend(load_measurements(&outcome));
     Ok(measurements)
 }

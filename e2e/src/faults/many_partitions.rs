@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka;
 
-use super::{Figure, Setting};
+use super::{Measurement, RunOptions};
 
 const TOPICS: i32 = 10;
 const PARTITIONS_EACH: i32 = 100;
@@ -25,13 +25,13 @@ const GROWTH_GOAL: f64 = 5.0;
 const COMPARABLE: f64 = 0.5;
 
 /// Idle, then a kill -9 of one broker and its restart.
-pub(super) fn run(setting: Setting<'_>) -> Result<Vec<Figure>> {
-    let mut cluster = Cluster::start(&Plan::three(setting.system))?;
+pub(super) fn run(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
     let measurements = measure(&mut cluster, setting);
-    measurements.map_err(|error| cluster.explain(&error))
+    measurements.map_err(|error| cluster.with_log_tails(&error))
 }
 
-fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
+fn measure(cluster: &mut Cluster, setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let empty = idle(cluster, setting, "idle CPU of an empty cluster", SETTLED)?;
     for topic in 0..TOPICS {
         cluster.create(&name(topic), PARTITIONS_EACH, &[])?;
@@ -40,10 +40,11 @@ fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
     let settled = if setting.is_short { SETTLED } else { AT_REST };
     let full = idle(cluster, setting, "idle CPU with 1,000 partitions", settled)?;
     let growth = full.value / empty.value.max(COMPARABLE);
-    let growth = Figure::new("the same, times that of an empty one", growth, "", Some(GROWTH_GOAL));
+    let growth =
+        Measurement::new("the same, times that of an empty one", growth, "", Some(GROWTH_GOAL));
     let mut measurements = vec![empty, full, growth];
     let resident = cluster.resident_mib()? / 3.0;
-    measurements.push(Figure::new("resident memory of a broker", resident, "MiB", None));
+    measurements.push(Measurement::new("resident memory of a broker", resident, "MiB", None));
     let rounds = if setting.is_short { 1 } else { 5 };
     let (mut killed, mut ended) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
@@ -52,8 +53,8 @@ fn measure(cluster: &mut Cluster, setting: Setting<'_>) -> Result<Vec<Figure>> {
         cluster.node_mut(2)?.terminate()?;
         ended.push(caught_up(cluster)?);
     }
-    measurements.extend(Figure::spread("start after kill -9 to caught up", &killed, 10.0));
-    measurements.extend(Figure::spread("start after SIGTERM to caught up", &ended, 10.0));
+    measurements.extend(Measurement::spread("start after kill -9 to caught up", &killed, 10.0));
+    measurements.extend(Measurement::spread("start after SIGTERM to caught up", &ended, 10.0));
     Ok(measurements)
 }
 
@@ -76,14 +77,19 @@ fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
 }
 
 /// Measures the idle cluster's CPU usage in percent of one core.
-fn idle(cluster: &Cluster, setting: Setting<'_>, what: &str, settled: Duration) -> Result<Figure> {
+fn idle(
+    cluster: &Cluster,
+    setting: RunOptions<'_>,
+    what: &str,
+    settled: Duration,
+) -> Result<Measurement> {
     let watched = Duration::from_secs(if setting.is_short { 5 } else { 30 });
     std::thread::sleep(settled);
     let before = cluster.cpu_seconds()?;
     std::thread::sleep(watched);
     let used = cluster.cpu_seconds()? - before;
     let goal = if setting.is_short { RESTING_GOAL } else { IDLE_GOAL };
-    Ok(Figure::new(what, 100.0 * used / watched.as_secs_f64(), "%", Some(goal)))
+    Ok(Measurement::new(what, 100.0 * used / watched.as_secs_f64(), "%", Some(goal)))
 }
 
 /// Writes a record to every partition.

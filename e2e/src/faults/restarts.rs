@@ -2,19 +2,21 @@
 
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
-use barnabas_testkit::load::{Load, Patience};
+use barnabas_testkit::load::{Load, Timeouts};
 
-use super::{Figure, RECOVERY_TIMEOUT, RESUMED_MAX, Setting, TOPIC, load_measurements, under_load};
+use super::{
+    Measurement, RECOVERY_TIMEOUT, RESUMED_MAX, RunOptions, TOPIC, load_measurements, under_load,
+};
 
 /// Restarts each broker once the previous one is back in sync. No send of a default client may
 /// fail.
-pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn rolling(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let rounds = if setting.is_short { 1 } else { 4 };
-    let plan = Plan::three(setting.system);
-    let (ends, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
+    let plan = ClusterOptions::three(setting.system);
+    let (ends, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut ends = Vec::new();
         for _ in 0..rounds {
             for broker in cluster.brokers() {
@@ -23,8 +25,8 @@ pub(super) fn rolling(setting: Setting<'_>) -> Result<Vec<Figure>> {
         }
         Ok(ends)
     })?;
-    outcome.must_be_whole()?;
-    let mut measurements = Figure::spread("SIGTERM to the end of the process", &ends, 5.0);
+    outcome.ensure_all_delivered()?;
+    let mut measurements = Measurement::spread("SIGTERM to the end of the process", &ends, 5.0);
     measurements.extend(load_measurements(&outcome));
     Ok(measurements)
 }
@@ -43,10 +45,10 @@ pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result
 }
 
 /// All brokers killed at the same moment, with every append flushed before it is acknowledged.
-pub(super) fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
+pub(super) fn kill_all(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let rounds = if setting.is_short { 2 } else { 10 };
-    let plan = Plan::three(setting.system).with(&[("log.flush.interval.messages", "1")]);
-    let (times, outcome) = under_load(&plan, Patience::DEFAULT, |cluster, load| {
+    let plan = ClusterOptions::three(setting.system).with(&[("log.flush.interval.messages", "1")]);
+    let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut times = Vec::new();
         for _ in 0..rounds {
             cluster.kill_all();
@@ -58,7 +60,7 @@ pub(super) fn kill_all(setting: Setting<'_>) -> Result<Vec<Figure>> {
         Ok(times)
     })?;
     let mut measurements =
-        Figure::spread("start of all after kill -9 of all, to acked sends", &times, 10.0);
+        Measurement::spread("start of all after kill -9 of all, to acked sends", &times, 10.0);
     measurements.extend(load_measurements(&outcome));
     Ok(measurements)
 }

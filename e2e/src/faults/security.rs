@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use barnabas_security::sasl::{ITERATIONS_MIN, ScramMechanism};
 use barnabas_testkit::clients::security::SCRAM_LOGIN;
-use barnabas_testkit::cluster::{Authority, Certificates, Cluster, Controllers, Node, Plan, until};
+use barnabas_testkit::cluster::{
+    Ca, Certificates, Cluster, ClusterOptions, Controllers, Node, until,
+};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
-use barnabas_testkit::load::{Load, Patience};
+use barnabas_testkit::load::{Load, Timeouts};
 use barnabas_wire::api::{
     AlterUserScramCredentialsRequest, alter_user_scram_credentials::ScramCredentialUpsertion,
 };
@@ -21,7 +23,7 @@ use tempfile::TempDir;
 
 use super::controllers::await_follower;
 use super::restarts::restart;
-use super::{Figure, RECOVERY_TIMEOUT, Setting, load_measurements, under_load};
+use super::{Measurement, RECOVERY_TIMEOUT, RunOptions, load_measurements, under_load};
 use connection_probe::{Access, while_connecting};
 
 /// Credentials from the documentation.
@@ -58,21 +60,23 @@ const RENEWED: &str = "new certificates or TLS settings are in use";
 
 /// Migrates all clients and nodes to TLS and SASL, then replaces the CA and all certificates. No
 /// send may fail, no connection may be rejected, and rotation must not restart a node.
-pub(super) fn turn_on(setting: Setting<'_>) -> Result<Vec<Figure>> {
-    ensure!(setting.system.is_ours(), "Apache Kafka listeners do not support two protocols");
-    let combined = Plan::three(setting.system);
+pub(super) fn turn_on(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    ensure!(setting.system.is_barnabas(), "Apache Kafka listeners do not support two protocols");
+    let combined = ClusterOptions::three(setting.system);
     let mut measurements = turn_on_in(&combined)?;
     if !setting.is_short {
-        measurements
-            .extend(turn_on_in(&Plan { controllers: Controllers::Separate(3), ..combined })?);
+        measurements.extend(turn_on_in(&ClusterOptions {
+            controllers: Controllers::Separate(3),
+            ..combined
+        })?);
     }
     Ok(measurements)
 }
 
-fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
+fn turn_on_in(plan: &ClusterOptions<'_>) -> Result<Vec<Measurement>> {
     let dir = TempDir::with_prefix("barnabas-certificates-")?;
-    let (connections, outcome) = under_load(plan, Patience::DEFAULT, |cluster, load| {
-        let ca = Authority::new()?;
+    let (connections, outcome) = under_load(plan, Timeouts::DEFAULT, |cluster, load| {
+        let ca = Ca::new()?;
         let owners = cluster.nodes().iter().map(owner).chain([APP.name.to_owned()]).collect();
         let certificates = Certificates::create(dir.path().to_owned(), owners, &ca)?;
         prepare(cluster, &certificates)?;
@@ -80,7 +84,7 @@ fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
         roll(cluster, load, SECURE, OPEN)?;
         let access = Access::new(&certificates, &APP)?;
         load.reconnect(&access.to_brokers)?;
-        cluster.ask_through(&access.to_brokers)?;
+        cluster.use_dialer(&access.to_brokers)?;
         roll(cluster, load, SECURE, &[])?;
         let connections =
             while_connecting(cluster.nodes(), &access, || replace(cluster, &certificates, &ca))?;
@@ -91,10 +95,10 @@ fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
         rejects_plaintext(cluster)?;
         Ok(connections)
     })?;
-    outcome.must_be_whole()?;
+    outcome.ensure_all_delivered()?;
     let connections = f64::from(connections);
     let mut measurements =
-        vec![Figure::new("connections while certificates change", connections, "", None)];
+        vec![Measurement::new("connections while certificates change", connections, "", None)];
     measurements.extend(load_measurements(&outcome));
     Ok(measurements)
 }
@@ -102,7 +106,7 @@ fn turn_on_in(plan: &Plan<'_>) -> Result<Vec<Figure>> {
 /// Creates the users and writes the configs that stay constant across the rolling restarts.
 fn prepare(cluster: &Cluster, certificates: &Certificates) -> Result<()> {
     for user in [&BROKER, &APP] {
-        cluster.ask(|connection| create(connection, user))?;
+        cluster.query(|connection| create(connection, user))?;
     }
     for node in cluster.nodes() {
         let key_store = certificates.key_store(&owner(node));
@@ -186,10 +190,10 @@ fn map(protocols: &Protocols) -> String {
 }
 
 /// Replaces the CA and all its certificates by changing only files.
-fn replace(cluster: &Cluster, certificates: &Certificates, old: &Authority) -> Result<()> {
+fn replace(cluster: &Cluster, certificates: &Certificates, old: &Ca) -> Result<()> {
     let processes = || cluster.nodes().iter().map(Node::pid).collect::<Vec<_>>();
     let before = processes();
-    let new = Authority::new()?;
+    let new = Ca::new()?;
     write_and_await_reload(cluster, || certificates.trust(&[old, &new]))?;
     write_and_await_reload(cluster, || certificates.issue(&new))?;
     write_and_await_reload(cluster, || certificates.trust(&[&new]))?;
@@ -230,7 +234,7 @@ fn rejects_plaintext(cluster: &Cluster) -> Result<()> {
     for node in cluster.nodes() {
         for address in [node.address(), node.controller()].into_iter().flatten() {
             let mut connection = Connection::open(&address)?;
-            connection.answer_within(Duration::from_secs(30))?;
+            connection.set_read_timeout(Duration::from_secs(30))?;
             ensure!(connection.brokers().is_err(), "{address} responds without TLS");
         }
     }

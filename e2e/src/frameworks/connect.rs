@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use super::jvm::Jvm;
 use super::reader::Reader;
 use super::{TIMEOUT, alone};
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 const TOPIC: &str = "file";
 /// Lines written per kill.
@@ -27,10 +27,10 @@ const KILL_AFTER: usize = 300;
 const WORD: &str = "line ";
 
 /// Kills the worker once in a short run, otherwise four times.
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let cluster = alone(setting.system)?;
-    copy(&cluster, kills).map_err(|error| cluster.explain(&error))
+    copy(&cluster, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn copy(cluster: &Cluster, kills: usize) -> Result<()> {

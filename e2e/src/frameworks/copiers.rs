@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use tempfile::TempDir;
@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
 use super::{TIMEOUT, write};
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 /// The topics of the chain, in order.
 const TOPICS: [&str; 3] = ["original", "copy", "copy-of-copy"];
@@ -25,11 +25,11 @@ const SETTINGS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
 /// Each broker is killed once, or three times.
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let rounds = if setting.is_short { 1 } else { 3 };
-    let mut cluster = Cluster::start(&Plan::three(setting.system).with(SETTINGS))?;
+    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system).with(SETTINGS))?;
     let outcome = copy(&mut cluster, rounds);
-    outcome.map_err(|error| cluster.explain(&error))
+    outcome.map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {

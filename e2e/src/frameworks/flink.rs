@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::jvm::Jvm;
 use super::reader::Reader;
 use super::{alone, write};
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 const TOPICS: [&str; 2] = ["original", "copy"];
 /// Records are written in small portions, over the time of several checkpoints: so some are
@@ -22,21 +22,21 @@ const PORTION: usize = 100;
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// Each transaction has a new id. After a kill, the job tries the ids that may have been used.
-pub(super) fn run_incrementing(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_incrementing(setting: RunOptions<'_>) -> Result<()> {
     run(setting, "INCREMENTING")
 }
 
 /// Reuses a pool of ids. After a kill, the job lists the open transactions.
-pub(super) fn run_pooling(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_pooling(setting: RunOptions<'_>) -> Result<()> {
     run(setting, "POOLING")
 }
 
 /// Kills a job with the given `TransactionNamingStrategy` once in a short run, otherwise four
 /// times.
-fn run(setting: Setting<'_>, naming: &str) -> Result<()> {
+fn run(setting: RunOptions<'_>, naming: &str) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let cluster = alone(setting.system)?;
-    copy(&cluster, naming, kills).map_err(|error| cluster.explain(&error))
+    copy(&cluster, naming, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::jvm::Jvm;
 use super::reader::{END, Reader};
 use super::{TIMEOUT, alone, write};
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 const PARTITIONS: i32 = 2;
 /// How many records each partition gets before the mirror starts, and again while it runs.
@@ -37,11 +37,11 @@ impl Flow<'_> {
 }
 
 /// Apache Kafka is always one side.
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let (apache, tested) = (alone(&System::Apache)?, alone(setting.system)?);
     let there = Flow { alias: "apache", from: &apache, to: &tested, topic: "orders" };
     let back = Flow { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
-    mirror([there, back]).map_err(|error| apache.explain(&tested.explain(&error)))
+    mirror([there, back]).map_err(|error| apache.with_log_tails(&tested.with_log_tails(&error)))
 }
 
 fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
@@ -50,7 +50,7 @@ fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
         flow.from.create(flow.topic, PARTITIONS, &[])?;
         fill(flow, 0)?;
         let half = i64::try_from(RECORDS)?;
-        flow.from.ask(|connection| connection.commit(GROUP, flow.topic, 0, half))?;
+        flow.from.query(|connection| connection.commit(GROUP, flow.topic, 0, half))?;
     }
     let settings = dir.path().join("mirror.properties");
     fs::write(&settings, properties(flows))?;
@@ -95,7 +95,7 @@ fn follow(flow: Flow<'_>, maker: &mut Jvm, dir: &Path) -> Result<()> {
 fn follow_group(flow: Flow<'_>, name: &str) -> Result<i64> {
     let mut offset = -1;
     until(&format!("the offset of {GROUP} in {name} is synced"), TIMEOUT, || {
-        offset = flow.to.ask(|connection| connection.committed(GROUP, name, 0))?;
+        offset = flow.to.query(|connection| connection.committed(GROUP, name, 0))?;
         Ok((offset <= 0).then(|| format!("it is {offset}")))
     })?;
     ensure!(offset <= i64::try_from(RECORDS)?, "{GROUP} skips records of {name}: {offset}");

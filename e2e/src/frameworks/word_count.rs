@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
 use super::{TIMEOUT, alone, three, write};
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 /// The topics of `WordCount.java`.
 const INPUT: &str = "lines";
@@ -49,24 +49,24 @@ impl Protocol {
 }
 
 /// Uses client-side task assignment.
-pub(super) fn run_classic(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_classic(setting: RunOptions<'_>) -> Result<()> {
     run(setting, Protocol::Classic)
 }
 
 /// Uses broker-side task assignment (KIP-1071), and also kills one of three brokers.
-pub(super) fn run_streams(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run_streams(setting: RunOptions<'_>) -> Result<()> {
     run(setting, Protocol::Streams)
 }
 
 /// Runs one round of kills in a short run, otherwise four.
-fn run(setting: Setting<'_>, protocol: Protocol) -> Result<()> {
+fn run(setting: RunOptions<'_>, protocol: Protocol) -> Result<()> {
     let kills = if setting.is_short { 1 } else { 4 };
     let mut cluster = match protocol {
         Protocol::Classic => alone(setting.system)?,
         Protocol::Streams => three(setting.system)?,
     };
     let outcome = count(&mut cluster, protocol, kills);
-    outcome.map_err(|error| cluster.explain(&error))
+    outcome.map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Node, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node, until};
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::system::System;
@@ -24,10 +24,10 @@ pub(super) fn run(options: &Options, binary: PathBuf, topics: Topics) -> Result<
     );
     let system = System::Barnabas(binary);
     let properties = [("auto.create.topics.enable", "false")];
-    let cluster = Cluster::start(&Plan::three(&system).with(&properties))?;
+    let cluster = Cluster::start(&ClusterOptions::three(&system).with(&properties))?;
     let mut fixture = Fixture { cluster, topics, meter: Meter::default() };
     let outcome = fixture.exercise(options.creation_max);
-    outcome.map_err(|error| fixture.cluster.explain(&error))
+    outcome.map_err(|error| fixture.cluster.with_log_tails(&error))
 }
 
 struct Fixture {
@@ -117,7 +117,7 @@ impl Fixture {
 
     fn connect(&self, broker: i32) -> Result<Connection> {
         let connection = self.cluster.connect(broker)?;
-        connection.answer_within(LEADER_TIMEOUT)?;
+        connection.set_read_timeout(LEADER_TIMEOUT)?;
         Ok(connection)
     }
 

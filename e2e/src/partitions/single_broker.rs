@@ -99,7 +99,7 @@ impl Fixture {
 
     fn connect(&self) -> Result<Connection> {
         let connection = Connection::open(&self.broker.bootstrap())?;
-        connection.answer_within(LEADER_TIMEOUT)?;
+        connection.set_read_timeout(LEADER_TIMEOUT)?;
         Ok(connection)
     }
 

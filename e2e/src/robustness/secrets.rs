@@ -10,9 +10,9 @@ use barnabas_security::sasl::{Mechanism, ScramMechanism};
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Failure, Result};
-use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::kafka::{ClientSecurity, Connection};
 use barnabas_testkit::results::Tally;
-use barnabas_testkit::security_config::{ADMIN, Secured};
+use barnabas_testkit::security_config::{ADMIN, SecurityConfig};
 use barnabas_wire::api::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
 };
@@ -62,7 +62,7 @@ pub(super) fn run(binary: &Path, tally: &mut Tally) {
 
 fn check_running(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let secured = Secured::create(dir.path(), PLAIN)?;
+    let secured = SecurityConfig::create(dir.path(), PLAIN)?;
     let tokens = Tokens::create(dir.path())?;
     let mut lines = secured.lines(PROTOCOL);
     lines.extend(tokens.lines());
@@ -87,7 +87,7 @@ fn check_running(binary: &Path) -> Result<()> {
     // Restart to replay the metadata log.
     broker.terminate()?;
     broker.restart()?;
-    Connection::open_by(&address, &alice(&secured, SCRAM))?.brokers()?;
+    Connection::open_with(&address, &alice(&secured, SCRAM))?.brokers()?;
     broker.terminate()?;
     let log = fs::read(dir.path().join("broker.log"))?;
     let is_trace = String::from_utf8_lossy(&log).contains("TRACE");
@@ -107,9 +107,9 @@ fn check_running(binary: &Path) -> Result<()> {
 }
 
 /// Sends requests that contain passwords and returns all responses as text.
-fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<String> {
+fn send_passwords(secured: &SecurityConfig, address: &str, salted: &[u8]) -> Result<String> {
     let mut responses = String::new();
-    let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+    let mut admin = Connection::open_with(address, &secured.admin(PROTOCOL))?;
     let credential = ScramCredentialUpsertion {
         name: "alice".to_owned(),
         mechanism: SHA_512.id(),
@@ -126,7 +126,7 @@ fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<Str
     }
     responses +=
         &format!("{:?}\n", admin.request(&DescribeUserScramCredentialsRequest::default(), 0)?);
-    Connection::open_by(address, &alice(secured, SCRAM))?.brokers()?;
+    Connection::open_with(address, &alice(secured, SCRAM))?.brokers()?;
     for mechanism in [Mechanism::Plain, Mechanism::Scram(SHA_512)] {
         // Users sometimes enter the password as the user name.
         for (user, password) in [(ADMIN, WRONG), ("alice", WRONG), (WRONG, SCRAM)] {
@@ -159,27 +159,27 @@ fn send_passwords(secured: &Secured, address: &str, salted: &[u8]) -> Result<Str
 }
 
 /// Returns the error of an authentication attempt that must fail.
-fn rejection(address: &str, access: &Access) -> Result<String> {
-    match Connection::open_by(address, access) {
+fn rejection(address: &str, access: &ClientSecurity) -> Result<String> {
+    match Connection::open_with(address, access) {
         Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),
         Err(rejection) => Ok(format!("{rejection}\n")),
     }
 }
 
 /// Sets a config of the key store, and deletes it again.
-fn set_invalid(secured: &Secured, address: &str, name: &str, value: &str) -> Result<String> {
-    let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+fn set_invalid(secured: &SecurityConfig, address: &str, name: &str, value: &str) -> Result<String> {
+    let mut admin = Connection::open_with(address, &secured.admin(PROTOCOL))?;
     let name = format!("listener.name.plaintext.ssl.keystore.{name}");
     let mut responses = String::new();
     for value in [Some(value), None] {
         responses += &format!("{:?}\n", admin.request(&alter(&name, value), 1)?);
         // New connections must still work.
-        Connection::open_by(address, &secured.admin(PROTOCOL))?.brokers()?;
+        Connection::open_with(address, &secured.admin(PROTOCOL))?.brokers()?;
     }
     Ok(responses)
 }
 
-fn alice(secured: &Secured, password: &str) -> Access {
+fn alice(secured: &SecurityConfig, password: &str) -> ClientSecurity {
     secured.access(PROTOCOL, Mechanism::Scram(SHA_512), "alice", password)
 }
 
@@ -201,7 +201,7 @@ fn alter(name: &str, value: Option<&str>) -> IncrementalAlterConfigsRequest {
 fn check_failed_start(binary: &Path) -> Result<()> {
     for line in UNUSABLE {
         let dir = tempfile::tempdir()?;
-        let mut lines = Secured::create(dir.path(), PLAIN)?.lines(PROTOCOL);
+        let mut lines = SecurityConfig::create(dir.path(), PLAIN)?.lines(PROTOCOL);
         lines.push(line.to_owned());
         let Err(failure) = Broker::start_at_trace(binary, dir.path(), &lines) else {
             return Err(Failure::new(format!("a broker starts with {line}")));

@@ -6,18 +6,18 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use barnabas_security::sasl::{Login, Mechanism, ScramMechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, ScramMechanism, Secret};
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kafka::{self, Access, Connection, Socket};
+use barnabas_testkit::kafka::{self, ClientSecurity, Connection, Socket};
 use barnabas_testkit::results::Tally;
-use barnabas_testkit::security_config::Secured;
+use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::{ensure, usage};
 use barnabas_wire::SecretBytes;
 use barnabas_wire::api::sasl_authenticate::SaslAuthenticateRequest;
 use barnabas_wire::api::sasl_handshake::SaslHandshakeRequest;
 
-use crate::latency::Waits;
+use crate::latency::Latencies;
 
 const CLIENTS: u32 = 1_000;
 /// Memory limit per stalled client.
@@ -45,7 +45,7 @@ const MESSAGE: i32 = 64 << 10;
 const LARGEST_MESSAGE: i32 = 512 << 10;
 
 /// Opens a connection and stalls it at some stage.
-type Stall = fn(&str, &Secured, u32) -> Result<Box<dyn Send>>;
+type Stall = fn(&str, &SecurityConfig, u32) -> Result<Box<dyn Send>>;
 
 const STALLS: &[(&str, Stall)] = &[
     ("1,000 clients that stop after their ClientHello", after_the_hello),
@@ -63,7 +63,7 @@ pub(super) fn run(binary: &Path, tally: &mut Tally) {
 
 fn check_stall(binary: &Path, stall: Stall) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let secured = Secured::create(dir.path(), "the password of the admin")?;
+    let secured = SecurityConfig::create(dir.path(), "the password of the admin")?;
     let lines = secured.lines(PROTOCOL);
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let mut broker = Broker::start(binary, dir.path(), &lines)?;
@@ -89,7 +89,7 @@ fn check_stall(binary: &Path, stall: Stall) -> Result<()> {
         each <= MEMORY_MAX_KIB,
         "each costs {each:.0} KiB, at most {MEMORY_MAX_KIB} are allowed"
     );
-    let figures = waits.each_ref().map(Waits::figures).join("; ");
+    let figures = waits.each_ref().map(Latencies::summary).join("; ");
     ensure!(are_alike(&waits), "the well-behaved client is slowed down: {figures}");
     broker.terminate()?;
     other.terminate()?;
@@ -112,30 +112,31 @@ fn await_idle(pid: u32) -> Result<()> {
 }
 
 /// Measures request latency on an open connection and on newly authenticated ones.
-fn measure_latency(addresses: &[String; 2], access: &Access) -> Result<[Waits; 2]> {
+fn measure_latency(addresses: &[String; 2], access: &ClientSecurity) -> Result<[Latencies; 2]> {
     let [loaded, idle] = addresses;
-    let mut open = [Connection::open_by(loaded, access)?, Connection::open_by(idle, access)?];
-    let responses =
-        Waits::by_turns("request", REQUESTS, Duration::ZERO, |at| open[at].brokers().map(drop))?;
-    let logins = Waits::by_turns("authentication", CONNECTIONS, Duration::ZERO, |at| {
-        Connection::open_by(&addresses[at], access)?.brokers().map(drop)
+    let mut open = [Connection::open_with(loaded, access)?, Connection::open_with(idle, access)?];
+    let responses = Latencies::interleaved("request", REQUESTS, Duration::ZERO, |at| {
+        open[at].brokers().map(drop)
+    })?;
+    let logins = Latencies::interleaved("authentication", CONNECTIONS, Duration::ZERO, |at| {
+        Connection::open_with(&addresses[at], access)?.brokers().map(drop)
     })?;
     Ok([responses, logins])
 }
 
 /// Whether latency is about the same with and without the stalled clients.
-fn are_alike(waits: &[Waits]) -> bool {
-    waits.iter().all(|one| [2, 100].into_iter().all(|part| one.growth(part) <= SLOWER_MAX))
+fn are_alike(waits: &[Latencies]) -> bool {
+    waits.iter().all(|one| [2, 100].into_iter().all(|part| one.slowdown(part) <= SLOWER_MAX))
 }
 
-fn after_the_hello(address: &str, secured: &Secured, _: u32) -> Result<Box<dyn Send>> {
+fn after_the_hello(address: &str, secured: &SecurityConfig, _: u32) -> Result<Box<dyn Send>> {
     let mut socket = Socket::connect(address)?;
     socket.write_all(&secured.hello()?)?;
     Ok(Box::new(socket))
 }
 
 /// Records of a handshake message that is announced as larger than what follows.
-fn within_the_hello(address: &str, _: &Secured, _: u32) -> Result<Box<dyn Send>> {
+fn within_the_hello(address: &str, _: &SecurityConfig, _: u32) -> Result<Box<dyn Send>> {
     let mut socket = Socket::connect(address)?;
     let mut content = vec![0; PARTIAL_HELLO];
     content.splice(..4, [1, 0, 0xff, 0xff]);
@@ -149,15 +150,16 @@ fn within_the_hello(address: &str, _: &Secured, _: u32) -> Result<Box<dyn Send>>
     Ok(Box::new(socket))
 }
 
-fn after_the_handshake(address: &str, secured: &Secured, _: u32) -> Result<Box<dyn Send>> {
-    Ok(Box::new(Connection::open_by(address, &secured.admin("SSL"))?))
+fn after_the_handshake(address: &str, secured: &SecurityConfig, _: u32) -> Result<Box<dyn Send>> {
+    Ok(Box::new(Connection::open_with(address, &secured.admin("SSL"))?))
 }
 
 /// Completes the first SCRAM round trip and sends only part of the second message.
-fn within_sasl(address: &str, secured: &Secured, at: u32) -> Result<Box<dyn Send>> {
-    let mut connection = Connection::open_by(address, &secured.admin("SSL"))?;
+fn within_sasl(address: &str, secured: &SecurityConfig, at: u32) -> Result<Box<dyn Send>> {
+    let mut connection = Connection::open_with(address, &secured.admin("SSL"))?;
     let mechanism = Mechanism::Scram(ScramMechanism::Sha512);
-    let login = Login { mechanism, user: "nobody".to_owned(), password: Secret::default() };
+    let login =
+        SaslCredentials { mechanism, user: "nobody".to_owned(), password: Secret::default() };
     connection.request(&SaslHandshakeRequest { mechanism: mechanism.name().to_owned() }, 1)?;
     let auth_bytes = SecretBytes(login.begin("nonce".to_owned()).0.into());
     let request = SaslAuthenticateRequest { auth_bytes };

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::kafka::{ClientSecurity, Connection};
 use barnabas_testkit::user_secret::UserFiles;
 
 use crate::scenario::brokers::Broker;
@@ -17,7 +17,7 @@ use crate::scenario::brokers::Broker;
 pub(super) struct Clients {
     host: String,
     port: String,
-    newest: Mutex<Access>,
+    newest: Mutex<ClientSecurity>,
 }
 
 impl Clients {
@@ -39,7 +39,7 @@ impl Clients {
     fn connect(&self, broker: &Broker) -> Result<()> {
         let access = self.newest.lock().unpoisoned().clone();
         let address = format!("{}:{}", broker.address, self.port);
-        Connection::open_to(&address, &self.host, &access)?.brokers().map(|_| ())
+        Connection::open_with_server_name(&address, &self.host, &access)?.brokers().map(|_| ())
     }
 }
 

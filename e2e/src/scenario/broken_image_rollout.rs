@@ -11,8 +11,8 @@ use barnabas_testkit::image;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "broken";
@@ -22,29 +22,29 @@ const NOWHERE: &str = "localhost/barnabas/broker:nowhere";
 const STUCK_MAX: Duration = Duration::from_secs(150);
 
 /// Applies an unpullable image, a non-broker image, then the correct one.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_of(CLUSTER, THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
 
-    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
-    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
-    let mut load = brokers.load(Patience::Default)?;
+    let pods: Watch<Pod> = Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     let mut named = BTreeSet::new();
     for (image, reason) in [(NOWHERE, "ImagePullBackOff"), (image::BUSYBOX, "CrashLoopBackOff")] {
-        named.insert(broken_by(stage, image, reason).context(image)?);
+        named.insert(broken_by(fixture, image, reason).context(image)?);
         let wait = load.mark()?.as_secs_f64();
-        stage.say(&format!("{reason}: longest wait {wait:.2} s"));
+        fixture.log(&format!("{reason}: longest wait {wait:.2} s"));
     }
     let started_at = Instant::now();
-    stage.change(CLUSTER, &json!({"image": null}))?;
-    brokers.whole(3)?;
+    fixture.patch_spec(CLUSTER, &json!({"image": null}))?;
+    brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
     let healed = started_at.elapsed().as_secs_f64();
-    stage.say(&format!("recovered {healed:.1} s after the revert, longest wait {wait:.2} s"));
-    brokers.judge(load)?;
+    fixture.log(&format!("recovered {healed:.1} s after the revert, longest wait {wait:.2} s"));
+    brokers.verify(load)?;
 
     let pods = PodHistory::of(&pods.finish()?);
     let replaced: BTreeSet<&str> = pods.names().into_iter().collect();
@@ -63,10 +63,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Sets the image, waits for `Stalled` and returns the broker named in the condition.
-fn broken_by(stage: &Stage<'_>, image: &str, reason: &str) -> Result<i32> {
-    stage.change(CLUSTER, &json!({ "image": image }))?;
-    let message = stage.until_condition(CLUSTER, "Stalled", reason, STUCK_MAX)?;
-    stage.say(&message);
+fn broken_by(fixture: &Fixture<'_>, image: &str, reason: &str) -> Result<i32> {
+    fixture.patch_spec(CLUSTER, &json!({ "image": image }))?;
+    let message = fixture.until_condition(CLUSTER, "Stalled", reason, STUCK_MAX)?;
+    fixture.log(&message);
     let (_, rest) = message.split_once("broker ").context("the status names no broker")?;
     let id = rest.split_whitespace().next().and_then(|word| word.parse().ok());
     id.context("the status names no broker")

@@ -7,8 +7,8 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{Connection, Partition};
 
-use crate::scenario::brokers::{Broker, Brokers, Patience, TOPIC};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, TOPIC};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 
 const CLUSTER: &str = "scaling";
 /// The broker that is added and removed.
@@ -18,46 +18,46 @@ const FIRST: [i32; 3] = [10, 11, 12];
 const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Three, four and three brokers, under the load of a default client.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&manifest(3))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&manifest(3))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
-    let mut load = brokers.load(Patience::Default)?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
 
-    scale_up(stage)?;
+    scale_up(fixture)?;
     let all = brokers.list()?;
     ensure!(before.iter().all(|broker| all.contains(broker)), "an existing broker restarted");
     let moved = lead(brokers)?.as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("it leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
+    fixture.log(&format!("it leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
 
-    scale_down_is_blocked(stage, &all)?;
+    scale_down_is_blocked(fixture, &all)?;
     let started_at = Instant::now();
-    clear(stage)?;
-    brokers.whole(3)?;
+    clear(fixture)?;
+    brokers.await_healthy(3)?;
     let gone = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("removed {gone:.1} s after the first move, longest wait {wait:.2} s"));
+    fixture.log(&format!("removed {gone:.1} s after the first move, longest wait {wait:.2} s"));
     ensure!(brokers.list()? == before, "a broker that stays was restarted");
-    let known = brokers.ask(Connection::brokers)?;
+    let known = brokers.query(Connection::brokers)?;
     ensure!(!known.contains(&FOURTH), "metadata still lists broker {FOURTH}: {known:?}");
     let claim = format!("persistentvolumeclaim/data-{CLUSTER}-brokers-{FOURTH}");
-    stage.get(&claim)?;
-    brokers.judge(load)
+    fixture.get(&claim)?;
+    brokers.verify(load)
 }
 
 /// Adds the fourth broker and checks that new topics use it.
-fn scale_up(stage: &Stage<'_>) -> Result<()> {
+fn scale_up(fixture: &Fixture<'_>) -> Result<()> {
     let started_at = Instant::now();
-    stage.apply(&manifest(4))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&manifest(4))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
-    stage.say(&format!("a fourth broker serves after {took:.1} s"));
-    stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 4\n"))?;
-    stage.ready("kafkatopic/wide")?;
-    let wide = Brokers::new(stage, CLUSTER).topic("wide")?;
+    fixture.log(&format!("a fourth broker serves after {took:.1} s"));
+    fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 4\n"))?;
+    fixture.ready("kafkatopic/wide")?;
+    let wide = Brokers::new(fixture, CLUSTER).topic("wide")?;
     let uses = |partition: &Partition| partition.replicas.contains(&FOURTH);
     ensure!(wide.len() == 3 && wide.iter().all(uses), "the new topic does not use it: {wide:?}");
     Ok(())
@@ -80,24 +80,24 @@ fn lead(brokers: Brokers<'_>) -> Result<Duration> {
 }
 
 /// Checks that scale-down is blocked while the broker holds replicas.
-fn scale_down_is_blocked(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
-    stage.apply(&manifest(3))?;
+fn scale_down_is_blocked(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
+    fixture.apply(&manifest(3))?;
     let message =
-        stage.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_TIMEOUT)?;
-    stage.say(&message);
+        fixture.until_condition(CLUSTER, "Stalled", "BrokersHoldReplicas", READY_TIMEOUT)?;
+    fixture.log(&message);
     for word in [FOURTH.to_string().as_str(), TOPIC, "wide", "kafka-reassign-partitions"] {
         ensure!(message.contains(word), "the status does not mention {word}: {message}");
     }
-    let brokers = Brokers::new(stage, CLUSTER).list()?;
+    let brokers = Brokers::new(fixture, CLUSTER).list()?;
     ensure!(brokers == all, "a broker with replicas was removed");
     Ok(())
 }
 
 /// Moves all replicas off the fourth broker.
-fn clear(stage: &Stage<'_>) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER);
-    stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;
-    stage.ready("kafkatopic/wide")?;
+fn clear(fixture: &Fixture<'_>) -> Result<()> {
+    let brokers = Brokers::new(fixture, CLUSTER);
+    fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;
+    fixture.ready("kafkatopic/wide")?;
     for topic in [TOPIC, "wide"] {
         let held = brokers.topic(topic)?;
         let held = held.iter().filter(|partition| partition.replicas.contains(&FOURTH));

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{Connection, Partition};
-use barnabas_testkit::load::{Outcome, Remote};
+use barnabas_testkit::load::{LoadReport, Remote};
 use barnabas_testkit::{ensure, fail};
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 use crate::scenario::user::User;
 
 /// The topic of the load.
@@ -23,7 +23,7 @@ pub(super) const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size:
 
 /// The load client's request timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Patience {
+pub(super) enum ClientTimeout {
     /// The client default.
     Default,
     /// One second, so that measured stalls reflect the cluster and not the client.
@@ -33,7 +33,7 @@ pub(super) enum Patience {
 /// A cluster of several brokers.
 #[derive(Clone, Copy)]
 pub(super) struct Brokers<'a> {
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
     cluster: &'static str,
 }
 
@@ -50,8 +50,8 @@ pub(super) struct Broker {
 }
 
 impl<'a> Brokers<'a> {
-    pub(super) fn new(stage: &'a Stage<'a>, cluster: &'static str) -> Self {
-        Self { stage, cluster }
+    pub(super) fn new(fixture: &'a Fixture<'a>, cluster: &'static str) -> Self {
+        Self { fixture, cluster }
     }
 
     /// Returns the label selector for the cluster's pods.
@@ -64,7 +64,7 @@ impl<'a> Brokers<'a> {
         let label = format!("{},kafka.barnabas.dev/broker=true", self.label());
         let path = "jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.spec.nodeName} \
                     {.status.podIP}\n{end}";
-        let listed = self.stage.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
+        let listed = self.fixture.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
         let mut brokers = Vec::new();
         for line in listed.lines() {
             let words: Vec<&str> = line.split_whitespace().collect();
@@ -84,12 +84,12 @@ impl<'a> Brokers<'a> {
     }
 
     /// Tries a request on each broker until it succeeds.
-    pub(super) fn ask<T>(self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+    pub(super) fn query<T>(self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
         let mut last = None;
         for broker in self.list()? {
             let connection = Connection::open(&format!("{}:9092", broker.address));
             let response = connection.and_then(|mut connection| {
-                connection.answer_within(RESPONSE_TIMEOUT)?;
+                connection.set_read_timeout(RESPONSE_TIMEOUT)?;
                 request(&mut connection)
             });
             match response {
@@ -105,17 +105,17 @@ impl<'a> Brokers<'a> {
 
     /// Returns a topic's partitions from the first broker that responds.
     pub(super) fn topic(self, name: &str) -> Result<Vec<Partition>> {
-        self.ask(|connection| connection.topic_state(name))
+        self.query(|connection| connection.topic_state(name))
     }
 
     /// Returns the leader of partition 0 of [`TOPIC`].
     pub(super) fn leader(self) -> Result<Broker> {
         let leader = self.topic(TOPIC)?.first().context("no partition")?.leader;
-        self.of(leader)
+        self.by_id(leader)
     }
 
     /// Returns the broker with this id. Fails if its pod has no address.
-    pub(super) fn of(self, id: i32) -> Result<Broker> {
+    pub(super) fn by_id(self, id: i32) -> Result<Broker> {
         let found = self.list()?.into_iter().find(|broker| broker.id == id);
         found.context(format!("no pod of broker {id}"))
     }
@@ -124,15 +124,15 @@ impl<'a> Brokers<'a> {
     /// additional indented spec lines.
     pub(super) fn create_topic(self, more: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n  replicas: 3\n{more}");
-        self.stage.apply(&super::context::topic_of(self.cluster, TOPIC, &spec))?;
-        self.stage.ready(&format!("kafkatopic/{TOPIC}"))?;
-        self.whole(self.list()?.len())
+        self.fixture.apply(&super::context::topic_of(self.cluster, TOPIC, &spec))?;
+        self.fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+        self.await_healthy(self.list()?.len())
     }
 
     /// Waits until `count` brokers have pods, [`TOPIC`] is fully in sync and the cluster is
     /// reconciled.
-    pub(super) fn whole(self, count: usize) -> Result<()> {
-        self.stage.kubernetes.until("all brokers have pods", RECOVERY_TIMEOUT, || {
+    pub(super) fn await_healthy(self, count: usize) -> Result<()> {
+        self.fixture.kubernetes.until("all brokers have pods", RECOVERY_TIMEOUT, || {
             let serving = self.list()?.len();
             ensure!(serving == count, "{serving} of {count} brokers have a pod");
             Ok(true)
@@ -140,7 +140,7 @@ impl<'a> Brokers<'a> {
         self.until(TOPIC, "all replicas are in sync", RECOVERY_TIMEOUT, |partition| {
             partition.leader >= 0 && partition.in_sync.len() == partition.replicas.len()
         })?;
-        self.stage.settled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
+        self.fixture.settled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
     }
 
     /// Waits until `holds` is true for every partition. On timeout, reports the first that fails.
@@ -155,20 +155,20 @@ impl<'a> Brokers<'a> {
             Some(partition) => fail!("{partition:?}"),
             None => Ok(true),
         };
-        self.stage.kubernetes.until(&format!("{topic}: {what}"), limit, look).map(|_| ())
+        self.fixture.kubernetes.until(&format!("{topic}: {what}"), limit, look).map(|_| ())
     }
 
     /// Reassigns partitions to the given replicas.
     pub(super) fn reassign(self, topic: &str, moves: &[(i32, Vec<i32>)]) -> Result<()> {
-        self.ask(|connection| connection.reassign(topic, moves))
+        self.query(|connection| connection.reassign(topic, moves))
     }
 
     /// Starts producing 500 records/s to [`TOPIC`] from the test cluster's network, where broker
     /// names resolve. Fails if nothing is acknowledged.
-    pub(super) fn load(self, patience: Patience) -> Result<Remote> {
-        let bootstrap = format!("{}-bootstrap.{}:9092", self.cluster, self.stage.namespace);
+    pub(super) fn load(self, patience: ClientTimeout) -> Result<Remote> {
+        let bootstrap = format!("{}-bootstrap.{}:9092", self.cluster, self.fixture.namespace);
         let mut command = self.load_command(&bootstrap)?;
-        if patience == Patience::Short {
+        if patience == ClientTimeout::Short {
             command.arg("--impatient");
         }
         Remote::start(&mut command)
@@ -177,22 +177,22 @@ impl<'a> Brokers<'a> {
     /// Like [`Self::load`], as a KafkaUser through the listener in its Secret.
     pub(super) fn load_as(self, user: &User<'_>) -> Result<Remote> {
         let mut command = self.load_command(&user.files.text("bootstrap.servers")?)?;
-        Remote::start(command.arg("--secret").arg(user.files.folder()))
+        Remote::start(command.arg("--secret").arg(user.files.dir()))
     }
 
     fn load_command(self, bootstrap: &str) -> Result<Command> {
-        let own = self.stage.bed.own_program()?;
-        let mut command = self.stage.bed.inside(&own.display().to_string());
+        let own = self.fixture.bed.harness_binary()?;
+        let mut command = self.fixture.bed.inside(&own.display().to_string());
         command.args(["load", "--bootstrap", bootstrap, "--topic", TOPIC, "--rate", "500"]);
         command.args(["--partitions", &PARTITIONS.to_string()]);
         Ok(command)
     }
 
     /// Stops a load and prints its result. Fails unless every record was acknowledged and retained.
-    pub(super) fn judge(self, load: Remote) -> Result<()> {
-        let outcome: Outcome = load.finish()?;
+    pub(super) fn verify(self, load: Remote) -> Result<()> {
+        let outcome: LoadReport = load.finish()?;
         let verdict = &outcome.verdict;
-        self.stage.say(&format!(
+        self.fixture.log(&format!(
             "{} acknowledged, {} failed, {} lost, {} duplicated, {} misordered; p99 {:.0} ms",
             verdict.acked,
             verdict.failed,
@@ -201,6 +201,6 @@ impl<'a> Brokers<'a> {
             verdict.misordered,
             outcome.p99_ms
         ));
-        outcome.must_be_whole()
+        outcome.ensure_all_delivered()
     }
 }

@@ -5,8 +5,8 @@ use std::process::{ChildStderr, Stdio};
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::Running;
-use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::process::ChildGuard;
+use barnabas_testkit::test_cluster::{LocalCluster, packages};
 use tempfile::TempDir;
 
 /// tcpdump's security profiles allow this extension.
@@ -14,7 +14,7 @@ const FILE: &str = "network.pcap";
 
 /// A running capture, stopped on drop.
 pub(super) struct Capture {
-    _tcpdump: Running,
+    _tcpdump: ChildGuard,
     dir: TempDir,
     /// Held open, because tcpdump exits if its stderr is closed.
     _stderr: BufReader<ChildStderr>,
@@ -27,7 +27,7 @@ impl Capture {
     /// # Errors
     ///
     /// Fails if tcpdump cannot be installed or started.
-    pub(super) fn start(bed: &Bed, filter: &str) -> Result<Self> {
+    pub(super) fn start(bed: &LocalCluster, filter: &str) -> Result<Self> {
         packages::ensure(&[("tcpdump", "tcpdump")])?;
         let dir = tempfile::tempdir()?;
         let mut tcpdump = bed.inside("tcpdump");
@@ -35,7 +35,7 @@ impl Capture {
         tcpdump.args(["-i", "kube0", "--immediate-mode", "-U", "-Z", "root", "-w"]);
         tcpdump.arg(dir.path().join(FILE)).arg(filter);
         tcpdump.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-        let mut tcpdump = Running(tcpdump.spawn().context("tcpdump")?);
+        let mut tcpdump = ChildGuard(tcpdump.spawn().context("tcpdump")?);
         let mut messages = BufReader::new(tcpdump.0.stderr.take().context("no pipe from tcpdump")?);
         let mut all = String::new();
         while !all.contains("listening on") {

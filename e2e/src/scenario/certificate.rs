@@ -3,22 +3,22 @@
 use std::time::Duration;
 
 use barnabas_testkit::error::Result;
-use barnabas_testkit::pki::{Authority, Subject};
+use barnabas_testkit::pki::{Ca, Subject};
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// The name of the Secret.
 const SECRET: &str = "web";
 
 /// Creates the Secret `web` with a broker certificate that expires after `validity`. Fails if the
 /// Secret exists.
-pub(super) fn bring(
-    stage: &Stage<'_>,
+pub(super) fn create_secret(
+    fixture: &Fixture<'_>,
     cluster: &str,
-    ca: &Authority,
+    ca: &Ca,
     validity: Duration,
 ) -> Result<()> {
-    let namespace = &stage.namespace;
+    let namespace = &fixture.namespace;
     let bootstrap = format!("{cluster}-bootstrap.{namespace}.svc");
     let brokers = format!("*.{cluster}-brokers.{namespace}.svc");
     let subject = Subject {
@@ -31,8 +31,8 @@ pub(super) fn bring(
     ca.issue_for(validity, &subject)?;
     let files = [("tls.crt", "web.crt"), ("tls.key", "web.key"), ("ca.crt", "ca.crt")];
     let files =
-        files.map(|(key, file)| format!("--from-file={key}={}", ca.folder().join(file).display()));
+        files.map(|(key, file)| format!("--from-file={key}={}", ca.dir().join(file).display()));
     let mut create = vec!["create", "secret", "generic", SECRET];
     create.extend(files.iter().map(String::as_str));
-    stage.kubectl(&create).map(|_| ())
+    fixture.kubectl(&create).map(|_| ())
 }

@@ -14,7 +14,7 @@ use barnabas_testkit::kafka::Connection;
 
 use crate::scenario::auth_probe::{self, Clients};
 use crate::scenario::brokers::{Brokers, THREE, TOPIC};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 use crate::scenario::operator;
 use crate::scenario::user::User;
 
@@ -96,24 +96,24 @@ const STEPS: [RenewalStep; 4] = [
 ];
 
 /// Runs a renewal by age, a full requested replacement, and the first step after key loss.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
-    let user = User::create(stage, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
-    let machine = User::create(stage, (CLUSTER, "machine"), "tls", TOPIC)?;
+    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
+    let machine = User::create(fixture, (CLUSTER, "machine"), "tls", TOPIC)?;
     let before = brokers.list()?;
     let mut load = brokers.load_as(&user)?;
-    let mut connected = connect(stage, &user)?;
+    let mut connected = connect(fixture, &user)?;
 
     let all = [Clients::new(&user.files)?, Clients::new(&machine.files)?];
     let mut users = [user, machine];
     let mut advance = |step: &RenewalStep, change: &dyn Fn() -> Result<()>| {
         let old_key = users[1].files.text("user.key")?;
-        take(stage, step, change)?;
+        take(fixture, step, change)?;
         let what = format!("user Secrets reflect {step:?}");
-        stage.kubernetes.until(&what, DETECTION_TIMEOUT, || {
+        fixture.kubernetes.until(&what, DETECTION_TIMEOUT, || {
             let mut have_cas = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
@@ -125,15 +125,15 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
             Ok(have_cas && (is_renewed || !step.renews_users))
         })?;
         if step.nodes == NodeUpdate::Certificate {
-            await_certificates(stage, &users[1])?;
+            await_certificates(fixture, &users[1])?;
         }
         let mut connected = connected.iter_mut();
         connected.try_for_each(|client| client.brokers().map(|_| ())).context("a connected client")
     };
-    let kubectl = |arguments: &[&str]| stage.kubectl(arguments).map(|_| ());
+    let kubectl = |arguments: &[&str]| fixture.kubectl(arguments).map(|_| ());
     let renew = || {
         for (days, step) in &BY_AGE {
-            advance(step, &|| expiry::age_by(stage, *days, step.renews_users))?;
+            advance(step, &|| expiry::age_by(fixture, *days, step.renews_users))?;
         }
         let mut value = "true".to_owned();
         for step in &STEPS {
@@ -145,36 +145,38 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         advance(&FIRST, &|| kubectl(&["delete", "secret", CA_SECRET]))
     };
     let attempts = auth_probe::during(renew, (&before, &all, PAUSE))?;
-    stage.say(&format!("{attempts} new connections meanwhile, none rejected"));
+    fixture.log(&format!("{attempts} new connections meanwhile, none rejected"));
 
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("all certificates replaced, longest wait {wait:.2} s"));
-    brokers.judge(load)?;
+    fixture.log(&format!("all certificates replaced, longest wait {wait:.2} s"));
+    brokers.verify(load)?;
     let after = brokers.list()?;
     ensure!(after == before, "restarted: {before:?} became {after:?}");
     Ok(())
 }
 
 /// Connects clients to all brokers in turn.
-fn connect(stage: &Stage<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
+fn connect(fixture: &Fixture<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let access = user.files.access()?;
-    let brokers = Brokers::new(stage, CLUSTER).list()?;
+    let brokers = Brokers::new(fixture, CLUSTER).list()?;
     let brokers = brokers.iter().cycle().take(CLIENTS);
-    let open = |address: &str| Connection::open_to(&format!("{address}:{port}"), host, &access);
+    let open = |address: &str| {
+        Connection::open_with_server_name(&format!("{address}:{port}"), host, &access)
+    };
     brokers.map(|broker| open(&broker.address)).collect()
 }
 
 /// Triggers a step and waits until the operator has performed it and each broker has reloaded any
 /// changed files.
-fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) -> Result<()> {
-    let before = reloads(stage)?;
+fn take(fixture: &Fixture<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) -> Result<()> {
+    let before = reloads(fixture)?;
     change()?;
     // A restarted operator checks all certificates immediately.
-    operator::restart(stage)?;
-    stage.kubernetes.until(&format!("{step:?}"), DETECTION_TIMEOUT, || {
-        let secret = stage.get(&format!("secret/{CA_SECRET}"))?;
+    operator::restart(fixture)?;
+    fixture.kubernetes.until(&format!("{step:?}"), DETECTION_TIMEOUT, || {
+        let secret = fixture.get(&format!("secret/{CA_SECRET}"))?;
         let value = secret["metadata"]["annotations"][REPLACE].as_str().unwrap_or_default();
         let taken = value.split_once(SINCE).map_or("", |(name, _)| name);
         ensure!(taken == step.name, "the annotation is {value:?}");
@@ -183,9 +185,9 @@ fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) 
     if step.nodes == NodeUpdate::Nothing {
         return Ok(());
     }
-    stage.kubernetes.until("the brokers have read new files", DETECTION_TIMEOUT, || {
-        stage.refresh_files(CLUSTER)?;
-        let now = reloads(stage)?;
+    fixture.kubernetes.until("the brokers have read new files", DETECTION_TIMEOUT, || {
+        fixture.refresh_files(CLUSTER)?;
+        let now = reloads(fixture)?;
         ensure!(now.iter().zip(&before).all(|(now, before)| now > before), "{before:?}, {now:?}");
         Ok(true)
     })?;
@@ -194,22 +196,22 @@ fn take(stage: &Stage<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) 
 
 /// Waits until each broker presents a certificate from the newest CA, by trusting only that CA. The
 /// next step restores the user's files.
-fn await_certificates(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn await_certificates(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let trusted = user.files.text("ca.crt")?;
     let newest = trusted.rfind("-----BEGIN").context("ca.crt without a certificate")?;
     fs::write(user.files.path("ca.crt"), &trusted[newest..])?;
-    stage.kubernetes.until("the nodes have new certificates", DETECTION_TIMEOUT, || {
-        stage.refresh_files(CLUSTER)?;
-        connect(stage, user).map(|_| true)
+    fixture.kubernetes.until("the nodes have new certificates", DETECTION_TIMEOUT, || {
+        fixture.refresh_files(CLUSTER)?;
+        connect(fixture, user).map(|_| true)
     })?;
     Ok(())
 }
 
 /// Returns each broker's number of certificate reloads.
-fn reloads(stage: &Stage<'_>) -> Result<Vec<usize>> {
+fn reloads(fixture: &Fixture<'_>) -> Result<Vec<usize>> {
     let count = |pod: &str| {
-        let log = stage.kubectl(&["logs", pod])?;
+        let log = fixture.kubectl(&["logs", pod])?;
         Ok(log.lines().filter(|line| line.contains(IN_USE)).count())
     };
-    Brokers::new(stage, CLUSTER).list()?.iter().map(|broker| count(&broker.pod)).collect()
+    Brokers::new(fixture, CLUSTER).list()?.iter().map(|broker| count(&broker.pod)).collect()
 }

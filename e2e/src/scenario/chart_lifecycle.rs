@@ -7,7 +7,7 @@ use barnabas_testkit::prometheus::Prometheus;
 use barnabas_testkit::{ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, scram_cluster, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_of};
 use crate::scenario::operator;
 
 /// The operator image, retagged as a later version.
@@ -27,7 +27,7 @@ const RENDER: &[&str] = &[
     "barnabas-operator",
     "charts/barnabas-operator",
     "--namespace",
-    deployment::SYSTEM,
+    deployment::OPERATOR_NAMESPACE,
     "--set",
     "crds.enabled=false",
     // kubectl would apply hooks immediately.
@@ -37,56 +37,61 @@ const RENDER: &[&str] = &[
 ];
 
 /// Upgrades, uninstalls and reinstalls the chart.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    check_plain_manifests(stage)?;
-    stage.cluster("lasting")?;
-    let before = stage.pod_uid("lasting")?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    check_plain_manifests(fixture)?;
+    fixture.cluster("lasting")?;
+    let before = fixture.pod_uid("lasting")?;
     // Another version of the operator; the brokers' image stays that of the chart.
-    stage.bed.tag(deployment::OPERATOR_IMAGE, NEXT)?;
-    deployment::install(&stage.kubernetes, &["image.tag=next"])?;
-    check_reconciles(stage, 10_000_000)?;
-    ensure!(stage.pod_uid("lasting")? == before, "the upgrade of the operator restarted a broker");
+    fixture.bed.tag(deployment::OPERATOR_IMAGE, NEXT)?;
+    deployment::install(&fixture.kubernetes, &["image.tag=next"])?;
+    check_reconciles(fixture, 10_000_000)?;
+    ensure!(
+        fixture.pod_uid("lasting")? == before,
+        "the upgrade of the operator restarted a broker"
+    );
 
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    stage.apply(&topic_of("lasting", "abandoned", more))?;
-    stage.ready("kafkatopic/abandoned")?;
-    let prometheus = watch_the_operator(stage)?;
-    revoke_operator_permission(stage, &prometheus)
+    fixture.apply(&topic_of("lasting", "abandoned", more))?;
+    fixture.ready("kafkatopic/abandoned")?;
+    let prometheus = watch_the_operator(fixture)?;
+    revoke_operator_permission(fixture, &prometheus)
         .context("an operator with a missing permission")?;
 
-    deployment::uninstall(&stage.kubernetes)?;
-    ensure!(stage.pod_uid("lasting")? == before, "the removal of the operator touched a broker");
-    stage
+    deployment::uninstall(&fixture.kubernetes)?;
+    ensure!(fixture.pod_uid("lasting")? == before, "the removal of the operator touched a broker");
+    fixture
         .kubectl(&["delete", "kafkatopic", "abandoned", "--timeout=30s"])
         .context("a KafkaTopic cannot be deleted without the operator")?;
-    let mut link = stage.connect("lasting")?;
+    let mut link = fixture.connect("lasting")?;
     ensure!(link.connection.partitions("abandoned")? == Some(1), "the Kafka topic was deleted too");
     link.connection.create_topic("meanwhile", 1, &[])?;
-    delete_operator_namespace(stage).context("an operator in its topics' namespace")?;
-    stage
-        .in_another("own", |own| stage.in_another("shop", |shop| with_tenant_namespaces(own, shop)))
+    delete_operator_namespace(fixture).context("an operator in its topics' namespace")?;
+    fixture
+        .in_sibling("own", |own| {
+            fixture.in_sibling("shop", |shop| with_tenant_namespaces(own, shop))
+        })
         .context("an operator with tenantNamespaces")?;
     prometheus.until_raised(DOWN)?;
 
-    deployment::install(&stage.kubernetes, &[])?;
-    check_reconciles(stage, 20_000_000)?;
-    ensure!(stage.pod_uid("lasting")? == before, "the new operator restarted a broker");
+    deployment::install(&fixture.kubernetes, &[])?;
+    check_reconciles(fixture, 20_000_000)?;
+    ensure!(fixture.pod_uid("lasting")? == before, "the new operator restarted a broker");
     // The new operator has a different address, so start a new Prometheus.
-    watch_the_operator(stage).map(drop)
+    watch_the_operator(fixture).map(drop)
 }
 
 /// Starts a Prometheus and waits until it reports an active operator.
-fn watch_the_operator(stage: &Stage<'_>) -> Result<Prometheus> {
-    let prometheus = Prometheus::of_alerts(&operator::targets(stage)?)?;
-    prometheus.until_shown("barnabas_operator_leader == 1")?;
-    prometheus.until_ended(DOWN)?;
+fn watch_the_operator(fixture: &Fixture<'_>) -> Result<Prometheus> {
+    let prometheus = Prometheus::with_chart_alerts(&operator::targets(fixture)?)?;
+    prometheus.until_present("barnabas_operator_leader == 1")?;
+    prometheus.until_resolved(DOWN)?;
     Ok(prometheus)
 }
 
 /// Changes a topic while the operator lacks permission to write its status, then restores the
 /// permission. Does not wait for the alert to resolve, which takes 15 minutes.
-fn revoke_operator_permission(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
-    let all = stage.get(ROLE)?["rules"].clone();
+fn revoke_operator_permission(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
+    let all = fixture.get(ROLE)?["rules"].clone();
     let mut rest = all.clone();
     for rule in rest.as_array_mut().into_iter().flatten() {
         if let Some(resources) = rule["resources"].as_array_mut() {
@@ -95,22 +100,22 @@ fn revoke_operator_permission(stage: &Stage<'_>, prometheus: &Prometheus) -> Res
     }
     ensure!(rest != all, "the operator has no permission on {STATUS}: {all}");
     let change = |object: &str, patch: &Value| {
-        stage.kubectl(&["patch", object, "--type=merge", "-p", &patch.to_string()])
+        fixture.kubectl(&["patch", object, "--type=merge", "-p", &patch.to_string()])
     };
     change(ROLE, &json!({"rules": rest}))?;
     change("kafkatopic/abandoned", &json!({"spec": {"config": {"retention.ms": 3_600_000}}}))?;
     prometheus.until_raised(FAILS)?;
     change(ROLE, &json!({"rules": all}))?;
-    stage.topic_settled("abandoned", READY_TIMEOUT).map(|_| ())
+    fixture.topic_settled("abandoned", READY_TIMEOUT).map(|_| ())
 }
 
 /// A team installs and upgrades its own operator with a tool that ignores hook annotations, then
 /// deletes the namespace. The uninstall hook is created with the rest and must do nothing.
-fn delete_operator_namespace(stage: &Stage<'_>) -> Result<()> {
-    stage.in_another("team", upgrade_team_operator)
+fn delete_operator_namespace(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.in_sibling("team", upgrade_team_operator)
 }
 
-fn upgrade_team_operator(inner: &Stage<'_>) -> Result<()> {
+fn upgrade_team_operator(inner: &Fixture<'_>) -> Result<()> {
     let namespace = inner.namespace.as_str();
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let watched = format!("watchNamespaces={{{namespace}}}");
@@ -129,7 +134,7 @@ fn upgrade_team_operator(inner: &Stage<'_>) -> Result<()> {
 }
 
 /// An operator in `own` manages a topic and a user in `shop`, where it may not touch workloads.
-fn with_tenant_namespaces(own: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+fn with_tenant_namespaces(own: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     let (home, tenant) = (own.namespace.as_str(), shop.namespace.as_str());
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let values =
@@ -176,17 +181,17 @@ spec:
 }
 
 /// Checks that the operator reconciles the cluster, using a change that needs no restart.
-fn check_reconciles(stage: &Stage<'_>, throttle: i64) -> Result<()> {
-    stage.change("lasting", &json!({"replicationThrottle": throttle}))?;
-    stage.settled("lasting", READY_TIMEOUT).map(|_| ())
+fn check_reconciles(fixture: &Fixture<'_>, throttle: i64) -> Result<()> {
+    fixture.patch_spec("lasting", &json!({"replicationThrottle": throttle}))?;
+    fixture.settled("lasting", READY_TIMEOUT).map(|_| ())
 }
 
 /// Checks that `manifests/operator.yaml` ends with the chart's default rendering.
-fn check_plain_manifests(stage: &Stage<'_>) -> Result<()> {
+fn check_plain_manifests(fixture: &Fixture<'_>) -> Result<()> {
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let mut arguments = RENDER.to_vec();
     arguments[2] = &chart;
-    let rendered = stage.kubernetes.helm(&arguments)?;
+    let rendered = fixture.kubernetes.helm(&arguments)?;
     let recorded = std::fs::read_to_string(repository().join("manifests/operator.yaml"))?;
     ensure!(
         recorded.trim_end().ends_with(rendered.trim()),

@@ -7,8 +7,8 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Partition;
 use barnabas_testkit::{ensure, process};
 
-use crate::scenario::brokers::{Brokers, Patience, TOPIC};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, TOPIC};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 
 const CLUSTER: &str = "tended";
 /// One broker more than the topics have replicas.
@@ -20,12 +20,12 @@ const DONE_MAX: u32 = 300;
 
 /// Runs the CLI with the test cluster's kubeconfig.
 struct Cli<'a> {
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
 }
 
 impl Cli<'_> {
     fn command(&self, line: &str) -> Result<Command> {
-        let mut command = self.stage.barnabas()?;
+        let mut command = self.fixture.barnabas()?;
         command.args(line.split(' '));
         Ok(command)
     }
@@ -41,27 +41,27 @@ impl Cli<'_> {
 }
 
 /// Restarts, drains and uncordons a partition leader.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let cli = Cli { stage };
-    stage.apply(&cluster_of(CLUSTER, POOLS))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    let cli = Cli { fixture };
+    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let diagnosis = cli.run("why")?;
     ensure!(diagnosis.contains("tended is ready"), "`why` printed {diagnosis:?}");
     ensure!(diagnosis.contains("Days until certificate expiry"), "`why` printed {diagnosis:?}");
     ensure!(cli.exit_code("why kafkatopic/missing")? == Some(3), "a missing topic was found");
 
-    let mut load = brokers.load(Patience::Default)?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     let id = brokers.leader()?.id;
     restart(&cli, brokers, id)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("longest wait of a send {wait:.2} s"));
+    fixture.log(&format!("longest wait of a send {wait:.2} s"));
     drain(&cli, brokers, id)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("longest wait of a send {wait:.2} s"));
+    fixture.log(&format!("longest wait of a send {wait:.2} s"));
     uncordon(&cli, brokers, id)?;
-    brokers.judge(load)
+    brokers.verify(load)
 }
 
 /// Checks that only the named broker restarts, and that a dry run restarts none.
@@ -73,8 +73,8 @@ fn restart(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let started_at = Instant::now();
     cli.run(&format!("restart {id} --wait {DONE_MAX}"))?;
     let took = started_at.elapsed().as_secs_f64();
-    cli.stage.say(&format!("a broker was restarted in {took:.1} s"));
-    brokers.whole(before.len())?;
+    cli.fixture.log(&format!("a broker was restarted in {took:.1} s"));
+    brokers.await_healthy(before.len())?;
     let after = brokers.list()?;
     let other = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
     let other: Vec<i32> = other.map(|broker| broker.id).collect();
@@ -90,9 +90,9 @@ fn drain(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     let started_at = Instant::now();
     cli.run(&format!("drain {id} --wait {DONE_MAX}"))?;
     let took = started_at.elapsed().as_secs_f64();
-    cli.stage.say(&format!("a broker was drained in {took:.1} s"));
-    cli.stage.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
-    cli.stage.ready("kafkatopic/later")?;
+    cli.fixture.log(&format!("a broker was drained in {took:.1} s"));
+    cli.fixture.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
+    cli.fixture.ready("kafkatopic/later")?;
     for topic in [TOPIC, "later"] {
         let partitions = brokers.topic(topic)?;
         let is_kept = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
@@ -112,9 +112,9 @@ fn uncordon(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     cli.run(&format!("uncordon {id} --dry-run"))?;
     cli.run(&format!("uncordon {id}")).context("after a dry run")?;
     ensure!(cli.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
-    cli.stage.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
-    cli.stage.ready("kafkatopic/wide")?;
+    cli.fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
+    cli.fixture.ready("kafkatopic/wide")?;
     let wide = brokers.topic("wide")?;
     ensure!(wide.iter().all(|it| it.replicas.contains(&id)), "it is not used again: {wide:?}");
-    cli.stage.settled(CLUSTER, READY_TIMEOUT).map(|_| ())
+    cli.fixture.settled(CLUSTER, READY_TIMEOUT).map(|_| ())
 }

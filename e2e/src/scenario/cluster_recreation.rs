@@ -9,7 +9,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use serde_json::Value;
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, scram_cluster};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, scram_cluster};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
@@ -18,35 +18,44 @@ const POOL: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi, delete
 const RECREATE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Deletes the cluster and immediately reapplies its manifest.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    correct_the_class(stage)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    correct_the_class(fixture)?;
     let manifest = cluster_of(CLUSTER, POOL);
-    stage.apply(&manifest)?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let before = cluster_id(stage)?;
+    fixture.apply(&manifest)?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let before = cluster_id(fixture)?;
     let started_at = Instant::now();
-    stage.kubectl(&["delete", "kafkacluster", CLUSTER, "--wait=false"])?;
-    stage.apply(&manifest)?;
-    stage.settled(CLUSTER, RECREATE_TIMEOUT)?;
-    stage.say(&format!("recreated after {:.1} s", started_at.elapsed().as_secs_f64()));
-    ensure!(cluster_id(stage)? != before, "reused the cluster id of PVCs that were being deleted");
-    revoke_on_return(stage)
+    fixture.kubectl(&["delete", "kafkacluster", CLUSTER, "--wait=false"])?;
+    fixture.apply(&manifest)?;
+    fixture.settled(CLUSTER, RECREATE_TIMEOUT)?;
+    fixture.log(&format!("recreated after {:.1} s", started_at.elapsed().as_secs_f64()));
+    ensure!(
+        cluster_id(fixture)? != before,
+        "reused the cluster id of PVCs that were being deleted"
+    );
+    revoke_on_return(fixture)
 }
 
 /// Deletes a KafkaUser while the KafkaCluster is absent and its volume still holds the password.
-fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
+fn revoke_on_return(fixture: &Fixture<'_>) -> Result<()> {
     let manifest = scram_cluster("kept");
-    stage.apply(&manifest)?;
-    let deleted = User::create(stage, ("kept", "deleted"), "scram-sha-512", "orders")?;
-    let mut other = User::create(stage, ("kept", "other"), "scram-sha-512", "orders")?;
-    stage
+    fixture.apply(&manifest)?;
+    let deleted = User::create(fixture, ("kept", "deleted"), "scram-sha-512", "orders")?;
+    let mut other = User::create(fixture, ("kept", "other"), "scram-sha-512", "orders")?;
+    fixture
         .kubernetes
         .until("the user authenticates", READY_TIMEOUT, || deleted.can_authenticate())?;
-    stage.kubectl(&["delete", "kafkacluster", "kept", "--cascade=foreground", "--timeout=120s"])?;
-    stage.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
-    stage.apply(&manifest)?;
-    stage.settled("kept", RECREATE_TIMEOUT)?;
-    stage.kubernetes.until("only the deleted user is rejected", READY_TIMEOUT, || {
+    fixture.kubectl(&[
+        "delete",
+        "kafkacluster",
+        "kept",
+        "--cascade=foreground",
+        "--timeout=120s",
+    ])?;
+    fixture.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
+    fixture.apply(&manifest)?;
+    fixture.settled("kept", RECREATE_TIMEOUT)?;
+    fixture.kubernetes.until("only the deleted user is rejected", READY_TIMEOUT, || {
         // The cluster has a new CA.
         other.renew()?;
         fs::copy(other.files.path("ca.crt"), deleted.files.path("ca.crt"))?;
@@ -56,28 +65,28 @@ fn revoke_on_return(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Corrects a nonexistent storage class while the PVC is pending.
-fn correct_the_class(stage: &Stage<'_>) -> Result<()> {
+fn correct_the_class(fixture: &Fixture<'_>) -> Result<()> {
     let of_class = |class: &str| {
         let pool = format!("  - {{name: brokers, storage: {{size: 1Gi, class: {class}}}}}\n");
         cluster_of("mistyped", &pool)
     };
-    stage.apply(&of_class("standart"))?;
+    fixture.apply(&of_class("standart"))?;
     let until = |object: &str, what: &str, path: &str, value: Value| {
         let holds = |object: &Value| Ok(object.pointer(path) == Some(&value));
-        stage.kubernetes.until_object(&stage.namespace, object, what, READY_TIMEOUT, holds)
+        fixture.kubernetes.until_object(&fixture.namespace, object, what, READY_TIMEOUT, holds)
     };
     let claim = "persistentvolumeclaim/data-mistyped-brokers-0";
     until(claim, "the PVC is pending", "/status/phase", "Pending".into())?;
     let disks = "/status/nodePools/0/disks";
     until("kafkacluster/mistyped", "the status reports no volumes", disks, 0.into())?;
-    stage.apply(&of_class("standard"))?;
-    let took = stage.settled("mistyped", READY_TIMEOUT)?.as_secs_f64();
-    stage.say(&format!("serves {took:.1} s after its storage class was corrected"));
+    fixture.apply(&of_class("standard"))?;
+    let took = fixture.settled("mistyped", READY_TIMEOUT)?.as_secs_f64();
+    fixture.log(&format!("serves {took:.1} s after its storage class was corrected"));
     Ok(())
 }
 
-fn cluster_id(stage: &Stage<'_>) -> Result<String> {
-    let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+fn cluster_id(fixture: &Fixture<'_>) -> Result<String> {
+    let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     let id = cluster["status"]["clusterId"].as_str();
     Ok(id.context("a cluster without an id")?.to_owned())
 }

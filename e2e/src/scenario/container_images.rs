@@ -11,7 +11,7 @@ use barnabas_testkit::release::VERSION;
 use barnabas_testkit::{ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// Never contacted.
 const REGISTRY: &str = "registry.example.com:5000/mirror";
@@ -19,26 +19,26 @@ const TOPIC: &str = "greetings";
 const RECORD: &[u8] = b"hello from a container";
 
 /// First the chart, then the containers, one of them with the example for Docker Compose.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    check_registry_override(stage)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    check_registry_override(fixture)?;
     let example = fs::read_to_string(repository().join("compose.yaml")).context("compose.yaml")?;
     let example: Value = serde_yaml::from_str(&example)?;
     let service = &example["services"]["kafka"];
     ensure!(service["environment"]["KAFKA_LISTENERS"].is_string(), "the example has no variables");
     for (name, service) in [("composed", service), ("bare", &Value::Null)] {
-        check_round_trip(stage, name, service).context(name)?;
+        check_round_trip(fixture, name, service).context(name)?;
     }
     Ok(())
 }
 
 /// Checks that the global registry is opt-in and does not override explicit images.
-fn check_registry_override(stage: &Stage<'_>) -> Result<()> {
+fn check_registry_override(fixture: &Fixture<'_>) -> Result<()> {
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let registry = format!("global.imageRegistry={REGISTRY}");
     let render = ["template", "moved", &chart, "--kube-version=1.34", "--set", &registry];
     let named = |more: &[&str]| -> Result<BTreeSet<String>> {
         let values = ["--set", "crds.enabled=false"];
-        Ok(images(&stage.kubernetes.helm(&[&render[..], &values, more].concat())?))
+        Ok(images(&fixture.kubernetes.helm(&[&render[..], &values, more].concat())?))
     };
     let published = [BROKER_IMAGE, OPERATOR_IMAGE].map(str::to_owned);
     let moved = published.clone().map(|it| it.replacen("localhost", REGISTRY, 1));
@@ -65,11 +65,11 @@ fn images(manifests: &str) -> BTreeSet<String> {
 }
 
 /// Starts a service of a compose file as a pod, and sends it a record.
-fn check_round_trip(stage: &Stage<'_>, name: &str, service: &Value) -> Result<()> {
-    stage.apply(&pod(name, service).to_string())?;
+fn check_round_trip(fixture: &Fixture<'_>, name: &str, service: &Value) -> Result<()> {
+    fixture.apply(&pod(name, service).to_string())?;
     let pod = format!("pod/{name}");
-    stage.ready(&pod)?;
-    let forward = stage.kubernetes.forward(&stage.namespace, &pod, 9092)?;
+    fixture.ready(&pod)?;
+    let forward = fixture.kubernetes.forward(&fixture.namespace, &pod, 9092)?;
     let mut connection = Connection::open(forward.address())?;
     connection.create_topic(TOPIC, 1, &[])?;
     let offset = connection.produce(TOPIC, 0, kafka::batch(kafka::now_ms(), [RECORD]))?;

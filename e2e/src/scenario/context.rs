@@ -6,16 +6,16 @@ use std::time::{Duration, Instant};
 use barnabas_testkit::artifacts;
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::kubernetes::{Forward, Kubernetes, condition};
-use barnabas_testkit::test_cluster::Bed;
+use barnabas_testkit::kubernetes::{Kubernetes, PortForward, condition};
+use barnabas_testkit::test_cluster::LocalCluster;
 use serde_json::Value;
 
 /// Generous, because the machine is small and other scenarios may restart the operator.
 pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The environment of one scenario.
-pub(super) struct Stage<'a> {
-    pub bed: &'a Bed,
+pub(super) struct Fixture<'a> {
+    pub bed: &'a LocalCluster,
     pub kubernetes: Kubernetes,
     /// The namespace of the scenario.
     pub namespace: String,
@@ -23,10 +23,10 @@ pub(super) struct Stage<'a> {
     pub is_shared: bool,
 }
 
-impl Stage<'_> {
+impl Fixture<'_> {
     /// Returns a context for a sibling namespace without creating it.
-    pub(super) fn beside(&self, name: &str) -> Stage<'_> {
-        Stage {
+    pub(super) fn sibling(&self, name: &str) -> Fixture<'_> {
+        Fixture {
             bed: self.bed,
             kubernetes: self.kubernetes.clone(),
             namespace: format!("{}-{name}", self.namespace),
@@ -39,12 +39,12 @@ impl Stage<'_> {
     /// # Errors
     ///
     /// Fails if `work` fails or the namespace cannot be deleted.
-    pub(super) fn in_another(
+    pub(super) fn in_sibling(
         &self,
         name: &str,
-        work: impl FnOnce(&Stage<'_>) -> Result<()>,
+        work: impl FnOnce(&Fixture<'_>) -> Result<()>,
     ) -> Result<()> {
-        let other = self.beside(name);
+        let other = self.sibling(name);
         other.kubernetes.restricted_namespace(&other.namespace)?;
         let outcome = work(&other);
         let arguments = ["delete", "namespace", &other.namespace, "--timeout=120s"];
@@ -53,7 +53,7 @@ impl Stage<'_> {
     }
 
     /// Prints a progress line.
-    pub(super) fn say(&self, line: &str) {
+    pub(super) fn log(&self, line: &str) {
         if self.is_shared {
             println!("    {}: {line}", self.namespace);
         } else {
@@ -75,7 +75,7 @@ impl Stage<'_> {
 
     /// Returns a CLI command for the scenario's namespace.
     pub(super) fn barnabas(&self) -> Result<Command> {
-        let mut command = Command::new(artifacts::command_line()?);
+        let mut command = Command::new(artifacts::cli()?);
         command.env("KUBECONFIG", self.bed.kubeconfig()).args(["-n", &self.namespace]);
         Ok(command)
     }
@@ -100,7 +100,7 @@ impl Stage<'_> {
     }
 
     /// Changes the spec of a cluster by a JSON merge patch.
-    pub(super) fn change(&self, cluster: &str, spec: &Value) -> Result<()> {
+    pub(super) fn patch_spec(&self, cluster: &str, spec: &Value) -> Result<()> {
         let patch = serde_json::json!({ "spec": spec }).to_string();
         self.kubectl(&["patch", "kafkacluster", cluster, "--type=merge", "-p", &patch]).map(|_| ())
     }
@@ -198,7 +198,12 @@ impl Stage<'_> {
     }
 
     /// Waits until an object's UID differs from `before`.
-    pub(super) fn another(&self, object: &str, before: &str, limit: Duration) -> Result<()> {
+    pub(super) fn await_recreated(
+        &self,
+        object: &str,
+        before: &str,
+        limit: Duration,
+    ) -> Result<()> {
         let what = format!("{object} is recreated");
         let is_another = || Ok(self.uid(object)? != before);
         self.kubernetes.until(&what, limit, is_another).map(|_| ())
@@ -227,7 +232,7 @@ impl Stage<'_> {
 /// A connection to a broker in the cluster.
 pub(super) struct Link {
     pub connection: Connection,
-    _forward: Forward,
+    _forward: PortForward,
 }
 
 /// A minimal KafkaCluster manifest.

@@ -13,8 +13,8 @@ use barnabas_testkit::{process, system};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
-use crate::scenario::brokers::{Brokers, Patience};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
 use crate::scenario::operator;
 use crate::scenario::quorum_probe::{QuorumHistory, QuorumProbe};
 use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
@@ -29,29 +29,29 @@ const WAIT_MAX: Duration = Duration::from_secs(6);
 /// The gap limit on slow machines, as a multiple of the median gap.
 const MEDIAN_FACTOR: u32 = 30;
 
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&manifest(THREE.len()))?;
-    stage.settled(CLUSTER, CHANGED_MAX)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&manifest(THREE.len()))?;
+    fixture.settled(CLUSTER, CHANGED_MAX)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
-    let before = pods(stage)?;
+    let before = pods(fixture)?;
     let pods_seen: Watch<Pod> =
-        Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
-    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
-    let mut load = brokers.load(Patience::Default)?;
+        Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     let first = brokers.list()?.into_iter().next().context("no broker")?;
     let probe = QuorumProbe::start(&format!("{}:9092", first.address))?;
 
-    scale_up(stage, &probe, &mut load)?;
-    let five = pods(stage)?;
+    scale_up(fixture, &probe, &mut load)?;
+    let five = pods(fixture)?;
     ensure!(before.is_subset(&five), "an existing node restarted: {before:?}, {five:?}");
-    scale_down(stage, &probe, &mut load)?;
-    stage.kubernetes.until("the pods of two controllers are gone", READY_TIMEOUT, || {
-        Ok(pods(stage)? == before)
+    scale_down(fixture, &probe, &mut load)?;
+    fixture.kubernetes.until("the pods of two controllers are gone", READY_TIMEOUT, || {
+        Ok(pods(fixture)? == before)
     })?;
-    brokers.judge(load)?;
+    brokers.verify(load)?;
 
-    check_voters(stage, &probe.finish()?)?;
+    check_voters(fixture, &probe.finish()?)?;
     let mut replaced = PodHistory::of(&pods_seen.finish()?).replaced;
     replaced.sort_by(|one, other| one.1.cmp(&other.1));
     let gone: Vec<&str> = replaced.iter().map(|(_, name)| name.as_str()).collect();
@@ -59,26 +59,26 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     check_status(&states.finish()?)
 }
 
-fn scale_up(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
+fn scale_up(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     load.mark()?;
     let started_at = Instant::now();
-    stage.apply(&manifest(FIVE.len()))?;
-    probe.until(stage, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
-    operator::restart(stage)?;
-    settles_with(stage, &FIVE)?;
+    fixture.apply(&manifest(FIVE.len()))?;
+    probe.until(fixture, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
+    operator::restart(fixture)?;
+    settles_with(fixture, &FIVE)?;
     let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
-    stage.say(&format!("five controllers after {took:.1} s, longest wait of a send {wait:.2} s"));
+    fixture.log(&format!("five controllers after {took:.1} s, longest wait of a send {wait:.2} s"));
     Ok(())
 }
 
-fn scale_down(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
+fn scale_down(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     let started_at = Instant::now();
-    stage.apply(&manifest(THREE.len()))?;
-    probe.until(stage, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
-    operator::kill(stage)?;
-    settles_with(stage, &THREE)?;
+    fixture.apply(&manifest(THREE.len()))?;
+    probe.until(fixture, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
+    operator::kill(fixture)?;
+    settles_with(fixture, &THREE)?;
     let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
-    stage.say(&format!(
+    fixture.log(&format!(
         "three controllers after {took:.1} s, the operator killed on the way, longest wait of a \
          send {wait:.2} s"
     ));
@@ -87,29 +87,29 @@ fn scale_down(stage: &Stage<'_>, probe: &QuorumProbe, load: &mut Remote) -> Resu
 
 /// Checks that the first settled status lists the voters, a leader among them and no lagging voter.
 /// A later status might catch a momentarily slow controller.
-fn settles_with(stage: &Stage<'_>, voters: &[i32]) -> Result<()> {
-    let cluster = stage.settled_cluster(CLUSTER, CHANGED_MAX)?;
+fn settles_with(fixture: &Fixture<'_>, voters: &[i32]) -> Result<()> {
+    let cluster = fixture.settled_cluster(CLUSTER, CHANGED_MAX)?;
     let quorum = &cluster["status"]["quorum"];
     let leader = quorum["leaderId"].as_i64().and_then(|id| i32::try_from(id).ok());
     let is_healthy = quorum["voters"] == json!(voters)
         && leader.is_some_and(|leader| voters.contains(&leader))
         && quorum["lagging"].as_array().is_none_or(Vec::is_empty);
     ensure!(is_healthy, "the status shows the quorum as {quorum}");
-    stage.say(&format!("status.quorum: {quorum}"));
+    fixture.log(&format!("status.quorum: {quorum}"));
     Ok(())
 }
 
 /// Checks that voters changed one at a time and a majority was always available.
-fn check_voters(stage: &Stage<'_>, history: &QuorumHistory) -> Result<()> {
+fn check_voters(fixture: &Fixture<'_>, history: &QuorumHistory) -> Result<()> {
     let (wait, median) = (history.longest_wait(), history.median_wait());
-    stage.say(&format!(
+    fixture.log(&format!(
         "{} metadata changes, longest wait {:.2} s, median {:.2} s, leaders: {:?}",
         history.changes(),
         wait.as_secs_f64(),
         median.as_secs_f64(),
         history.leaders()
     ));
-    let voters = voters(stage)?;
+    let voters = voters(fixture)?;
     let single = |pair: &[BTreeSet<i64>]| pair[0].symmetric_difference(&pair[1]).count() == 1;
     ensure!(voters.windows(2).all(single), "not one by one: {voters:?}");
     let sizes: Vec<usize> = voters.iter().map(BTreeSet::len).collect();
@@ -121,10 +121,10 @@ fn check_voters(stage: &Stage<'_>, history: &QuorumHistory) -> Result<()> {
 
 /// Reads the history of voter sets from a surviving controller's log with Apache Kafka's dump tool.
 /// Polling the quorum could miss a set.
-fn voters(stage: &Stage<'_>) -> Result<Vec<BTreeSet<i64>>> {
+fn voters(fixture: &Fixture<'_>) -> Result<Vec<BTreeSet<i64>>> {
     let claim = format!("data-{CLUSTER}-control-0");
-    let volume = stage.kubectl(&["get", "pvc", &claim, "-o", "jsonpath={.spec.volumeName}"])?;
-    let dir = stage.kubectl(&["get", "pv", &volume, "-o", "jsonpath={.spec.local.path}"])?;
+    let volume = fixture.kubectl(&["get", "pvc", &claim, "-o", "jsonpath={.spec.volumeName}"])?;
+    let dir = fixture.kubectl(&["get", "pv", &volume, "-o", "jsonpath={.spec.local.path}"])?;
     let log = Path::new(&dir).join("data/__cluster_metadata-0/00000000000000000000.log");
     let mut dump = system::java()?;
     dump.args(["org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files"]);
@@ -151,10 +151,10 @@ fn check_status(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
 }
 
 /// The names and uids of the cluster's pods.
-fn pods(stage: &Stage<'_>) -> Result<BTreeSet<String>> {
-    let label = Brokers::new(stage, CLUSTER).label();
+fn pods(fixture: &Fixture<'_>) -> Result<BTreeSet<String>> {
+    let label = Brokers::new(fixture, CLUSTER).label();
     let path = "jsonpath={range .items[*]}{.metadata.name} {.metadata.uid}\n{end}";
-    let listed = stage.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
+    let listed = fixture.kubectl(&["get", "pods", "-l", &label, "-o", path])?;
     Ok(listed.lines().map(str::to_owned).collect())
 }
 

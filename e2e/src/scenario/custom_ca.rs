@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
-use barnabas_testkit::pki::{Authority, Subject};
+use barnabas_testkit::pki::{Ca, Subject};
 
 use crate::scenario::certificate;
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "signed";
@@ -28,15 +28,15 @@ const DETECTION_TIMEOUT: Duration = Duration::from_secs(180);
 const VALIDITY: Duration = Duration::from_secs(90 * 86_400);
 
 /// Creates the cluster before its certificate Secrets.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     let missing =
-        stage.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_TIMEOUT)?;
+        fixture.until_condition(CLUSTER, "Stalled", "CertificateUnusable", READY_TIMEOUT)?;
     ensure!(missing.contains("Secret web"), "{missing}");
-    let before = stage.pod_uid(CLUSTER)?;
+    let before = fixture.pod_uid(CLUSTER)?;
 
     let dir = tempfile::tempdir()?;
-    let ca = Authority::create(dir.path())?;
+    let ca = Ca::create(dir.path())?;
     ca.issue(&Subject {
         file: "partner",
         common_name: "partner",
@@ -47,37 +47,37 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     let from_file =
         |key: &str, file: &str| format!("--from-file={key}={}", dir.path().join(file).display());
     let ca_file = from_file("ca.crt", "ca.crt");
-    stage.kubectl(&["create", "secret", "generic", "company", &ca_file])?;
-    certificate::bring(stage, CLUSTER, &ca, VALIDITY)?;
-    stage.settled(CLUSTER, DETECTION_TIMEOUT)?;
-    let resource = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.kubectl(&["create", "secret", "generic", "company", &ca_file])?;
+    certificate::create_secret(fixture, CLUSTER, &ca, VALIDITY)?;
+    fixture.settled(CLUSTER, DETECTION_TIMEOUT)?;
+    let resource = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     let expires = &resource["status"]["listeners"][0]["certificateExpires"];
     ensure!(expires.is_string(), "the status of {CLUSTER} has no certificate expiry");
-    stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
-    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
+    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
 
-    let app = User::create(stage, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
+    let app = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
     let known = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
     ensure!(known == 2, "the user's Secret has {known} CAs");
     // Trust only the custom CA.
     fs::copy(dir.path().join("ca.crt"), app.files.path("ca.crt"))?;
     let shown = || {
-        stage.refresh_files(CLUSTER)?;
+        fixture.refresh_files(CLUSTER)?;
         app.can_authenticate()
     };
-    stage.kubernetes.until("the broker presents the certificate", DETECTION_TIMEOUT, shown)?;
+    fixture.kubernetes.until("the broker presents the certificate", DETECTION_TIMEOUT, shown)?;
     app.send(TOPIC, "a record\n")?;
 
-    let partner = User::create(stage, (CLUSTER, "partner"), "tls-external", TOPIC)?;
+    let partner = User::create(fixture, (CLUSTER, "partner"), "tls-external", TOPIC)?;
     for extension in ["crt", "key"] {
         let file = dir.path().join(format!("partner.{extension}"));
         fs::copy(file, partner.files.path(&format!("user.{extension}")))?;
     }
     let trusted = || {
-        stage.refresh_files(CLUSTER)?;
+        fixture.refresh_files(CLUSTER)?;
         partner.can_authenticate()
     };
-    stage.kubernetes.until("the partner authenticates", DETECTION_TIMEOUT, trusted)?;
+    fixture.kubernetes.until("the partner authenticates", DETECTION_TIMEOUT, trusted)?;
     let read = partner.receive(TOPIC)?;
     ensure!(read == "a record\n", "the partner reads {read:?}");
 
@@ -85,23 +85,26 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     fs::copy(dir.path().join("ca.crt"), partner.files.path("ca.crt"))?;
     ensure!(!partner.can_authenticate()?, "the partner accepted an untrusted certificate");
     let root = [from_file("tls.crt", "ca.crt"), from_file("tls.key", "ca.key")];
-    stage.kubectl(&["create", "secret", "generic", "root", &root[0], &root[1]])?;
+    fixture.kubectl(&["create", "secret", "generic", "root", &root[0], &root[1]])?;
     let patch = r#"{"spec": {"authority": "root"}}"#;
-    stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=merge", "-p", patch])?;
-    stage.kubernetes.until(
+    fixture.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=merge", "-p", patch])?;
+    fixture.kubernetes.until(
         "the broker certificate chains to the custom CA",
         DETECTION_TIMEOUT,
         trusted,
     )?;
-    ensure!(stage.pod_uid(CLUSTER)? == before, "a certificate restarted the broker");
-    rename_ca_fields(stage)
+    ensure!(fixture.pod_uid(CLUSTER)? == before, "a certificate restarted the broker");
+    rename_ca_fields(fixture)
 }
 
 /// Replacing the deprecated `ca_file` fields must not restart the broker or reissue certificates.
-fn rename_ca_fields(stage: &Stage<'_>) -> Result<()> {
+fn rename_ca_fields(fixture: &Fixture<'_>) -> Result<()> {
     let snapshot = || -> Result<_> {
-        stage.settled(CLUSTER, DETECTION_TIMEOUT)?;
-        Ok((stage.pod_uid(CLUSTER)?, stage.get(&format!("secret/{CLUSTER}-tls"))?["data"].take()))
+        fixture.settled(CLUSTER, DETECTION_TIMEOUT)?;
+        Ok((
+            fixture.pod_uid(CLUSTER)?,
+            fixture.get(&format!("secret/{CLUSTER}-tls"))?["data"].take(),
+        ))
     };
     let before = snapshot()?;
     let patch = r#"[
@@ -109,7 +112,7 @@ fn rename_ca_fields(stage: &Stage<'_>) -> Result<()> {
         {"op": "move", "from": "/spec/listeners/1/authentication/authority",
          "path": "/spec/listeners/1/authentication/clientCaSecretName"}
     ]"#;
-    stage.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=json", "-p", patch])?;
+    fixture.kubectl(&["patch", "kafkacluster", CLUSTER, "--type=json", "-p", patch])?;
     ensure!(snapshot()? == before, "renaming the CA fields replaced the pod or its certificates");
     Ok(())
 }

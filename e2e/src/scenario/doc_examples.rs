@@ -14,8 +14,8 @@ use barnabas_testkit::user_secret::UserFiles;
 use barnabas_testkit::{artifacts, ensure, ports, repository};
 use tempfile::TempDir;
 
-use crate::docs::{Page, Reader, Shell};
-use crate::scenario::context::{READY_TIMEOUT, Stage};
+use crate::docs::{DocTest, Page, Shell};
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 /// The cluster of the samples, and the broker that gets a new disk and is restarted.
 const CLUSTER: &str = "events";
@@ -36,7 +36,7 @@ const LATER: &str = "sent later";
 
 /// The environment in which the examples run.
 struct Walkthrough<'a> {
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
     dir: &'a Path,
     shell: Shell,
     /// The local port of `forward`.
@@ -44,12 +44,12 @@ struct Walkthrough<'a> {
 }
 
 /// Follows the pages for Kubernetes.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     // The first example creates the namespace.
-    stage.kubernetes.kubectl(&["delete", "namespace", &stage.namespace])?;
+    fixture.kubernetes.kubectl(&["delete", "namespace", &fixture.namespace])?;
     let dir = TempDir::with_prefix("barnabas-manual-")?;
-    let walkthrough = Walkthrough::new(stage, dir.path())?;
-    let mut page = Page::open("docs/operator.md", Reader::Kubernetes)?;
+    let walkthrough = Walkthrough::new(fixture, dir.path())?;
+    let mut page = Page::open("docs/operator.md", DocTest::Kubernetes)?;
     page.run(&walkthrough.shell, "barnabas-samples")?;
     walkthrough.install_plugin()?;
     walkthrough.check_forward(&mut page)?;
@@ -64,10 +64,10 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 }
 
 impl<'a> Walkthrough<'a> {
-    fn new(stage: &'a Stage<'a>, dir: &'a Path) -> Result<Self> {
+    fn new(fixture: &'a Fixture<'a>, dir: &'a Path) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
         let [port] = ports::free()?;
-        let (place, namespace) = (dir.display(), &stage.namespace);
+        let (place, namespace) = (dir.display(), &fixture.namespace);
         let substitutions = vec![
             // Must be first, because later replacements may contain `/tmp/`.
             ("/tmp/", format!("{place}/")),
@@ -80,19 +80,19 @@ impl<'a> Walkthrough<'a> {
             ("./kafka-console-producer.sh", format!("echo {TYPED} | ./kafka-console-producer.sh")),
         ];
         let shell = Shell::new(dir, substitutions);
-        shell.install_for(stage.bed, "kubectl")?;
+        shell.install_for(fixture.bed, "kubectl")?;
         // The operator and the samples are there already.
         shell.install("make", &Command::new("true"))?;
-        shell.install("kcat", &stage.bed.inside("kcat"))?;
-        shell.install_kafka_tools_in(stage.bed)?;
-        shell.link("barnabas", &artifacts::command_line()?)?;
+        shell.install("kcat", &fixture.bed.inside("kcat"))?;
+        shell.install_kafka_tools_in(fixture.bed)?;
+        shell.link("barnabas", &artifacts::cli()?)?;
         shell.link("manifests", &repository().join("manifests"))?;
         shell.write(&release::samples_file(), &samples::manifest()?)?;
-        Ok(Self { stage, dir, shell, port })
+        Ok(Self { fixture, dir, shell, port })
     }
 
     fn install_plugin(&self) -> Result<()> {
-        let mut page = Page::open("docs/cli.md", Reader::Kubernetes)?;
+        let mut page = Page::open("docs/cli.md", DocTest::Kubernetes)?;
         let topics = page.run(&self.shell, "ln -s")?;
         ensure!(topics.contains("orders"), "the topics are {topics:?}");
         let settings = page.run(&self.shell, "user config")?;
@@ -108,7 +108,7 @@ impl<'a> Walkthrough<'a> {
         let topics = self.shell.run(&list)?;
         ensure!(topics.contains("orders"), "forwarded, the topics are {topics:?}");
         drop(forward);
-        let mut page = Page::open("docs/outside.md", Reader::Kubernetes)?;
+        let mut page = Page::open("docs/outside.md", DocTest::Kubernetes)?;
         page.start(&self.shell, "kubectl barnabas")?.prints(&self.port.to_string())?;
         page.end()
     }
@@ -118,7 +118,7 @@ impl<'a> Walkthrough<'a> {
         self.load_shell_image()?;
         page.run(&self.shell, "manifests/client.yaml")?;
         self.mount_secret("orders-app")?;
-        let mut readme = Page::open("README.md", Reader::Kubernetes)?;
+        let mut readme = Page::open("README.md", DocTest::Kubernetes)?;
         let shown = readme.run(&self.shell, "make up")?;
         ensure!(
             shown.contains("kafkauser.kafka.barnabas.dev/orders-app"),
@@ -149,17 +149,17 @@ impl<'a> Walkthrough<'a> {
         let mut image = Image::busybox();
         image.name = format!("docker.io/{name}");
         image.entries = files.map(entry).into();
-        image.folders = vec!["opt/kafka/bin".to_owned()];
+        image.dirs = vec!["opt/kafka/bin".to_owned()];
         let archive = self.dir.join("image.tar");
         image.write(&archive)?;
-        self.stage.bed.load_archive(&archive)
+        self.fixture.bed.load_archive(&archive)
     }
 
     /// The Secret of a user, as a pod mounts it at `/user`.
     fn mount_secret(&self, user: &str) -> Result<()> {
         let dir = self.dir.join("user");
         fs::create_dir_all(&dir)?;
-        UserFiles::write(&self.stage.get(&format!("secret/{user}"))?, &dir).map(|_| ())
+        UserFiles::write(&self.fixture.get(&format!("secret/{user}"))?, &dir).map(|_| ())
     }
 
     /// Adds brokers, and moves replicas among them.
@@ -194,12 +194,12 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn replace_volume(&self, page: &mut Page) -> Result<()> {
-        self.stage.settled(CLUSTER, READY_TIMEOUT)?;
+        self.fixture.settled(CLUSTER, READY_TIMEOUT)?;
         let disk = format!("pvc/data-{BROKER}");
-        let before = self.stage.uid(&disk)?;
+        let before = self.fixture.uid(&disk)?;
         let watch = page.start(&self.shell, "delete pvc")?;
-        self.stage.another(&disk, &before, READY_TIMEOUT)?;
-        self.stage.settled(CLUSTER, READY_TIMEOUT)?;
+        self.fixture.await_recreated(&disk, &before, READY_TIMEOUT)?;
+        self.fixture.settled(CLUSTER, READY_TIMEOUT)?;
         drop(watch);
         Ok(())
     }
@@ -207,16 +207,16 @@ impl<'a> Walkthrough<'a> {
     fn restart_brokers(&self, page: &mut Page) -> Result<()> {
         let pod = format!("pod/{BROKER}");
         for commands in ["restart 1", "rollout restart"] {
-            self.stage.ready(&pod)?;
-            let before = self.stage.uid(&pod)?;
+            self.fixture.ready(&pod)?;
+            let before = self.fixture.uid(&pod)?;
             page.run(&self.shell, commands)?;
-            self.stage.another(&pod, &before, ROLLOUT_TIMEOUT)?;
+            self.fixture.await_recreated(&pod, &before, ROLLOUT_TIMEOUT)?;
         }
         Ok(())
     }
 
     fn run_reference_examples(&self) -> Result<()> {
-        let mut page = Page::open("docs/operator-reference.md", Reader::Kubernetes)?;
+        let mut page = Page::open("docs/operator-reference.md", DocTest::Kubernetes)?;
         for commands in ["drain-2=true", "plaintext-nodes=true"] {
             let printed = page.run(&self.shell, commands)?;
             ensure!(printed.contains("annotated"), "{commands}: {printed:?}");
@@ -225,7 +225,7 @@ impl<'a> Walkthrough<'a> {
         let ca = self.shell.run("cat ca.crt")?;
         ensure!(ca.contains("BEGIN CERTIFICATE"), "ca.crt contains {ca:?}");
         page.run(&self.shell, "replace=true")?;
-        self.stage.kubernetes.until("clients trust a second CA", READY_TIMEOUT, || {
+        self.fixture.kubernetes.until("clients trust a second CA", READY_TIMEOUT, || {
             self.mount_secret("orders-app")?;
             let known = fs::read_to_string(self.dir.join("user/ca.crt"))?;
             Ok(known.matches("BEGIN CERTIFICATE").count() == 2)

@@ -14,8 +14,8 @@ use barnabas_testkit::{ensure, process};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 use crate::scenario::operator;
 use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
@@ -27,17 +27,17 @@ const ROLLS: usize = 3;
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// Three rolling updates under load, then one more.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
     let open = cluster_of(CLUSTER, THREE).replace(&format!("{{name: {CLUSTER}}}"), &metadata);
-    stage.apply(&open)?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+    fixture.apply(&open)?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
 
-    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
-    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
-    let mut load = brokers.load(Patience::Default)?;
+    let pods: Watch<Pod> = Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     load.mark()?;
     let open = json!({"name": "clients", "port": 9092});
     let secure = |name: &str, port: i32, type_: &str| {
@@ -45,25 +45,25 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         json!({"name": name, "port": port, "tls": true, "authentication": authentication})
     };
     let guarded = [secure("users", 9093, "scram-sha-512"), secure("partners", 9094, "tls")];
-    stage.change(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
-    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
-    operator::kill(stage)?;
-    let took = stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
-    brokers.whole(3)?;
+    fixture.patch_spec(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
+    fixture.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
+    operator::kill(fixture)?;
+    let took = fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
+    brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
-    brokers.judge(load)?;
+    fixture.log(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
+    brokers.verify(load)?;
     PodHistory::of(&pods.finish()?).each_replaced(3, &(ROLLS..=ROLLS))?;
     always_ready(&states.finish()?)?;
 
-    stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
-    stage.ready("kafkatopic/orders")?;
+    fixture.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
+    fixture.ready("kafkatopic/orders")?;
     let users = [("by-password", "scram-sha-512"), ("by-certificate", "tls")];
-    let users = users.map(|(name, type_)| User::create(stage, (CLUSTER, name), type_, "orders"));
+    let users = users.map(|(name, type_)| User::create(fixture, (CLUSTER, name), type_, "orders"));
     let users: Vec<User<'_>> = users.into_iter().collect::<Result<_>>()?;
     java_opens_store(users.last().context("no user")?)?;
-    stage.change(CLUSTER, &json!({"listeners": guarded}))?;
-    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.patch_spec(CLUSTER, &json!({"listeners": guarded}))?;
+    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
     for (user, count) in users.iter().zip(1..) {
         user.send("orders", "a record\n")?;
         let read = user.receive("orders")?.lines().count();

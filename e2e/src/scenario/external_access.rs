@@ -10,9 +10,9 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{checkov, ensure, gateway_api, kafka, process};
 use serde_json::json;
 
-use crate::docs::{Page, Reader, Shell};
+use crate::docs::{DocTest, Page, Shell};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
 use crate::scenario::user::User;
 use clients::{Client, Outside, Pod};
 
@@ -54,66 +54,66 @@ const OWNED_KINDS: &str = "pods,statefulsets,services,serviceaccounts,configmaps
                     poddisruptionbudgets,ingresses";
 
 /// One cluster with all types of listeners.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.kubernetes.apply_path(&stage.namespace, &gateway_api::tls_routes()?)?;
-    stage.kubectl(&["wait", ROUTES_CRD, "--for=condition=Established", "--timeout=30s"])?;
-    let port = stage.bed.slot().node_port().to_string();
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.kubernetes.apply_path(&fixture.namespace, &gateway_api::tls_routes()?)?;
+    fixture.kubectl(&["wait", ROUTES_CRD, "--for=condition=Established", "--timeout=30s"])?;
+    let port = fixture.bed.slot().node_port().to_string();
     let listeners = LISTENERS.replace(LAPTOP_PORT, &port);
-    stage.apply(&cluster_with(CLUSTER, &listeners, THREE))?;
-    assign_load_balancers(stage)?;
+    fixture.apply(&cluster_with(CLUSTER, &listeners, THREE))?;
+    assign_load_balancers(fixture)?;
     // The brokers start meanwhile.
-    Pod::load_image(stage)?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    passes_checkov(stage)?;
-    let before = Brokers::new(stage, CLUSTER).list()?;
-    stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 3\n"))?;
-    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
-    let user = User::create(stage, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+    Pod::load_image(fixture)?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    passes_checkov(fixture)?;
+    let before = Brokers::new(fixture, CLUSTER).list()?;
+    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 3\n"))?;
+    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    let user = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
 
     // The Secret has the addresses of the first listener. The CLI needs the last one.
-    let mut list = stage.barnabas()?;
+    let mut list = fixture.barnabas()?;
     list.args(["-c", CLUSTER, "--user", USER, "topic", "list", "--output", "name"]);
     let listed = process::output(&mut list)?;
     ensure!(listed.trim() == TOPIC, "{USER} sees the topics {listed:?}");
 
-    let outside = Outside::new(stage, &user)?;
-    let pod = Pod::start(stage, USER)?;
-    round_trip(stage, "inside", &pod)?;
+    let outside = Outside::new(fixture, &user)?;
+    let pod = Pod::start(fixture, USER)?;
+    round_trip(fixture, "inside", &pod)?;
     for listener in ["office", "partners"] {
-        round_trip(stage, listener, &outside)?;
-        round_trip(stage, listener, &pod)?;
+        round_trip(fixture, listener, &outside)?;
+        round_trip(fixture, listener, &pod)?;
     }
-    run_doc_examples(stage, &outside)?;
+    run_doc_examples(fixture, &outside)?;
     for start in [routes::gateway, routes::ingress_controller] {
-        let _router = start(stage)?;
-        round_trip(stage, "world", &outside)?;
-        round_trip(stage, "world", &pod)?;
+        let _router = start(fixture)?;
+        round_trip(fixture, "world", &outside)?;
+        round_trip(fixture, "world", &pod)?;
     }
-    disable_ingresses(stage, &listeners)?;
+    disable_ingresses(fixture, &listeners)?;
 
-    let after = Brokers::new(stage, CLUSTER).list()?;
+    let after = Brokers::new(fixture, CLUSTER).list()?;
     ensure!(after == before, "restarted: {before:?} became {after:?}");
     // Do not wait: the operator recreates routes until the cluster is deleted, which happens last.
-    stage.kubectl(&["delete", ROUTES_CRD, "--wait=false"]).map(|_| ())
+    fixture.kubectl(&["delete", ROUTES_CRD, "--wait=false"]).map(|_| ())
 }
 
 /// Checks the live objects against the same checkov rules as the manifests.
-fn passes_checkov(stage: &Stage<'_>) -> Result<()> {
+fn passes_checkov(fixture: &Fixture<'_>) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let file = dir.path().join("objects.yaml");
     let label = format!("kafka.barnabas.dev/cluster={CLUSTER}");
-    fs::write(&file, stage.kubectl(&["get", OWNED_KINDS, "-l", &label, "-o", "yaml"])?)?;
+    fs::write(&file, fixture.kubectl(&["get", OWNED_KINDS, "-l", &label, "-o", "yaml"])?)?;
     let printed = process::output(checkov::check()?.arg("-f").arg(&file))?;
     let counts = printed.lines().find(|line| line.starts_with("Passed checks: "));
     let counts = counts.filter(|counts| !counts.starts_with("Passed checks: 0,"));
     let counts = counts.context("checkov ran no checks")?;
-    stage.say(&format!("checkov: {counts}"));
+    fixture.log(&format!("checkov: {counts}"));
     Ok(())
 }
 
 /// Sends a record to each partition and reads all, with the addresses that the status has.
-fn round_trip(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<()> {
-    let status = stage.get(&format!("kafkacluster/{CLUSTER}"))?["status"].clone();
+fn round_trip(fixture: &Fixture<'_>, listener: &str, client: &dyn Client) -> Result<()> {
+    let status = fixture.get(&format!("kafkacluster/{CLUSTER}"))?["status"].clone();
     let mut listeners = status["listeners"].as_array().into_iter().flatten();
     let found = listeners.find(|found| found["name"] == listener).context(listener)?;
     let servers = found["bootstrapServers"].as_str().context("no addresses")?;
@@ -122,24 +122,24 @@ fn round_trip(stage: &Stage<'_>, listener: &str, client: &dyn Client) -> Result<
     let read = client.read(servers)?;
     let count = read.lines().filter(|line| *line == record).count();
     ensure!(count == BROKERS.len(), "{count} records came back through {listener} at {servers}");
-    stage.say(&format!("{listener}: {servers}"));
+    fixture.log(&format!("{listener}: {servers}"));
     Ok(())
 }
 
 /// Simulates a load balancer controller. kube-proxy does the forwarding.
-fn assign_load_balancers(stage: &Stage<'_>) -> Result<()> {
+fn assign_load_balancers(fixture: &Fixture<'_>) -> Result<()> {
     for id in BROKERS {
         let service = format!("service/{CLUSTER}-{id}-partners");
-        stage.kubernetes.until(&format!("{service} exists"), READY_TIMEOUT, || {
-            Ok(stage.kubernetes.get(&stage.namespace, &service)?.is_some())
+        fixture.kubernetes.until(&format!("{service} exists"), READY_TIMEOUT, || {
+            Ok(fixture.kubernetes.get(&fixture.namespace, &service)?.is_some())
         })?;
-        let address = stage.bed.slot().load_balancer(id + 1).to_string();
+        let address = fixture.bed.slot().load_balancer(id + 1).to_string();
         // The address is in the pod subnet, so an interface there must own it.
         let own = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
-        process::output(stage.bed.inside("ip").args(own))?;
+        process::output(fixture.bed.inside("ip").args(own))?;
         let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": address}]}}});
         let patch = status.to_string();
-        stage.kubectl(&[
+        fixture.kubectl(&[
             "patch",
             &service,
             "--subresource=status",
@@ -152,23 +152,23 @@ fn assign_load_balancers(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Runs the examples of docs/outside.md, with its port-forward in the background.
-fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
+fn run_doc_examples(fixture: &Fixture<'_>, client: &dyn Client) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let port = stage.bed.slot().node_port();
+    let port = fixture.bed.slot().node_port();
     let own = [
-        ("-n kafka", format!("-n {}", stage.namespace)),
+        ("-n kafka", format!("-n {}", fixture.namespace)),
         ("service/events", format!("service/{CLUSTER}")),
         ("orders-app", USER.to_owned()),
         (LAPTOP_PORT, port.to_string()),
     ];
     let shell = Shell::new(dir.path(), own.into());
-    shell.install_for(stage.bed, "kubectl")?;
-    let mut page = Page::open("docs/outside.md", Reader::Outside)?;
+    shell.install_for(fixture.bed, "kubectl")?;
+    let mut page = Page::open("docs/outside.md", DocTest::Outside)?;
     let forwarded = page.start(&shell, "port-forward")?;
     for id in BROKERS {
         forwarded.listens(port + u16::from(id))?;
     }
-    round_trip(stage, "laptop", client)?;
+    round_trip(fixture, "laptop", client)?;
     page.run(&shell, "get secret")?;
     let read = page.run(&shell, "echo hello | kcat")?;
     ensure!(read.lines().any(|line| line == "hello"), "the page reads {read:?}");
@@ -176,10 +176,10 @@ fn run_doc_examples(stage: &Stage<'_>, client: &dyn Client) -> Result<()> {
 }
 
 /// Removes `ingressClass` and checks that the Ingresses are deleted.
-fn disable_ingresses(stage: &Stage<'_>, listeners: &str) -> Result<()> {
-    stage.apply(&cluster_with(CLUSTER, &listeners.replace(INGRESS_CLASS, ""), THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let left = stage.kubectl(&["get", "ingresses", "-o", "name"])?;
+fn disable_ingresses(fixture: &Fixture<'_>, listeners: &str) -> Result<()> {
+    fixture.apply(&cluster_with(CLUSTER, &listeners.replace(INGRESS_CLASS, ""), THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let left = fixture.kubectl(&["get", "ingresses", "-o", "name"])?;
     ensure!(left.trim().is_empty(), "leftover Ingresses: {left}");
     Ok(())
 }

@@ -6,8 +6,8 @@ use std::time::Instant;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
-use crate::scenario::brokers::{Broker, Brokers, Patience, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
+use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, THREE};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
 
 const CLUSTER: &str = "outage";
 /// The broker's process name.
@@ -16,37 +16,37 @@ const ROUNDS: usize = 2;
 
 /// In the second round the kubelet delays restarts by 10 s or more (`CrashLoopBackOff`). That delay
 /// is printed separately, because the cluster does not cause it.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_of(CLUSTER, THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("  config: {flush.messages: 1}\n")?;
-    let mut load = brokers.load(Patience::Default)?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     for round in 1..=ROUNDS {
         load.mark()?;
         let uids: Vec<String> = brokers.list()?.into_iter().map(|broker| broker.uid).collect();
-        let killed = stage.bed.processes_in_pods(BROKER, &uids)?;
+        let killed = fixture.bed.processes_in_pods(BROKER, &uids)?;
         let started_at = Instant::now();
-        stage.bed.kill_in_pods(BROKER, &uids)?;
+        fixture.bed.kill_in_pods(BROKER, &uids)?;
         let started =
-            stage.kubernetes.until("the kubelet starts them again", READY_TIMEOUT, || {
-                let running = stage.bed.processes_in_pods(BROKER, &uids)?;
+            fixture.kubernetes.until("the kubelet starts them again", READY_TIMEOUT, || {
+                let running = fixture.bed.processes_in_pods(BROKER, &uids)?;
                 Ok(running.iter().all(|pid| !killed.contains(pid)))
             })?;
         let started = started.as_secs_f64();
         let wait = load.mark()?;
-        brokers.whole(3)?;
+        brokers.await_healthy(3)?;
         let back = started_at.elapsed().as_secs_f64();
         let wait = load.mark()?.max(wait).as_secs_f64();
-        stage.say(&format!(
+        fixture.log(&format!(
             "all brokers killed, {round}: started again after {started:.1} s, longest wait \
              {wait:.2} s, in sync after {back:.1} s"
         ));
         for Broker { pod, .. } in brokers.list()? {
             let path = "jsonpath={.status.containerStatuses[0].restartCount}";
-            let restarts = stage.kubectl(&["get", "pod", &pod, "-o", path])?;
+            let restarts = fixture.kubectl(&["get", "pod", &pod, "-o", path])?;
             ensure!(restarts.trim() == round.to_string(), "{pod} restarted {restarts} times");
         }
     }
-    brokers.judge(load)
+    brokers.verify(load)
 }

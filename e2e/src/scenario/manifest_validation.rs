@@ -10,7 +10,7 @@ use kube::{Client, Resource};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// Updates rejected to protect volumes (`crds/src/cluster/rules.rs`). They are accepted if the
 /// operator has already reported that the node has no volume yet. The CRD tests, which run without
@@ -33,8 +33,8 @@ const WIDER_IF_PRUNED: [&str; 4] = [
 
 /// Each corpus file starts with the expected message fragment. A file with two documents is an
 /// update: the first is accepted and the second rejected.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let dry_run = DryRunClient::new(stage)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    let dry_run = DryRunClient::new(fixture)?;
     accepts_valid(&dry_run)?;
     let files = manifests("bad")?;
     ensure!(files.len() >= 60, "the corpus has only {} manifests", files.len());
@@ -47,7 +47,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         let name = file.display().to_string();
         let rejection = match rest.split_once("\n---\n") {
             None => dry_run.rejection(rest).context(&name)?,
-            Some((before, after)) => update(stage, before, after).context(&name)?,
+            Some((before, after)) => update(fixture, before, after).context(&name)?,
         };
         match rejection {
             None => accepted.push(file),
@@ -57,7 +57,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
             Some(_) => {}
         }
     }
-    stage.say(&format!("{} of {} rejected at apply", files.len() - accepted.len(), files.len()));
+    fixture.log(&format!("{} of {} rejected at apply", files.len() - accepted.len(), files.len()));
     ensure!(unclear.is_empty(), "rejected with another message:\n{}", unclear.join("\n"));
     accepted.retain(|file| !VOLUME_RULES.iter().any(|name| file.ends_with(name)));
     ensure!(accepted.is_empty(), "accepted: {accepted:#?}");
@@ -96,12 +96,12 @@ fn manifests(dir: &str) -> Result<Vec<PathBuf>> {
 }
 
 /// Applies an update and returns the rejection message, if any.
-fn update(stage: &Stage<'_>, before: &str, after: &str) -> Result<Option<String>> {
-    stage.apply(before)?;
-    let rejection = stage.apply(after).err().map(|error| error.to_string());
+fn update(fixture: &Fixture<'_>, before: &str, after: &str) -> Result<Option<String>> {
+    fixture.apply(before)?;
+    let rejection = fixture.apply(after).err().map(|error| error.to_string());
     // The next update may reuse the object name.
     let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers";
-    stage.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
+    fixture.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
     Ok(rejection)
 }
 
@@ -116,10 +116,10 @@ struct DryRunClient<'a> {
 }
 
 impl<'a> DryRunClient<'a> {
-    fn new(stage: &'a Stage<'_>) -> Result<Self> {
+    fn new(fixture: &'a Fixture<'_>) -> Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let client = runtime.block_on(stage.kubernetes.client())?;
-        Ok(Self { runtime, client, namespace: &stage.namespace, validation: "Strict" })
+        let client = runtime.block_on(fixture.kubernetes.client())?;
+        Ok(Self { runtime, client, namespace: &fixture.namespace, validation: "Strict" })
     }
 
     /// Returns the API server's rejection message, if any.

@@ -20,7 +20,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::scenario::brokers::THREE;
-use crate::scenario::context::{Stage, cluster_with};
+use crate::scenario::context::{Fixture, cluster_with};
 use crate::scenario::operator;
 
 const CLUSTER: &str = "watched";
@@ -60,42 +60,42 @@ const CLUSTER_LABEL: &str = "kafka_barnabas_dev_cluster";
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs all queries on a healthy cluster, then injects faults and checks the alerts.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    faults::create_expiring_certificate(stage)?;
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
-    stage.apply(USER)?;
-    stage.ready("kafkauser/watcher")?;
-    generate_activity(stage)?;
-    let chart = Monitoring::render(stage)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    faults::create_expiring_certificate(fixture)?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
+    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(USER)?;
+    fixture.ready("kafkauser/watcher")?;
+    generate_activity(fixture)?;
+    let chart = Monitoring::render(fixture)?;
     let dir = tempfile::tempdir()?;
     let rules = dir.path().join("rules.yaml");
     // JSON is YAML, too.
     std::fs::write(&rules, chart.rules.to_string())?;
-    let mut targets = monitor::targets(stage, &chart.monitor)?;
-    targets.extend(operator::targets(stage)?);
+    let mut targets = monitor::targets(fixture, &chart.monitor)?;
+    targets.extend(operator::targets(fixture)?);
     let prometheus = Prometheus::start(&targets, &rules)?;
-    let mut left = chart.dashboard_queries(&stage.namespace)?;
+    let mut left = chart.dashboard_queries(&fixture.namespace)?;
     left.extend(chart.of_alerts()?);
     let count = left.len();
-    stage.kubernetes.until("every query returns data", VISIBLE_TIMEOUT, || {
-        left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
+    fixture.kubernetes.until("every query returns data", VISIBLE_TIMEOUT, || {
+        left.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
         ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
         Ok(true)
     })?;
-    stage.say(&format!("{count} queries of dashboards and alerts return data"));
-    let failed = prometheus.ask("sum(prometheus_rule_evaluation_failures_total) > 0")?;
+    fixture.log(&format!("{count} queries of dashboards and alerts return data"));
+    let failed = prometheus.query("sum(prometheus_rule_evaluation_failures_total) > 0")?;
     ensure!(failed.is_empty(), "a rule cannot be evaluated: {failed}");
-    strimzi::dashboards_have_series(stage, &prometheus)?;
-    dashboards::check_external(stage, &prometheus)?;
-    faults::raise_alerts(stage, &prometheus)?;
-    screenshots::draw(stage, &prometheus, &chart.dashboards)
+    strimzi::dashboards_have_series(fixture, &prometheus)?;
+    dashboards::check_external(fixture, &prometheus)?;
+    faults::raise_alerts(fixture, &prometheus)?;
+    screenshots::draw(fixture, &prometheus, &chart.dashboards)
 }
 
 /// Creates topics, traffic and a lagging group.
-fn generate_activity(stage: &Stage<'_>) -> Result<()> {
+fn generate_activity(fixture: &Fixture<'_>) -> Result<()> {
     let command = |line: &str| -> Result<Command> {
-        let mut command = stage.barnabas()?;
+        let mut command = fixture.barnabas()?;
         command.args(["-c", CLUSTER]).args(line.split(' '));
         Ok(command)
     };
@@ -105,7 +105,7 @@ fn generate_activity(stage: &Stage<'_>) -> Result<()> {
     let reset = format!("group reset {GROUP} --topic orders --to end");
     process::output(&mut command(&reset)?)?;
     process::output_with_input(&mut command("produce orders")?, b"one\ntwo\n")?;
-    faults::prepare(stage)
+    faults::prepare(fixture)
 }
 
 /// The chart's Prometheus and Grafana resources.
@@ -118,11 +118,11 @@ struct Monitoring {
 
 impl Monitoring {
     /// Renders the chart with Helm.
-    fn render(stage: &Stage<'_>) -> Result<Self> {
+    fn render(fixture: &Fixture<'_>) -> Result<Self> {
         let chart = repository().join(CHART).display().to_string();
         let values = "crds.enabled=false,monitoring.enabled=true,monitoring.strimziLabels=true";
         let render = ["template", "shown", &chart, "--kube-version=1.34", "--set", values];
-        let text = stage.kubernetes.helm(&render)?;
+        let text = fixture.kubernetes.helm(&render)?;
         let mut objects = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&text) {
             objects.push(Value::deserialize(document)?);

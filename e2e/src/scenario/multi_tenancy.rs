@@ -7,25 +7,25 @@ use barnabas_testkit::kubernetes::condition;
 use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, scram_cluster, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "shared";
 
 /// Onboards the tenant `shop` and exceeds its limits.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&scram_cluster(CLUSTER))?;
-    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
-    stage.apply(&topic_of(CLUSTER, "salaries", "  partitions: 1\n"))?;
-    stage.ready("kafkatopic/salaries")?;
-    stage.in_another("shop", |shop| in_shop(stage, shop))
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&scram_cluster(CLUSTER))?;
+    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(&topic_of(CLUSTER, "salaries", "  partitions: 1\n"))?;
+    fixture.ready("kafkatopic/salaries")?;
+    fixture.in_sibling("shop", |shop| in_shop(fixture, shop))
 }
 
-fn in_shop(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
+fn in_shop(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     let own = format!("{}.orders", shop.namespace);
-    topic(stage, shop, "orders", &own, (2, 1_000_000))?;
+    topic(fixture, shop, "orders", &own, (2, 1_000_000))?;
     shop.rejected("kafkatopic/orders", "NotGranted")?;
-    stage.apply(&format!(
+    fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {{name: shop}}
@@ -39,20 +39,20 @@ spec:
         shop.namespace
     ))?;
     shop.ready("kafkatopic/orders")?;
-    topic(stage, shop, "foreign", "salaries", (1, 1_000_000))?;
+    topic(fixture, shop, "foreign", "salaries", (1, 1_000_000))?;
     shop.rejected("kafkatopic/foreign", "TopicPrefix")?;
     for (name, size, rule) in
         [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
     {
-        topic(stage, shop, name, &format!("{}.{name}", shop.namespace), size)?;
+        topic(fixture, shop, name, &format!("{}.{name}", shop.namespace), size)?;
         shop.rejected(&format!("kafkatopic/{name}"), rule)?;
     }
 
-    user(stage, shop, "greedy", ("'*'", 1_000))?;
+    user(fixture, shop, "greedy", ("'*'", 1_000))?;
     shop.rejected("kafkauser/greedy", "AclPrefix")?;
-    user(stage, shop, "app", (&own, 900_000))?;
+    user(fixture, shop, "app", (&own, 900_000))?;
     let app = User::of(shop, "app")?;
-    user(stage, shop, "fast", (&own, 200_000))?;
+    user(fixture, shop, "fast", (&own, 200_000))?;
     shop.rejected("kafkauser/fast", "ProducerLimit")?;
     app.send(&own, "ours\n")?;
     ensure!(app.receive(&own)? == "ours\n", "the tenant does not get its own record back");
@@ -62,7 +62,7 @@ spec:
     ensure!(app.send("salaries", "theirs\n").is_err(), "the tenant can write a foreign topic");
 
     let uses = || -> Result<bool> {
-        let tenant = stage.get("kafkatenant/shop")?;
+        let tenant = fixture.get("kafkatenant/shop")?;
         let used = &tenant["status"]["namespaces"][0];
         let is_granted = condition(&tenant, "Ready")?["reason"] == "Granted";
         let is_counted = used["partitions"] == 2 && used["storageBytes"] == 2_000_000;
@@ -71,30 +71,30 @@ spec:
         }
         Err(Failure::new(tenant["status"].to_string()))
     };
-    stage.kubernetes.until("the KafkaTenant reports its usage", READY_TIMEOUT, uses)?;
-    check_cli_usage(stage, &shop.namespace)?;
-    tenant_cli::run(stage, shop, &own)?;
-    reports_grants(stage, shop)?;
-    let id = || Ok::<_, Failure>(stage.get("kafkatopic/salaries")?["status"]["topicId"].clone());
+    fixture.kubernetes.until("the KafkaTenant reports its usage", READY_TIMEOUT, uses)?;
+    check_cli_usage(fixture, &shop.namespace)?;
+    tenant_cli::run(fixture, shop, &own)?;
+    reports_grants(fixture, shop)?;
+    let id = || Ok::<_, Failure>(fixture.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
     shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
-    stage.topic_settled("salaries", READY_TIMEOUT)?;
+    fixture.topic_settled("salaries", READY_TIMEOUT)?;
     ensure!(id()? == before, "deleting the tenant's KafkaTopic deleted a foreign topic");
-    stage.kubectl(&["delete", "kafkatenant", "shop"])?;
+    fixture.kubectl(&["delete", "kafkatenant", "shop"])?;
     shop.rejected("kafkauser/app", "NotGranted")?;
     ensure!(app.receive(&own).is_err(), "the user keeps its ACLs without a KafkaTenant");
     Ok(())
 }
 
 /// Statuses show the effective grant, and a second KafkaTenant for all namespaces gets warnings.
-fn reports_grants(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
-    let tenant = stage.get("kafkatenant/shop")?;
+fn reports_grants(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
+    let tenant = fixture.get("kafkatenant/shop")?;
     let limits = &tenant["status"]["effectiveGrant"]["limits"];
     ensure!(limits["storageBytes"] == 3_000_000 && limits["topics"] == "unlimited", "{limits}");
     let user = shop.get("kafkauser/app")?;
     let acl = user["status"]["effectiveGrant"]["acls"][0].as_str().unwrap_or_default();
     ensure!(acl.starts_with("Allow Read, Write from any host"), "the user's grant is {acl:?}");
-    stage.apply(&format!(
+    fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {{name: world}}
@@ -103,7 +103,7 @@ spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes:
     ))?;
     let expected = format!("namespace {} is assigned to KafkaTenant shop", shop.namespace);
     let warns = || -> Result<bool> {
-        let tenant = stage.get("kafkatenant/world")?;
+        let tenant = fixture.get("kafkatenant/world")?;
         let warning = condition(&tenant, "Warning")?;
         let names_namespace =
             warning["message"].as_str().is_some_and(|text| text.contains(&expected));
@@ -113,14 +113,14 @@ spec: {{clusterRef: {{name: {CLUSTER}}}, namespaceSelector: {{}}, topicPrefixes:
         );
         Ok(true)
     };
-    stage.kubernetes.until("the KafkaTenant has warnings", READY_TIMEOUT, warns)?;
-    stage.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
+    fixture.kubernetes.until("the KafkaTenant has warnings", READY_TIMEOUT, warns)?;
+    fixture.kubectl(&["delete", "kafkatenant", "world"]).map(|_| ())
 }
 
 /// Checks that the CLI shows usage and limits.
-fn check_cli_usage(stage: &Stage<'_>, tenant: &str) -> Result<()> {
+fn check_cli_usage(fixture: &Fixture<'_>, tenant: &str) -> Result<()> {
     let top = ["top", "tenants", "--output", "json"];
-    let shown = process::output(stage.barnabas()?.args(top))?;
+    let shown = process::output(fixture.barnabas()?.args(top))?;
     let shown: Value = serde_json::from_str(&shown)?;
     let expected = json!({
         "name": tenant, "tenant": "shop", "of": "partitions", "used": 2, "limit": 3, "percent": 66,
@@ -132,13 +132,13 @@ fn check_cli_usage(stage: &Stage<'_>, tenant: &str) -> Result<()> {
 
 /// Applies a topic with the given partition count and `retention.bytes`.
 fn topic(
-    stage: &Stage<'_>,
-    shop: &Stage<'_>,
+    fixture: &Fixture<'_>,
+    shop: &Fixture<'_>,
     name: &str,
     in_kafka: &str,
     (partitions, bytes): (i32, i32),
 ) -> Result<()> {
-    let cluster = format!("{CLUSTER}, namespace: {}", stage.namespace);
+    let cluster = format!("{CLUSTER}, namespace: {}", fixture.namespace);
     let more = format!(
         "  topicName: {in_kafka}
   partitions: {partitions}
@@ -151,8 +151,8 @@ fn topic(
 
 /// Applies a user with access to `topics` and a produce quota of `rate` bytes/s.
 fn user(
-    stage: &Stage<'_>,
-    shop: &Stage<'_>,
+    fixture: &Fixture<'_>,
+    shop: &Fixture<'_>,
     name: &str,
     (topics, rate): (&str, u32),
 ) -> Result<()> {
@@ -166,6 +166,6 @@ spec:
   acls: [{{topics: [{topics}], operations: [Read, Write]}}]
   quotas: {{producerByteRate: {rate}}}
 ",
-        stage.namespace
+        fixture.namespace
     ))
 }

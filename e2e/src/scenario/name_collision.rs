@@ -4,7 +4,7 @@
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
 
 /// Clusters with their pools.
 const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "brokers")];
@@ -12,14 +12,14 @@ const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "broker
 const NAME: &str = "configmap/shop-eu-brokers";
 
 /// Either cluster may win.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let manifests = CLUSTERS.map(|(cluster, pool)| {
         cluster_of(cluster, &format!("  - {{name: {pool}, storage: {{size: 1Gi}}}}\n"))
     });
-    stage.apply(&manifests.join("---\n"))?;
+    fixture.apply(&manifests.join("---\n"))?;
     let mut owner = String::new();
-    stage.kubernetes.until_object(
-        &stage.namespace,
+    fixture.kubernetes.until_object(
+        &fixture.namespace,
         NAME,
         "the ConfigMap exists",
         READY_TIMEOUT,
@@ -30,8 +30,8 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         },
     )?;
     let other = if owner == "shop" { "shop-eu" } else { "shop" };
-    let message = stage.until_condition(other, "Stalled", "NameTaken", READY_TIMEOUT)?;
+    let message = fixture.until_condition(other, "Stalled", "NameTaken", READY_TIMEOUT)?;
     ensure!(message.contains(&format!("belongs to KafkaCluster {owner}:")), "{message}");
-    stage.settled(&owner, READY_TIMEOUT)?;
+    fixture.settled(&owner, READY_TIMEOUT)?;
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use barnabas_testkit::error::{Context, Result};
 
-use crate::scenario::context::{Stage, cluster, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, cluster, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const LISTENER: &str =
@@ -10,9 +10,9 @@ const LISTENER: &str =
 const POOL: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 
 /// Covers a healthy cluster, a cluster that is never Ready, and topics of a nonexistent cluster.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     for name in ["healthy", "unready", "orphaned"] {
-        let gone = stage.in_another(name, |inner| match name {
+        let gone = fixture.in_sibling(name, |inner| match name {
             "healthy" => healthy(inner),
             "unready" => unready(inner),
             _ => orphaned(inner),
@@ -22,25 +22,25 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     Ok(())
 }
 
-fn healthy(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_with("healthy", LISTENER, POOL))?;
-    stage.ready("kafkacluster/healthy")?;
+fn healthy(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_with("healthy", LISTENER, POOL))?;
+    fixture.ready("kafkacluster/healthy")?;
     for (name, policy) in [("kept", "Retain"), ("gone", "Delete")] {
         let more = format!("  partitions: 1\n  deletionPolicy: {policy}\n");
-        stage.apply(&topic_of("healthy", name, &more))?;
-        stage.ready(&format!("kafkatopic/{name}"))?;
+        fixture.apply(&topic_of("healthy", name, &more))?;
+        fixture.ready(&format!("kafkatopic/{name}"))?;
     }
-    User::create(stage, ("healthy", "app"), "scram-sha-512", "kept").map(|_| ())
+    User::create(fixture, ("healthy", "app"), "scram-sha-512", "kept").map(|_| ())
 }
 
-fn unready(stage: &Stage<'_>) -> Result<()> {
+fn unready(fixture: &Fixture<'_>) -> Result<()> {
     let broken = format!("{}  image: barnabas/no-such-image:0\n", cluster("unready"));
-    stage.apply(&broken)?;
+    fixture.apply(&broken)?;
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    stage.apply(&topic_of("unready", "waiting", more))
+    fixture.apply(&topic_of("unready", "waiting", more))
 }
 
-fn orphaned(stage: &Stage<'_>) -> Result<()> {
+fn orphaned(fixture: &Fixture<'_>) -> Result<()> {
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    stage.apply(&topic_of("no-such-cluster", "orphan", more))
+    fixture.apply(&topic_of("no-such-cluster", "orphan", more))
 }

@@ -12,18 +12,18 @@ use kube::runtime::{WatchStreamExt, watcher};
 use serde_json::Value;
 
 use crate::scenario::OPERATOR_LABEL;
-use crate::scenario::context::{Stage, topic_of};
+use crate::scenario::context::{Fixture, topic_of};
 
 /// Factor by which a goal may be missed.
 const SLACK: f64 = 3.0;
 const TOPICS: usize = 1_000;
 
 /// Creates topics one by one, then 1,000 at once, then measures the idle operator.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.cluster("figures")?;
-    let one = one_by_one(stage)?;
-    let many = at_once(stage)?;
-    let (writes, resident) = at_rest(stage)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.cluster("figures")?;
+    let one = one_by_one(fixture)?;
+    let many = at_once(fixture)?;
+    let (writes, resident) = at_rest(fixture)?;
     let mut missed = Vec::new();
     for (what, value, goal, unit) in [
         ("topic apply to Ready, median", one, 100.0, "ms"),
@@ -31,7 +31,7 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         ("writes at rest, but for the Lease", writes, 0.0, ""),
         ("resident memory with 1,000 topics", resident, 25.0, "MiB"),
     ] {
-        stage.say(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}"));
+        fixture.log(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}"));
         if value > goal * SLACK {
             missed.push(what);
         }
@@ -42,11 +42,11 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
 
 /// Measures with a watch opened before the apply, because API server timestamps have one-second
 /// resolution. The first topic opens the watch and is excluded.
-fn one_by_one(stage: &Stage<'_>) -> Result<f64> {
+fn one_by_one(fixture: &Fixture<'_>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut times: Vec<f64> = Vec::new();
     runtime.block_on(async {
-        let topics = topics(stage).await?;
+        let topics = topics(fixture).await?;
         let mut seen = pin!(watcher(topics.clone(), watcher::Config::default()).applied_objects());
         for number in 0..=20 {
             let name = format!("single{number}");
@@ -71,7 +71,7 @@ fn one_by_one(stage: &Stage<'_>) -> Result<f64> {
     times.get(times.len() / 2).copied().context("nothing was measured")
 }
 
-fn at_once(stage: &Stage<'_>) -> Result<f64> {
+fn at_once(fixture: &Fixture<'_>) -> Result<f64> {
     let manifests: Vec<String> = (0..TOPICS)
         .map(|number| topic_of("figures", &format!("many{number}"), "  partitions: 3\n"))
         .collect();
@@ -79,9 +79,9 @@ fn at_once(stage: &Stage<'_>) -> Result<f64> {
     std::fs::write(file.path(), manifests.join("---\n"))?;
     let path = file.path().display().to_string();
     let started_at = Instant::now();
-    stage.kubectl(&["create", "-f", &path])?;
-    stage.kubernetes.until("1,000 topics are Ready", Duration::from_secs(600), || {
-        let listed = stage.kubectl(&["get", "kafkatopics", "-o", "json"])?;
+    fixture.kubectl(&["create", "-f", &path])?;
+    fixture.kubernetes.until("1,000 topics are Ready", Duration::from_secs(600), || {
+        let listed = fixture.kubectl(&["get", "kafkatopics", "-o", "json"])?;
         let listed: Value = serde_json::from_str(&listed)?;
         let items = listed["items"].as_array().context("no list")?;
         Ok(items.iter().filter(|item| is_ready(item)).count() >= TOPICS)
@@ -90,27 +90,27 @@ fn at_once(stage: &Stage<'_>) -> Result<f64> {
 }
 
 /// Counts idle writes by comparing the resource versions of everything the operator owns.
-fn at_rest(stage: &Stage<'_>) -> Result<(f64, f64)> {
+fn at_rest(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
     let versions = || {
         let kinds = "kafkaclusters,kafkatopics,statefulsets,services,configmaps,\
                      poddisruptionbudgets,networkpolicies,serviceaccounts,persistentvolumeclaims,\
                      events";
-        stage.kubectl(&["get", kinds, "-o", "jsonpath={.items[*].metadata.resourceVersion}"])
+        fixture.kubectl(&["get", kinds, "-o", "jsonpath={.items[*].metadata.resourceVersion}"])
     };
     std::thread::sleep(Duration::from_secs(5));
     let before = versions()?;
     std::thread::sleep(Duration::from_secs(20));
     let after = versions()?;
     let written = before.split(' ').zip(after.split(' ')).filter(|(a, b)| a != b).count();
-    let pid = stage.bed.processes("barnabas-operator").into_iter().next();
+    let pid = fixture.bed.processes("barnabas-operator").into_iter().next();
     let resident = barnabas_testkit::usage::resident_mib(pid.context("no operator runs")?)?;
     #[expect(clippy::cast_precision_loss, reason = "hundreds")]
     let written = written as f64;
-    let restarts = stage.kubernetes.kubectl(&[
+    let restarts = fixture.kubernetes.kubectl(&[
         "get",
         "pods",
         "-n",
-        deployment::SYSTEM,
+        deployment::OPERATOR_NAMESPACE,
         "-l",
         OPERATOR_LABEL,
         "-o",
@@ -120,14 +120,14 @@ fn at_rest(stage: &Stage<'_>) -> Result<(f64, f64)> {
     Ok((written, resident))
 }
 
-async fn topics(stage: &Stage<'_>) -> Result<kube::Api<kube::core::DynamicObject>> {
-    let client = stage.kubernetes.client().await?;
+async fn topics(fixture: &Fixture<'_>) -> Result<kube::Api<kube::core::DynamicObject>> {
+    let client = fixture.kubernetes.client().await?;
     let resource = kube::core::ApiResource::from_gvk(&kube::core::GroupVersionKind::gvk(
         "kafka.barnabas.dev",
         "v1alpha1",
         "KafkaTopic",
     ));
-    Ok(kube::Api::namespaced_with(client, &stage.namespace, &resource))
+    Ok(kube::Api::namespaced_with(client, &fixture.namespace, &resource))
 }
 
 fn is_ready(object: &Value) -> bool {

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::scenario::auth_probe::{self, Clients};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "passwords";
@@ -31,31 +31,31 @@ const PAUSE: Duration = Duration::from_millis(50);
 const NEXT_RECONCILE: Duration = Duration::from_secs(5);
 
 /// Tests the old and the new Secret while a probe authenticates continuously.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    stage.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
-    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
-    let old = User::create(stage, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
+    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    let old = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
     old.send(TOPIC, "by the old one\n")?;
 
-    let (brokers, clients) = (Brokers::new(stage, CLUSTER).list()?, [Clients::new(&old.files)?]);
+    let (brokers, clients) = (Brokers::new(fixture, CLUSTER).list()?, [Clients::new(&old.files)?]);
     let replace = || {
         let request = r#"{"spec": {"authentication": {"rotation": {"request": 1}}}}"#;
-        stage.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
-        replaced_once(stage, &old, &clients[0])
+        fixture.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
+        replaced_once(fixture, &old, &clients[0])
     };
     let attempts = auth_probe::during(replace, (&brokers, &clients, PAUSE))?;
-    stage.say(&format!("{attempts} authentications during the rotation, none rejected"));
-    let new = User::of(stage, USER)?;
+    fixture.log(&format!("{attempts} authentications during the rotation, none rejected"));
+    let new = User::of(fixture, USER)?;
     new.send(TOPIC, "by the new one\n")?;
     let records = old.receive(TOPIC)?;
     ensure!(records == "by the old one\nby the new one\n", "these records came back: {records:?}");
-    user_provided::replace(stage, &brokers)
+    user_provided::replace(fixture, &brokers)
 }
 
 /// Passes each Secret update to the clients immediately, until the rotation is complete.
-fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result<()> {
+fn replaced_once(fixture: &Fixture<'_>, old: &User<'_>, clients: &Clients) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let first = old.files.text("password")?;
     let mut passwords = BTreeSet::from([first.clone()]);
@@ -67,12 +67,12 @@ fn replaced_once(stage: &Stage<'_>, old: &User<'_>, clients: &Clients) -> Result
         passwords.insert(password);
         Ok(is_new)
     };
-    let (namespace, secret) = (&stage.namespace, format!("secret/{USER}"));
+    let (namespace, secret) = (&fixture.namespace, format!("secret/{USER}"));
     let what = "there is a new password";
-    stage.kubernetes.until_object(namespace, &secret, what, READY_TIMEOUT, &mut take)?;
-    stage.ready(&format!("kafkauser/{USER}"))?;
+    fixture.kubernetes.until_object(namespace, &secret, what, READY_TIMEOUT, &mut take)?;
+    fixture.ready(&format!("kafkauser/{USER}"))?;
     thread::sleep(NEXT_RECONCILE);
-    take(&stage.get(&secret)?)?;
+    take(&fixture.get(&secret)?)?;
     ensure!(passwords.len() == 2, "the password was replaced {} times", passwords.len() - 1);
     Ok(())
 }

@@ -4,18 +4,18 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka;
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
 
 const RECORDS: i64 = 1_000;
 const GROUP: &str = "readers";
 
 /// Writes records and commits an offset, then deletes the pod and kills the broker.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    let took = stage.cluster("durable")?;
-    stage.say(&format!("cluster apply to Ready: {:.1} s (goal 15 s)", took.as_secs_f64()));
-    stage.apply(&topic_of("durable", "ledger", "  partitions: 3\n"))?;
-    stage.ready("kafkatopic/ledger")?;
-    let mut link = stage.connect("durable")?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    let took = fixture.cluster("durable")?;
+    fixture.log(&format!("cluster apply to Ready: {:.1} s (goal 15 s)", took.as_secs_f64()));
+    fixture.apply(&topic_of("durable", "ledger", "  partitions: 3\n"))?;
+    fixture.ready("kafkatopic/ledger")?;
+    let mut link = fixture.connect("durable")?;
     for partition in 0..3 {
         let values: Vec<String> = (0..RECORDS).map(|n| format!("{partition}-{n}")).collect();
         let batch = kafka::batch(kafka::now_ms(), values.iter().map(String::as_bytes));
@@ -24,22 +24,22 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
     link.connection.commit(GROUP, "ledger", 1, 417)?;
     drop(link);
 
-    let before = stage.pod("durable")?;
-    stage.kubectl(&["delete", &before, "--wait=true"])?;
-    verify_data(stage).context("after the deletion of the pod")?;
+    let before = fixture.pod("durable")?;
+    fixture.kubectl(&["delete", &before, "--wait=true"])?;
+    verify_data(fixture).context("after the deletion of the pod")?;
 
-    let uid = container_of(stage)?;
-    stage.bed.kill_in_pods("barnabas-broker", &[stage.pod_uid("durable")?])?;
-    stage
+    let uid = container_of(fixture)?;
+    fixture.bed.kill_in_pods("barnabas-broker", &[fixture.pod_uid("durable")?])?;
+    fixture
         .kubernetes
-        .until("a new container runs", READY_TIMEOUT, || Ok(container_of(stage)? != uid))?;
-    verify_data(stage).context("after kill -9")
+        .until("a new container runs", READY_TIMEOUT, || Ok(container_of(fixture)? != uid))?;
+    verify_data(fixture).context("after kill -9")
 }
 
-fn verify_data(stage: &Stage<'_>) -> Result<()> {
-    let mut link = stage.connect("durable")?;
+fn verify_data(fixture: &Fixture<'_>) -> Result<()> {
+    let mut link = fixture.connect("durable")?;
     for partition in 0..3 {
-        let end = link.connection.end_offset_when_led("ledger", partition)?;
+        let end = link.connection.await_end_offset("ledger", partition)?;
         ensure!(end == RECORDS, "partition {partition} ends at {end}");
         let values = kafka::read_values(&mut link.connection, "ledger", partition, 0, end)?;
         let is_intact = values
@@ -50,13 +50,13 @@ fn verify_data(stage: &Stage<'_>) -> Result<()> {
     }
     let committed = link.connection.committed(GROUP, "ledger", 1)?;
     ensure!(committed == 417, "the group is at {committed}");
-    stage.ready("kafkacluster/durable")?;
-    stage.ready("kafkatopic/ledger")
+    fixture.ready("kafkacluster/durable")?;
+    fixture.ready("kafkatopic/ledger")
 }
 
-fn container_of(stage: &Stage<'_>) -> Result<String> {
-    let pod = stage.pod("durable")?;
+fn container_of(fixture: &Fixture<'_>) -> Result<String> {
+    let pod = fixture.pod("durable")?;
     let path = "jsonpath={.status.containerStatuses[0].containerID}\
                 {.status.containerStatuses[0].state.running.startedAt}";
-    stage.kubectl(&["get", &pod, "-o", path])
+    fixture.kubectl(&["get", &pod, "-o", path])
 }

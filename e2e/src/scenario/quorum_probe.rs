@@ -11,7 +11,7 @@ use barnabas_runtime::Unpoisoned;
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::Connection;
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// The topic whose config is changed.
 const TOPIC: &str = "witness";
@@ -61,7 +61,7 @@ impl QuorumProbe {
     /// Waits up to `limit` until the voter set satisfies `holds`.
     pub(super) fn until(
         &self,
-        stage: &Stage<'_>,
+        fixture: &Fixture<'_>,
         what: &str,
         limit: Duration,
         holds: impl Fn(&BTreeSet<i32>) -> bool,
@@ -70,7 +70,7 @@ impl QuorumProbe {
             Some(sample) if holds(&sample.voters) => Ok(true),
             last => Err(Failure::new(format!("{last:?}"))),
         };
-        stage.kubernetes.until(what, limit, take_sample).map(|_| ())
+        fixture.kubernetes.until(what, limit, take_sample).map(|_| ())
     }
 
     /// Stops the probe and returns its samples. Fails if there are none.
@@ -102,7 +102,7 @@ fn take_sample(kept: &mut Option<Connection>, address: &str, number: u64) -> Res
         Some(connection) => connection,
         None => kept.insert(Connection::open(address)?),
     };
-    connection.answer_within(RESPONSE_TIMEOUT)?;
+    connection.set_read_timeout(RESPONSE_TIMEOUT)?;
     let retention = (3_600_000 + number).to_string();
     connection.set_topic_config(TOPIC, "retention.ms", &retention)?;
     let quorum = connection.quorum()?;

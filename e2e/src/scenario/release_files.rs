@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::release;
-use barnabas_testkit::test_cluster::Bed;
+use barnabas_testkit::test_cluster::LocalCluster;
 
 /// The directory in `BARNABAS_RELEASE`, if set.
 pub(super) fn given() -> Option<PathBuf> {
@@ -12,7 +12,7 @@ pub(super) fn given() -> Option<PathBuf> {
 }
 
 /// Loads both release images into every node.
-pub(super) fn load(bed: &Bed, dir: &Path) -> Result<()> {
+pub(super) fn load(bed: &LocalCluster, dir: &Path) -> Result<()> {
     for image in ["broker", "operator"] {
         bed.load_archive(&dir.join(release::image_file(image)))?;
     }

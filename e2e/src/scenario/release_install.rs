@@ -13,17 +13,17 @@ use std::time::Instant;
 
 use barnabas_testkit::artifacts::{self, Architecture, Binaries};
 use barnabas_testkit::cluster::until;
-use barnabas_testkit::deployment::{self, SYSTEM};
+use barnabas_testkit::deployment::{self, OPERATOR_NAMESPACE};
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::Running;
-use barnabas_testkit::release::{self, Programs};
-use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::process::ChildGuard;
+use barnabas_testkit::release::{self, ReleaseBinaries};
+use barnabas_testkit::test_cluster::{LocalCluster, packages};
 use barnabas_testkit::{ensure, ports, process};
 
-use crate::docs::{Page, Reader, Shell};
+use crate::docs::{DocTest, Page, Shell};
 use crate::quickstart::{Budget, format_with_budget};
 use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
 use crate::scenario::{await_removal, clean_up, release_files};
 use registry::Registry;
 
@@ -60,68 +60,75 @@ const STATUS_SHOWN: Budget = ("the status is shown", 1);
 const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
 
 /// Installs the manifest, then replaces it with the chart without restarting brokers.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let dir = match release_files::given() {
         Some(given) => given,
         None => packed(temporary.path())?,
     };
-    deployment::uninstall(&stage.kubernetes)?;
-    release_files::load(stage.bed, &dir)?;
+    deployment::uninstall(&fixture.kubernetes)?;
+    release_files::load(fixture.bed, &dir)?;
     let manifest = dir.join(release::manifest_file()).display().to_string();
     // Another release may have left its custom resources.
     let server_side = ["apply", "--server-side", "--force-conflicts", "-f", &manifest];
-    stage.kubernetes.kubectl(&server_side)?;
+    fixture.kubernetes.kubectl(&server_side)?;
     let operator = "deployment/barnabas-operator";
-    stage.kubernetes.kubectl(&["rollout", "status", operator, "-n", SYSTEM, "--timeout=120s"])?;
-    timed(stage, CLUSTER_READY, || {
-        stage.apply(&cluster_with(CLUSTER, LISTENER, THREE))?;
-        stage.ready(&format!("kafkacluster/{CLUSTER}"))
+    fixture.kubernetes.kubectl(&[
+        "rollout",
+        "status",
+        operator,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--timeout=120s",
+    ])?;
+    timed(fixture, CLUSTER_READY, || {
+        fixture.apply(&cluster_with(CLUSTER, LISTENER, THREE))?;
+        fixture.ready(&format!("kafkacluster/{CLUSTER}"))
     })?;
-    let brokers = Brokers::new(stage, CLUSTER);
+    let brokers = Brokers::new(fixture, CLUSTER);
     let before = brokers.list()?;
     for broker in &before {
-        check_release_image(stage, &broker.pod, &dir)?;
+        check_release_image(fixture, &broker.pod, &dir)?;
     }
-    let cli = Cli::new(stage, &dir, temporary.path())?;
+    let cli = Cli::new(fixture, &dir, temporary.path())?;
     cli.run_quickstart()?;
 
     // The custom resources have no such label, and stay.
     let labelled = ["delete", "-f", &manifest, "-l", "app.kubernetes.io/name=barnabas-operator"];
-    stage.kubernetes.kubectl(&labelled)?;
+    fixture.kubernetes.kubectl(&labelled)?;
     let chart = dir.join(release::chart_file());
-    deployment::install_chart(&stage.kubernetes, &chart, &[])?;
-    stage.apply(&topic_of(CLUSTER, "kept", "  partitions: 2\n"))?;
-    stage.ready("kafkatopic/kept")?;
+    deployment::install_chart(&fixture.kubernetes, &chart, &[])?;
+    fixture.apply(&topic_of(CLUSTER, "kept", "  partitions: 2\n"))?;
+    fixture.ready("kafkatopic/kept")?;
     ensure!(brokers.list()? == before, "the chart restarted a broker of the manifest");
     let read = cli.run("consume kept --exit")?;
     ensure!(read == LINE, "read {read:?}");
 
-    deployment::uninstall(&stage.kubernetes)?;
+    deployment::uninstall(&fixture.kubernetes)?;
     ensure!(brokers.list()? == before, "the removal of the operator touched a broker");
-    run_doc_examples(stage, &dir)?;
+    run_doc_examples(fixture, &dir)?;
     // Later scenarios expect the operator built from the checkout.
-    deployment::install(&stage.kubernetes, &[])
+    deployment::install(&fixture.kubernetes, &[])
 }
 
 /// Runs `work` and prints its duration and budget.
-fn timed<T>(stage: &Stage<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
+fn timed<T>(fixture: &Fixture<'_>, budget: Budget, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let started_at = Instant::now();
     let done = work()?;
-    stage.say(&format_with_budget(started_at.elapsed(), budget));
+    fixture.log(&format_with_budget(started_at.elapsed(), budget));
     Ok(done)
 }
 
 /// Packages the binaries under test as a release.
 fn packed(parent: &Path) -> Result<PathBuf> {
     let Binaries { broker, operator } = Binaries::build()?;
-    let command_line = artifacts::command_line()?;
-    let programs = Programs {
+    let command_line = artifacts::cli()?;
+    let programs = ReleaseBinaries {
         architecture: Architecture::Amd64,
         broker: stripped(&broker, &parent.join("barnabas-broker"))?,
         operator: stripped(&operator, &parent.join("barnabas-operator"))?,
-        command_line: stripped(&command_line, &parent.join("barnabas-cli"))?,
-        macos_command_line: None,
+        cli: stripped(&command_line, &parent.join("barnabas-cli"))?,
+        macos_cli: None,
     };
     let dir = parent.join("release");
     release::write(&dir, REGISTRY, &[programs])?;
@@ -134,10 +141,10 @@ fn stripped(binary: &Path, target: &Path) -> Result<PathBuf> {
     Ok(target.to_owned())
 }
 
-fn check_release_image(stage: &Stage<'_>, pod: &str, dir: &Path) -> Result<()> {
+fn check_release_image(fixture: &Fixture<'_>, pod: &str, dir: &Path) -> Result<()> {
     let images = release_files::images(dir)?;
     let path = "jsonpath={.spec.containers[0].image}";
-    let image = stage.kubectl(&["get", "pod", pod, "-o", path])?;
+    let image = fixture.kubectl(&["get", "pod", pod, "-o", path])?;
     ensure!(images.contains(&image), "{image} is not of the release: {images:?}");
     Ok(())
 }
@@ -145,23 +152,23 @@ fn check_release_image(stage: &Stage<'_>, pod: &str, dir: &Path) -> Result<()> {
 /// Installs the release's CLI as a kubectl plugin.
 fn unpack_plugin(dir: &Path, programs: &Path) -> Result<()> {
     let mut unpack = Command::new("tar");
-    unpack.arg("-xzf").arg(dir.join(release::command_line_file(Architecture::Amd64)));
+    unpack.arg("-xzf").arg(dir.join(release::cli_file(Architecture::Amd64)));
     process::output(unpack.arg("-C").arg(programs))?;
     Ok(fs::rename(programs.join("barnabas"), programs.join("kubectl-barnabas"))?)
 }
 
 /// Runs the documentation's release examples in new namespaces.
-fn run_doc_examples(stage: &Stage<'_>, dir: &Path) -> Result<()> {
+fn run_doc_examples(fixture: &Fixture<'_>, dir: &Path) -> Result<()> {
     let (work_dir, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
-    let registry = Registry::start(stage.bed, stored.path())?;
-    let stages = ["manual", "moved"].map(|name| stage.beside(name));
+    let registry = Registry::start(fixture.bed, stored.path())?;
+    let stages = ["manual", "moved"].map(|name| fixture.sibling(name));
     let shell = shell(&stages, work_dir.path(), &std::path::absolute(dir)?, &registry)?;
     let result = run_pages(&shell, &registry);
     let cleaned = stages.each_ref().map(clean_up);
     result?;
-    for (stage, cleaned) in stages.iter().zip(cleaned) {
+    for (fixture, cleaned) in stages.iter().zip(cleaned) {
         cleaned?;
-        await_removal(&stage.kubernetes, &stage.namespace)?;
+        await_removal(&fixture.kubernetes, &fixture.namespace)?;
     }
     Ok(())
 }
@@ -169,7 +176,7 @@ fn run_doc_examples(stage: &Stage<'_>, dir: &Path) -> Result<()> {
 /// Builds a shell with the release artifacts and a registry account. `inner` and `moved` replace
 /// the namespaces `kafka` and `events`.
 fn shell(
-    [inner, moved]: &[Stage<'_>; 2],
+    [inner, moved]: &[Fixture<'_>; 2],
     work_dir: &Path,
     dir: &Path,
     registry: &Registry,
@@ -209,7 +216,7 @@ fn shell(
 }
 
 /// Installs skopeo and helm, with their registry credentials stored in `work_dir`.
-fn install_publishers(shell: &Shell, bed: &Bed, work_dir: &Path) -> Result<()> {
+fn install_publishers(shell: &Shell, bed: &LocalCluster, work_dir: &Path) -> Result<()> {
     packages::ensure(&[("skopeo", "skopeo")])?;
     let mut skopeo = bed.inside("env");
     skopeo.arg(format!("REGISTRY_AUTH_FILE={}", work_dir.join("skopeo.json").display()));
@@ -218,7 +225,7 @@ fn install_publishers(shell: &Shell, bed: &Bed, work_dir: &Path) -> Result<()> {
     let mut helm = bed.inside("env");
     helm.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
     helm.arg(format!("HELM_REGISTRY_CONFIG={}", work_dir.join("helm.json").display()));
-    shell.install("helm", helm.arg(bed.programs().join("helm")))
+    shell.install("helm", helm.arg(bed.bin_dir().join("helm")))
 }
 
 /// Returns an image's path below the registry host, which the chart keeps for other registries.
@@ -230,23 +237,23 @@ fn path_of(image: &str) -> &str {
 }
 
 fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
-    let mut releases = Page::open("docs/releases.md", Reader::Release)?;
+    let mut releases = Page::open("docs/releases.md", DocTest::Release)?;
     releases.run(shell, "helm push")?;
     releases.run(shell, "helm install")?;
     releases.end()?;
     shell.run(REPLACE)?;
-    let mut operator = Page::open("docs/operator.md", Reader::Release)?;
+    let mut operator = Page::open("docs/operator.md", DocTest::Release)?;
     operator.run(shell, "skopeo copy")?;
     shell.run(REPLACE)?;
 
-    let mut page = Page::open("README.md", Reader::Release)?;
+    let mut page = Page::open("README.md", DocTest::Release)?;
     let printed = page.run(shell, "helm install")?;
     page.end()?;
     let topic = printed.lines().last().unwrap_or_default();
     ensure!(topic.starts_with("orders "), "the user sees {topic:?}");
     let image = shell.run(IMAGE)?;
     ensure!(image.starts_with(&registry.readers), "a broker runs {image}");
-    let mut examples = Page::open("docs/cli.md", Reader::Release)?;
+    let mut examples = Page::open("docs/cli.md", DocTest::Release)?;
     let applied = examples.run(shell, "topic create orders")?;
     ensure!(
         applied.contains("kafkatopic.kafka.barnabas.dev/orders"),
@@ -264,35 +271,35 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
 
 /// Runs the release's CLI as a kubectl plugin, from outside the pod network.
 struct Cli<'a> {
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
     /// A `PATH` that includes the plugin.
     path: String,
 }
 
 impl<'a> Cli<'a> {
-    fn new(stage: &'a Stage<'a>, dir: &Path, home: &Path) -> Result<Self> {
+    fn new(fixture: &'a Fixture<'a>, dir: &Path, home: &Path) -> Result<Self> {
         let programs = home.join("bin");
         fs::create_dir(&programs)?;
         unpack_plugin(dir, &programs)?;
         let others = std::env::var("PATH").unwrap_or_default();
-        Ok(Self { stage, path: format!("{}:{others}", programs.display()) })
+        Ok(Self { fixture, path: format!("{}:{others}", programs.display()) })
     }
 
     /// Runs the quickstart steps.
     fn run_quickstart(&self) -> Result<()> {
-        let settings = timed(self.stage, USER_READY, || {
-            self.stage.apply(USER)?;
-            self.stage.ready("kafkauser/admin")?;
+        let settings = timed(self.fixture, USER_READY, || {
+            self.fixture.apply(USER)?;
+            self.fixture.ready("kafkauser/admin")?;
             self.run("user config")
         })?;
         ensure!(settings.contains("sasl.jaas.config="), "the settings have no password");
-        let read = timed(self.stage, RECORD_READ, || {
+        let read = timed(self.fixture, RECORD_READ, || {
             self.run("topic create kept")?;
             process::output_with_input(&mut self.command("produce kept"), LINE.as_bytes())?;
             self.run("consume kept --exit")
         })?;
         ensure!(read == LINE, "read {read:?}");
-        let shown = timed(self.stage, STATUS_SHOWN, || self.run("status --wait 60"))?;
+        let shown = timed(self.fixture, STATUS_SHOWN, || self.run("status --wait 60"))?;
         ensure!(shown.contains("DAYS-LEFT"), "no certificate is shown: {shown}");
         let listed = self.run("topic list --output name")?;
         ensure!(listed == "kept\n", "unexpected topics: {listed:?}");
@@ -300,7 +307,7 @@ impl<'a> Cli<'a> {
         let listed = self.run("group list --output name")?;
         ensure!(listed == "readers\n", "unexpected groups: {listed:?}");
         packages::ensure(&[("kcat", "kcat")])?;
-        timed(self.stage, RECORD_FORWARDED, || self.forwards())
+        timed(self.fixture, RECORD_FORWARDED, || self.forwards())
     }
 
     /// Checks that plain kcat can read through `forward`.
@@ -308,7 +315,7 @@ impl<'a> Cli<'a> {
         let [port] = ports::free()?;
         let mut forward = self.command(&format!("forward --port {port}"));
         forward.stdin(Stdio::null()).stdout(Stdio::null());
-        let _forward = Running(forward.spawn().context("forward")?);
+        let _forward = ChildGuard(forward.spawn().context("forward")?);
         let address = format!("127.0.0.1:{port}");
         until("the port is open", READY_TIMEOUT, || {
             Ok(TcpStream::connect(&address).err().map(|error| error.to_string()))
@@ -320,9 +327,9 @@ impl<'a> Cli<'a> {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut kubectl = Command::new(self.stage.bed.programs().join("kubectl"));
-        kubectl.env("KUBECONFIG", self.stage.bed.kubeconfig()).env("PATH", &self.path);
-        kubectl.args(["barnabas", "-n", &self.stage.namespace, "-c", CLUSTER]);
+        let mut kubectl = Command::new(self.fixture.bed.bin_dir().join("kubectl"));
+        kubectl.env("KUBECONFIG", self.fixture.bed.kubeconfig()).env("PATH", &self.path);
+        kubectl.args(["barnabas", "-n", &self.fixture.namespace, "-c", CLUSTER]);
         kubectl.args(line.split(' '));
         kubectl
     }
@@ -332,7 +339,7 @@ impl<'a> Cli<'a> {
         let started_at = Instant::now();
         let printed = process::output(&mut self.command(line))?;
         let seconds = started_at.elapsed().as_secs_f64();
-        self.stage.say(&format!("kubectl barnabas {line}: {seconds:.2} s"));
+        self.fixture.log(&format!("kubectl barnabas {line}: {seconds:.2} s"));
         Ok(printed)
     }
 }

@@ -13,8 +13,8 @@ use barnabas_testkit::{deployment, ensure, release};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, Patience, THREE};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 use crate::scenario::release_files;
 use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, always_ready};
@@ -33,50 +33,50 @@ const ROLLS_FROM_0_1_0: usize = 3;
 const RECORD: &str = "a record";
 
 /// Nodes of 0.1.0 have no TLS, and must replicate with upgraded nodes until all use it.
-pub(super) fn from_0_1_0(stage: &Stage<'_>) -> Result<()> {
-    let release = install_earlier(stage, V0_1_0)?;
-    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0, || Ok(()))?;
-    accepts_manifests_of(stage, &release)
+pub(super) fn from_0_1_0(fixture: &Fixture<'_>) -> Result<()> {
+    let release = install_earlier(fixture, V0_1_0)?;
+    upgrade(fixture, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0, || Ok(()))?;
+    accepts_manifests_of(fixture, &release)
 }
 
 /// Security is enabled during the upgrade, which restarts already upgraded nodes once more.
-pub(super) fn from_0_1_0_with_security(stage: &Stage<'_>) -> Result<()> {
-    install_earlier(stage, V0_1_0)?;
-    upgrade(stage, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(stage))?;
-    reads_its_record(&user_with_a_record(stage)?)
+pub(super) fn from_0_1_0_with_security(fixture: &Fixture<'_>) -> Result<()> {
+    install_earlier(fixture, V0_1_0)?;
+    upgrade(fixture, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(fixture))?;
+    reads_its_record(&user_with_a_record(fixture)?)
 }
 
 /// The credentials, ACLs and certificates that 0.2.0 created still work after one rolling restart.
-pub(super) fn from_0_2_0(stage: &Stage<'_>) -> Result<()> {
-    install_earlier(stage, V0_2_0)?;
-    enable_security(stage)?;
-    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
-    let user = user_with_a_record(stage)?;
-    upgrade(stage, 1..=1, || Ok(()))?;
+pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
+    install_earlier(fixture, V0_2_0)?;
+    enable_security(fixture)?;
+    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    let user = user_with_a_record(fixture)?;
+    upgrade(fixture, 1..=1, || Ok(()))?;
     reads_its_record(&user)
 }
 
-fn accepts_manifests_of(stage: &Stage<'_>, release: &EarlierRelease) -> Result<()> {
+fn accepts_manifests_of(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
     for file in release.manifests()? {
         let file = file.display().to_string();
-        stage.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
+        fixture.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
     }
     Ok(())
 }
 
-fn enable_security(stage: &Stage<'_>) -> Result<()> {
+fn enable_security(fixture: &Fixture<'_>) -> Result<()> {
     let authentication = json!({"type": "scram-sha-512"});
     let listeners = json!([
         {"name": "clients", "port": 9092},
         {"name": "users", "port": 9093, "tls": true, "authentication": authentication},
     ]);
-    stage.change(CLUSTER, &json!({"listeners": listeners}))
+    fixture.patch_spec(CLUSTER, &json!({"listeners": listeners}))
 }
 
-fn user_with_a_record<'a>(stage: &'a Stage<'a>) -> Result<User<'a>> {
-    stage.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
-    stage.ready("kafkatopic/orders")?;
-    let user = User::create(stage, (CLUSTER, "app"), "scram-sha-512", "orders")?;
+fn user_with_a_record<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
+    fixture.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
+    fixture.ready("kafkatopic/orders")?;
+    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", "orders")?;
     user.send("orders", &format!("{RECORD}\n"))?;
     Ok(user)
 }
@@ -90,54 +90,54 @@ fn reads_its_record(user: &User<'_>) -> Result<()> {
 /// Upgrades the operator, and with it the cluster, under load. `meanwhile` runs once the rolling
 /// update has begun. `restarts` is how often each node may restart.
 fn upgrade(
-    stage: &Stage<'_>,
+    fixture: &Fixture<'_>,
     restarts: RangeInclusive<usize>,
     meanwhile: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER);
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
 
-    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
-    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
-    let mut load = brokers.load(Patience::Default)?;
+    let pods: Watch<Pod> = Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     load.mark()?;
-    let new = install_next(stage)?;
-    stage.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
+    let new = install_next(fixture)?;
+    fixture.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
     meanwhile()?;
-    let took = stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
-    brokers.whole(3)?;
+    let took = fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
+    brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
-    brokers.judge(load)?;
+    fixture.log(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
+    brokers.verify(load)?;
     PodHistory::of(&pods.finish()?).each_replaced(3, &restarts)?;
     always_ready(&states.finish()?)?;
-    let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+    let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     let image = cluster["status"]["image"].as_str();
     ensure!(image == Some(new.as_str()), "the brokers run {image:?}, not {new}");
     Ok(())
 }
 
 /// Installs the prebuilt release if given, otherwise the checkout. Returns the broker image.
-fn install_next(stage: &Stage<'_>) -> Result<String> {
+fn install_next(fixture: &Fixture<'_>) -> Result<String> {
     let Some(dir) = release_files::given() else {
-        deployment::load_into_bed(stage.bed, &Binaries::build()?)?;
-        deployment::install(&stage.kubernetes, DEFAULTS)?;
+        deployment::load_images(fixture.bed, &Binaries::build()?)?;
+        deployment::install(&fixture.kubernetes, DEFAULTS)?;
         return Ok(deployment::BROKER_IMAGE.to_owned());
     };
-    release_files::load(stage.bed, &dir)?;
-    deployment::install_chart(&stage.kubernetes, &dir.join(release::chart_file()), DEFAULTS)?;
+    release_files::load(fixture.bed, &dir)?;
+    deployment::install_chart(&fixture.kubernetes, &dir.join(release::chart_file()), DEFAULTS)?;
     release_files::images(&dir)?.into_iter().next().context("a release without images")
 }
 
 /// Installs the release of `commit`, and a cluster of three combined nodes.
-fn install_earlier(stage: &Stage<'_>, commit: &str) -> Result<EarlierRelease> {
+fn install_earlier(fixture: &Fixture<'_>, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
     let Binaries { broker, operator } = release.binaries();
-    stage.bed.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
-    stage.bed.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
+    fixture.bed.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
+    fixture.bed.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
     let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
-    deployment::install_chart(&stage.kubernetes, &release.chart(), &values)?;
-    stage.apply(&cluster_of(CLUSTER, THREE))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)?;
+    fixture.apply(&cluster_of(CLUSTER, THREE))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
     Ok(release)
 }

@@ -12,8 +12,8 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::{self, Connection, Partition};
 use serde_json::json;
 
-use crate::scenario::brokers::{Broker, Brokers, PARTITIONS, Patience, TOPIC};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, PARTITIONS, TOPIC};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 use crate::scenario::operator;
 use crate::scenario::watch::{Watch, WatchEvent, reason};
 
@@ -36,67 +36,67 @@ const STARTED_MAX: Duration = Duration::from_secs(240);
 const MOVE_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Moves to another node pool with a throttle, then to two racks without one.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&manifest())?;
-    stage.settled(CLUSTER, STARTED_MAX)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&manifest())?;
+    fixture.settled(CLUSTER, STARTED_MAX)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     let all = brokers.list()?;
-    stage.apply(&bulk("{pools: [first]}"))?;
-    stage.ready(&format!("kafkatopic/{BULK}"))?;
+    fixture.apply(&bulk("{pools: [first]}"))?;
+    fixture.ready(&format!("kafkatopic/{BULK}"))?;
     brokers.create_topic("  placement: {pools: [first]}\n")?;
     let first: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id < 20).collect();
     check_placement(brokers, &first)?;
     fill(brokers, &all)?;
-    let mut load = brokers.load(Patience::Default)?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
 
-    let states: Watch<KafkaTopic> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
+    let states: Watch<KafkaTopic> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
     load.mark()?;
-    to_the_second_pool(stage, &all)?;
+    to_the_second_pool(fixture, &all)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
+    fixture.log(&format!("longest wait of a send meanwhile {wait:.2} s"));
     let states = states.finish()?;
     verify_data(brokers, &all).context("after the move to another pool")?;
 
-    stage.change(CLUSTER, &json!({"replicationThrottle": null}))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    to_two_racks(stage, &all)?;
+    fixture.patch_spec(CLUSTER, &json!({"replicationThrottle": null}))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    to_two_racks(fixture, &all)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("longest wait of a send meanwhile {wait:.2} s"));
+    fixture.log(&format!("longest wait of a send meanwhile {wait:.2} s"));
     verify_data(brokers, &all).context("after the move to two racks")?;
-    brokers.judge(load)?;
-    check_progress(stage, &states)
+    brokers.verify(load)?;
+    check_progress(fixture, &states)
 }
 
 /// Checks that the throttle is set, enforced and removed, even across an operator restart.
-fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER);
+fn to_the_second_pool(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
+    let brokers = Brokers::new(fixture, CLUSTER);
     let started_at = Instant::now();
     let broker = all.first().context("a cluster without brokers")?;
     thread::scope(|scope| {
         // The move is over within seconds, which calls of kubectl can take on a busy machine.
         let throttled = scope.spawn(|| until_throttled(broker, BULK, true));
-        let reported = scope.spawn(|| until_reported(stage));
-        stage.apply(&bulk("{pools: [second]}"))?;
-        stage.apply(&ledger(3, "{pools: [second]}"))?;
+        let reported = scope.spawn(|| until_reported(fixture));
+        fixture.apply(&bulk("{pools: [second]}"))?;
+        fixture.apply(&ledger(3, "{pools: [second]}"))?;
         [throttled, reported].into_iter().try_for_each(|waiting| {
             waiting.join().map_err(|_| Failure::new("a thread that waits for the move panicked"))?
         })
     })?;
-    operator::kill(stage)?;
+    operator::kill(fixture)?;
     let second: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id >= 20).collect();
     let arrived = |partition: &Partition| is_settled(partition) && is_within(partition, &second);
     brokers.until(BULK, "all replicas are in the second pool", MOVE_TIMEOUT, arrived)?;
     let moved = started_at.elapsed().as_secs_f64();
     brokers.until(TOPIC, "all replicas are in the second pool", MOVE_TIMEOUT, arrived)?;
     for topic in [BULK, TOPIC] {
-        stage.topic_settled(topic, MOVE_TIMEOUT)?;
+        fixture.topic_settled(topic, MOVE_TIMEOUT)?;
         until_throttled(broker, topic, false)?;
     }
     let ended = started_at.elapsed().as_secs_f64();
     let bytes = BULK_REPLICAS as usize * BATCHES * BATCH_RECORDS * RECORD_BYTES;
     #[expect(clippy::cast_precision_loss, reason = "megabytes")]
     let least = bytes as f64 / f64::from(THROTTLE);
-    stage.say(&format!(
+    fixture.log(&format!(
         "{} MB to each of three brokers in {moved:.1} s, at 1 MB/s at most; \
          reported after {ended:.1} s",
         bytes / 1_000_000
@@ -106,14 +106,19 @@ fn to_the_second_pool(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
 }
 
 /// Waits until the status reports `MovingReplicas`.
-fn until_reported(stage: &Stage<'_>) -> Result<()> {
+fn until_reported(fixture: &Fixture<'_>) -> Result<()> {
     let (object, what) = (format!("kafkatopic/{BULK}"), "the status reports MovingReplicas");
-    let reported =
-        stage.kubernetes.until_object(&stage.namespace, &object, what, READY_TIMEOUT, |topic| {
+    let reported = fixture.kubernetes.until_object(
+        &fixture.namespace,
+        &object,
+        what,
+        READY_TIMEOUT,
+        |topic| {
             let conditions = topic["status"]["conditions"].to_string();
             ensure!(conditions.contains("MovingReplicas"), "{conditions}");
             Ok(true)
-        });
+        },
+    );
     reported.map(drop)
 }
 
@@ -135,12 +140,12 @@ fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> 
 }
 
 /// Reduces the replication factor and restricts placement to two of three racks.
-fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER);
-    let zones = zones(stage, all)?;
+fn to_two_racks(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
+    let brokers = Brokers::new(fixture, CLUSTER);
+    let zones = zones(fixture, all)?;
     let started_at = Instant::now();
-    stage.apply(&bulk("{racks: [zone-1, zone-2]}"))?;
-    stage.apply(&ledger(2, "{racks: [zone-1, zone-2]}"))?;
+    fixture.apply(&bulk("{racks: [zone-1, zone-2]}"))?;
+    fixture.apply(&ledger(2, "{racks: [zone-1, zone-2]}"))?;
     for topic in [BULK, TOPIC] {
         brokers.until(topic, "a replica in each of two racks", MOVE_TIMEOUT, |partition| {
             let racks: Vec<_> = partition.replicas.iter().filter_map(|id| zones.get(id)).collect();
@@ -149,15 +154,15 @@ fn to_two_racks(stage: &Stage<'_>, all: &[Broker]) -> Result<()> {
                 && partition.replicas.len() == 2
                 && racks == BTreeSet::from(["zone-1", "zone-2"])
         })?;
-        stage.topic_settled(topic, MOVE_TIMEOUT)?;
+        fixture.topic_settled(topic, MOVE_TIMEOUT)?;
     }
     let took = started_at.elapsed().as_secs_f64();
-    stage.say(&format!("in two racks, without a throttle, after {took:.1} s"));
+    fixture.log(&format!("in two racks, without a throttle, after {took:.1} s"));
     Ok(())
 }
 
 /// Checks that the status reported reassignment progress.
-fn check_progress(stage: &Stage<'_>, states: &[WatchEvent<KafkaTopic>]) -> Result<()> {
+fn check_progress(fixture: &Fixture<'_>, states: &[WatchEvent<KafkaTopic>]) -> Result<()> {
     let mut progress: Vec<&str> = Vec::new();
     for WatchEvent { object, .. } in states {
         let is_bulk = object.metadata.name.as_deref() == Some(BULK);
@@ -174,7 +179,7 @@ fn check_progress(stage: &Stage<'_>, states: &[WatchEvent<KafkaTopic>]) -> Resul
     }
     progress.dedup();
     ensure!(!progress.is_empty(), "the status never reported MovingReplicas");
-    stage.say(&format!("status of {BULK}: {}", progress.join("; ")));
+    fixture.log(&format!("status of {BULK}: {}", progress.join("; ")));
     Ok(())
 }
 
@@ -207,7 +212,7 @@ fn fill(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
 fn verify_data(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
     for partition in brokers.topic(BULK)? {
         let (mut connection, index) = (leader_of(&partition, all)?, partition.index);
-        let end = connection.end_offset_when_led(BULK, index)?;
+        let end = connection.await_end_offset(BULK, index)?;
         let read = kafka::read_values(&mut connection, BULK, index, 0, end)?;
         ensure!(read.into_iter().eq(values(index)), "{BULK}-{index} holds something else");
     }
@@ -241,10 +246,10 @@ fn is_settled(partition: &Partition) -> bool {
 }
 
 /// The zone of each broker.
-fn zones(stage: &Stage<'_>, all: &[Broker]) -> Result<BTreeMap<i32, String>> {
+fn zones(fixture: &Fixture<'_>, all: &[Broker]) -> Result<BTreeMap<i32, String>> {
     let path = "jsonpath={range .items[*]}{.metadata.name} \
                 {.metadata.labels.topology\\.kubernetes\\.io/zone}\n{end}";
-    let listed = stage.kubectl(&["get", "nodes", "-o", path])?;
+    let listed = fixture.kubectl(&["get", "nodes", "-o", path])?;
     let zones: BTreeMap<&str, &str> =
         listed.lines().filter_map(|line| line.split_once(' ')).collect();
     let zone = |broker: &Broker| Some((broker.id, (*zones.get(broker.node.as_str())?).to_owned()));

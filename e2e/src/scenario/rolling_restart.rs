@@ -9,8 +9,8 @@ use barnabas_testkit::error::{Context, Result};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, Patience};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
 use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
 
 const CLUSTER: &str = "rolling";
@@ -22,24 +22,24 @@ const NODES: usize = 6;
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// One roll of three brokers and three controllers.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(&cluster_of(CLUSTER, POOLS))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
 
-    let pods: Watch<Pod> = Watch::start(&stage.kubernetes, &stage.namespace, &brokers.label())?;
-    let states: Watch<KafkaCluster> = Watch::start(&stage.kubernetes, &stage.namespace, "")?;
-    let mut load = brokers.load(Patience::Default)?;
+    let pods: Watch<Pod> = Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
+    let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
     load.mark()?;
     let started_at = Instant::now();
-    stage.change(CLUSTER, &json!({"config": {"replica.lag.time.max.ms": 20_000}}))?;
-    stage.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.patch_spec(CLUSTER, &json!({"config": {"replica.lag.time.max.ms": 20_000}}))?;
+    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
-    brokers.whole(3)?;
+    brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("six nodes restarted in {took:.1} s, longest wait {wait:.2} s"));
-    brokers.judge(load)?;
+    fixture.log(&format!("six nodes restarted in {took:.1} s, longest wait {wait:.2} s"));
+    brokers.verify(load)?;
 
     let (pods, states) = (PodHistory::of(&pods.finish()?), states.finish()?);
     one_at_a_time(&pods, &states)?;

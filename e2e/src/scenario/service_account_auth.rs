@@ -6,8 +6,8 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::{ensure, process};
 use serde_json::json;
 
-use crate::docs::{Page, Reader, Shell};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with, topic_of};
+use crate::docs::{DocTest, Page, Shell};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "tokens";
@@ -24,50 +24,54 @@ const CONFIG: (&str, u32) = ("consumer.session.timeout.ms", 50_000);
 const MOUNTED: &str = "/var/run/secrets/kafka/token";
 
 /// A client in Java has the Secret and a token, as in a pod that mounts both.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let pool = "  - name: brokers\n    storage: {size: 1Gi}\n";
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, pool))?;
-    stage.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, pool))?;
+    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
     for topic in [TOPIC, "salaries"] {
-        stage.apply(&topic_of(CLUSTER, topic, "  partitions: 1\n"))?;
-        stage.ready(&format!("kafkatopic/{topic}"))?;
+        fixture.apply(&topic_of(CLUSTER, topic, "  partitions: 1\n"))?;
+        fixture.ready(&format!("kafkatopic/{topic}"))?;
     }
-    stage.kubectl(&["create", "serviceaccount", ACCOUNT])?;
-    let user = User::create(stage, (CLUSTER, ACCOUNT), "service-account", TOPIC)?;
-    let audience = format!("--audience={CLUSTER}-bootstrap.{}.svc", stage.namespace);
-    let token = stage.kubectl(&["create", "token", ACCOUNT, &audience])?;
-    let seen = topics(stage, &user, &token)?;
+    fixture.kubectl(&["create", "serviceaccount", ACCOUNT])?;
+    let user = User::create(fixture, (CLUSTER, ACCOUNT), "service-account", TOPIC)?;
+    let audience = format!("--audience={CLUSTER}-bootstrap.{}.svc", fixture.namespace);
+    let token = fixture.kubectl(&["create", "token", ACCOUNT, &audience])?;
+    let seen = topics(fixture, &user, &token)?;
     ensure!(seen.trim() == TOPIC, "the ServiceAccount sees {seen:?}");
-    let api_token = stage.kubectl(&["create", "token", ACCOUNT])?;
-    let seen = topics(stage, &user, &api_token);
+    let api_token = fixture.kubectl(&["create", "token", ACCOUNT])?;
+    let seen = topics(fixture, &user, &api_token);
     ensure!(seen.is_err(), "Kafka accepted a token for the API server");
-    stage.kubectl(&["create", "serviceaccount", SECOND])?;
-    let second = stage.kubectl(&["create", "token", SECOND, &audience])?;
-    transfer_acls(stage)?;
-    let seen = [topics(stage, &user, &second)?, topics(stage, &user, &token)?];
+    fixture.kubectl(&["create", "serviceaccount", SECOND])?;
+    let second = fixture.kubectl(&["create", "token", SECOND, &audience])?;
+    transfer_acls(fixture)?;
+    let seen = [topics(fixture, &user, &second)?, topics(fixture, &user, &token)?];
     ensure!(seen.each_ref().map(|seen| seen.trim()) == [TOPIC, ""], "after a change: {seen:?}");
-    limit_other_accounts(stage)
+    limit_other_accounts(fixture)
 }
 
 /// The default quota for ServiceAccounts without a KafkaUser reaches the brokers, and is removed
 /// with its field.
-fn limit_other_accounts(stage: &Stage<'_>) -> Result<()> {
+fn limit_other_accounts(fixture: &Fixture<'_>) -> Result<()> {
     let limited = json!({"requestPercentage": 50});
     for (quotas, expected) in [(limited, "50"), (json!(null), "unlimited")] {
-        stage.change(CLUSTER, &json!({"defaultUserQuotas": quotas}))?;
+        fixture.patch_spec(CLUSTER, &json!({"defaultUserQuotas": quotas}))?;
         let is_applied = || {
-            let cluster = stage.get(&format!("kafkacluster/{CLUSTER}"))?;
+            let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
             let effective = cluster["status"]["defaultUserQuotas"]["effective"].to_string();
             ensure!(effective.contains(&format!("requestPercentage {expected}")), "{effective}");
             Ok(true)
         };
-        stage.kubernetes.until("the brokers have the default quota", READY_TIMEOUT, is_applied)?;
+        fixture.kubernetes.until(
+            "the brokers have the default quota",
+            READY_TIMEOUT,
+            is_applied,
+        )?;
     }
     Ok(())
 }
 
 /// Moves the ACLs from the first ServiceAccount to the second, and sets a group config.
-fn transfer_acls(stage: &Stage<'_>) -> Result<()> {
+fn transfer_acls(fixture: &Fixture<'_>) -> Result<()> {
     let (config, value) = CONFIG;
     let user = format!("kafkauser/{ACCOUNT}");
     for accounts in [&[ACCOUNT, SECOND][..], &[SECOND]] {
@@ -76,28 +80,28 @@ fn transfer_acls(stage: &Stage<'_>) -> Result<()> {
             "acls": [{"topics": [TOPIC], "groups": [TOPIC], "operations": ["Read"]}],
             "groupConfigs": {TOPIC: {config: value}},
         }});
-        stage.kubectl(&["patch", &user, "--type=merge", "-p", &patch.to_string()])?;
-        stage.ready(&user)?;
+        fixture.kubectl(&["patch", &user, "--type=merge", "-p", &patch.to_string()])?;
+        fixture.ready(&user)?;
     }
     let has_config = || {
         let describe = ["config", "describe", "group", TOPIC];
-        let found = process::output(stage.barnabas()?.args(describe))?;
+        let found = process::output(fixture.barnabas()?.args(describe))?;
         let value = value.to_string();
         let is_set = found.lines().any(|line| line.contains(config) && line.contains(&value));
         ensure!(is_set, "the group has {found:?}");
         Ok(true)
     };
-    stage.kubernetes.until("the group has its config", READY_TIMEOUT, has_config).map(|_| ())
+    fixture.kubernetes.until("the group has its config", READY_TIMEOUT, has_config).map(|_| ())
 }
 
 /// Lists topics with a token, using the documented JVM options.
-fn topics(stage: &Stage<'_>, user: &User<'_>, token: &str) -> Result<String> {
+fn topics(fixture: &Fixture<'_>, user: &User<'_>, token: &str) -> Result<String> {
     let file = user.files.path("token");
     fs::write(&file, token.trim())?;
-    let shell = Shell::new(user.files.folder(), vec![(MOUNTED, file.display().to_string())]);
+    let shell = Shell::new(user.files.dir(), vec![(MOUNTED, file.display().to_string())]);
     shell.write("token.properties", &user.files.text("client.properties")?)?;
-    shell.install_kafka_tools_in(stage.bed)?;
-    let mut page = Page::open("docs/operator.md", Reader::ServiceAccounts)?;
+    shell.install_kafka_tools_in(fixture.bed)?;
+    let mut page = Page::open("docs/operator.md", DocTest::ServiceAccounts)?;
     let settings = page.take("JAVA_TOOL_OPTIONS")?.text;
     page.end()?;
     let servers = user.files.text("bootstrap.servers")?;

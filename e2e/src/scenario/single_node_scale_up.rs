@@ -11,8 +11,8 @@ use barnabas_wire::api::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestTopic,
 };
 
-use crate::scenario::brokers::{Brokers, PARTITIONS, Patience, TOPIC};
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, PARTITIONS, TOPIC};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
 
 const CLUSTER: &str = "small";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
@@ -23,23 +23,24 @@ const INTERNAL: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__sha
 /// Timeout for two brokers to join and the first to be reconfigured.
 const GROWN_MAX: Duration = Duration::from_secs(120);
 
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
-    stage.cluster(CLUSTER)?;
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.cluster(CLUSTER)?;
     let ledger = format!("  partitions: {PARTITIONS}\n");
-    stage.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;
-    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
-    let brokers = Brokers::new(stage, CLUSTER);
-    create_internal_topics(stage, brokers)?;
-    let mut load = brokers.load(Patience::Default)?;
+    fixture.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;
+    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    let brokers = Brokers::new(fixture, CLUSTER);
+    create_internal_topics(fixture, brokers)?;
+    let mut load = brokers.load(ClientTimeout::Default)?;
 
     let started_at = Instant::now();
-    stage.apply(&cluster_of(CLUSTER, POOLS))?;
-    stage.settled(CLUSTER, GROWN_MAX)?;
+    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
+    fixture.settled(CLUSTER, GROWN_MAX)?;
     let took = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
-    stage.say(&format!("three brokers instead of one after {took:.1} s, longest wait {wait:.2} s"));
-    stage.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
-    stage.ready("kafkatopic/newer")?;
+    fixture
+        .log(&format!("three brokers instead of one after {took:.1} s, longest wait {wait:.2} s"));
+    fixture.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
+    fixture.ready("kafkatopic/newer")?;
     let newer = brokers.topic("newer")?;
     let is_replicated =
         |partition: &Partition| partition.replicas.len() == 3 && partition.in_sync.len() == 3;
@@ -48,19 +49,19 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         brokers.until(topic, "it has three replicas", GROWN_MAX, is_replicated)?;
     }
 
-    stage.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
+    fixture.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
     brokers.until(TOPIC, "the older topic has three replicas", GROWN_MAX, is_replicated)?;
-    stage.ready(&format!("kafkatopic/{TOPIC}"))?;
-    brokers.whole(3)?;
-    brokers.judge(load)
+    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    brokers.await_healthy(3)?;
+    brokers.verify(load)
 }
 
 /// Triggers creation of the internal topics while there is one broker.
-fn create_internal_topics(stage: &Stage<'_>, brokers: Brokers<'_>) -> Result<()> {
-    brokers.ask(|connection| connection.commit("early", TOPIC, 0, 0))?;
-    brokers.ask(|connection| connection.init_producer("early"))?;
-    stage.kubernetes.until("a share group is created", READY_TIMEOUT, || {
-        brokers.ask(create_share_group).map(|()| true)
+fn create_internal_topics(fixture: &Fixture<'_>, brokers: Brokers<'_>) -> Result<()> {
+    brokers.query(|connection| connection.commit("early", TOPIC, 0, 0))?;
+    brokers.query(|connection| connection.init_producer("early"))?;
+    fixture.kubernetes.until("a share group is created", READY_TIMEOUT, || {
+        brokers.query(create_share_group).map(|()| true)
     })?;
     for topic in INTERNAL {
         let partitions = brokers.topic(topic)?;

@@ -9,9 +9,9 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::kafka::{self, Connection};
 
-use crate::latency::Waits;
+use crate::latency::Latencies;
 use crate::scenario::brokers::{Broker, Brokers};
-use crate::scenario::context::{Stage, cluster_with};
+use crate::scenario::context::{Fixture, cluster_with};
 use crate::scenario::user::User;
 
 /// The flooded and the idle cluster. The tenant has a user on each, named after the cluster.
@@ -54,21 +54,21 @@ const SLOWER_MAX: f64 = 2.0;
 const TRIES: usize = 5;
 
 /// The tenant has its own namespace, and the neighbour uses that of the clusters.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     for cluster in CLUSTERS {
-        stage.apply(&cluster_with(cluster, LISTENERS, POOLS))?;
+        fixture.apply(&cluster_with(cluster, LISTENERS, POOLS))?;
     }
-    stage.in_another("shop", |shop| check_isolation(stage, shop))
+    fixture.in_sibling("shop", |shop| check_isolation(fixture, shop))
 }
 
 /// Measures the neighbour's latency while the tenant floods the busy cluster.
-fn check_isolation(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
-    let [busy, quiet] = CLUSTERS.map(|cluster| broker(stage, cluster));
+fn check_isolation(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
+    let [busy, quiet] = CLUSTERS.map(|cluster| broker(fixture, cluster));
     let (busy, quiet) = (busy?, quiet?);
     let clicks = format!("{}.clicks", shop.namespace);
     let mut neighbour = [connect(&busy, &clicks)?, connect(&quiet, &clicks)?];
     for cluster in CLUSTERS {
-        limit(stage, shop, cluster, &clicks)?;
+        limit(fixture, shop, cluster, &clicks)?;
     }
     let user = User::of(shop, BUSY)?;
     let servers = user.files.text("bootstrap.servers")?;
@@ -78,22 +78,22 @@ fn check_isolation(stage: &Stage<'_>, shop: &Stage<'_>) -> Result<()> {
     let order = kafka::batch(kafka::now_ms(), [b"an order".as_slice()]);
     let send = |at: usize| neighbour[at].produce(ORDERS, 0, order.clone()).map(|_| ());
     during_flood(
-        || Connection::open_to(&address, host, &access),
+        || Connection::open_with_server_name(&address, host, &access),
         &clicks,
-        || compare(stage, send),
+        || compare(fixture, send),
     )?;
     let metrics =
-        format!("/api/v1/namespaces/{}/pods/{}:8080/proxy/metrics", stage.namespace, busy.pod);
-    let scraped = stage.kubernetes.kubectl(&["get", "--raw", &metrics])?;
+        format!("/api/v1/namespaces/{}/pods/{}:8080/proxy/metrics", fixture.namespace, busy.pod);
+    let scraped = fixture.kubernetes.kubectl(&["get", "--raw", &metrics])?;
     let throttled = format!("{THROTTLED}{{user=\"{}\"}}", user.files.text("sasl.username")?);
     ensure!(scraped.contains(&throttled), "the greedy user was never throttled");
     Ok(())
 }
 
 /// The only broker of a cluster.
-fn broker(stage: &Stage<'_>, cluster: &'static str) -> Result<Broker> {
-    stage.ready(&format!("kafkacluster/{cluster}"))?;
-    Brokers::new(stage, cluster).list()?.pop().context("no pod has an address")
+fn broker(fixture: &Fixture<'_>, cluster: &'static str) -> Result<Broker> {
+    fixture.ready(&format!("kafkacluster/{cluster}"))?;
+    Brokers::new(fixture, cluster).list()?.pop().context("no pod has an address")
 }
 
 /// Connects the neighbour and creates its topic and the tenant's.
@@ -106,8 +106,8 @@ fn connect(broker: &Broker, clicks: &str) -> Result<Connection> {
 }
 
 /// Sets the tenant's limits. A user above them must be rejected, and a user at them accepted.
-fn limit(stage: &Stage<'_>, shop: &Stage<'_>, cluster: &str, clicks: &str) -> Result<()> {
-    stage.apply(&format!(
+fn limit(fixture: &Fixture<'_>, shop: &Fixture<'_>, cluster: &str, clicks: &str) -> Result<()> {
+    fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {{name: {cluster}}}
@@ -130,7 +130,7 @@ spec:
   acls: [{{topics: [{clicks}], operations: [Write]}}]
   quotas: {{producerByteRate: {PRODUCER_BYTE_RATE}, requestPercentage: {percentage}}}
 ",
-            stage.namespace
+            fixture.namespace
         ))
     };
     let user = format!("kafkauser/{cluster}");
@@ -141,12 +141,12 @@ spec:
 }
 
 /// Compares how long the neighbour waits at the busy cluster and at the quiet one.
-fn compare(stage: &Stage<'_>, mut send: impl FnMut(usize) -> Result<()>) -> Result<()> {
+fn compare(fixture: &Fixture<'_>, mut send: impl FnMut(usize) -> Result<()>) -> Result<()> {
     let mut slowest = Vec::new();
     for _ in 0..TRIES {
-        let waits = Waits::by_turns("a send", SENDS, PAUSE, &mut send)?;
-        stage.say(&waits.figures());
-        let [median, p99] = [2, 100].map(|part| waits.growth(part));
+        let waits = Latencies::interleaved("a send", SENDS, PAUSE, &mut send)?;
+        fixture.log(&waits.summary());
+        let [median, p99] = [2, 100].map(|part| waits.slowdown(part));
         ensure!(median <= SLOWER_MAX, "the neighbour waits {median:.1} times as long as alone");
         if p99 <= SLOWER_MAX {
             return Ok(());

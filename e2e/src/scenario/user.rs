@@ -8,14 +8,14 @@ use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::user_secret::UserFiles;
 use tempfile::TempDir;
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// Seconds for which kcat retries authentication.
 const TIMEOUT: &str = "5";
 
 /// A KafkaUser.
 pub(super) struct User<'a> {
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
     name: String,
     /// The files of the user's Secret.
     pub files: UserFiles,
@@ -25,12 +25,12 @@ pub(super) struct User<'a> {
 impl<'a> User<'a> {
     /// Creates a user with read and write access to `topics` and loads its Secret once it is Ready.
     pub(super) fn create(
-        stage: &'a Stage<'a>,
+        fixture: &'a Fixture<'a>,
         (cluster, name): (&str, &str),
         authentication: &str,
         topics: &str,
     ) -> Result<Self> {
-        stage.apply(&format!(
+        fixture.apply(&format!(
             "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {{name: {name}}}
@@ -40,21 +40,21 @@ spec:
   acls: [{{topics: [{topics}], operations: [Read, Write]}}]
 "
         ))?;
-        Self::of(stage, name)
+        Self::of(fixture, name)
     }
 
     /// Loads an existing user's Secret once it is Ready.
-    pub(super) fn of(stage: &'a Stage<'a>, name: &str) -> Result<Self> {
+    pub(super) fn of(fixture: &'a Fixture<'a>, name: &str) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
-        stage.ready(&format!("kafkauser/{name}"))?;
+        fixture.ready(&format!("kafkauser/{name}"))?;
         let dir = tempfile::tempdir()?;
-        let files = UserFiles::write(&stage.get(&format!("secret/{name}"))?, dir.path())?;
-        Ok(Self { stage, name: name.to_owned(), files, dir })
+        let files = UserFiles::write(&fixture.get(&format!("secret/{name}"))?, dir.path())?;
+        Ok(Self { fixture, name: name.to_owned(), files, dir })
     }
 
     /// Reloads the Secret.
     pub(super) fn renew(&mut self) -> Result<()> {
-        let secret = self.stage.get(&format!("secret/{}", self.name))?;
+        let secret = self.fixture.get(&format!("secret/{}", self.name))?;
         self.files = UserFiles::write(&secret, self.dir.path())?;
         Ok(())
     }
@@ -86,7 +86,7 @@ spec:
     }
 
     fn kcat(&self) -> Result<Command> {
-        let mut kcat = self.stage.bed.inside("kcat");
+        let mut kcat = self.fixture.bed.inside("kcat");
         kcat.arg("-F").arg(self.files.kcat()?);
         Ok(kcat)
     }

@@ -4,7 +4,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::deployment::SYSTEM;
+use barnabas_testkit::deployment::OPERATOR_NAMESPACE;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
@@ -13,7 +13,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::brokers::{Broker, Brokers};
-use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
 use crate::scenario::user::User;
 
 /// The topic of the samples, and one that their user may not read.
@@ -35,37 +35,37 @@ const REVOKE_TIMEOUT: Duration = Duration::from_secs(20);
 const DIFFERS_MAX: Duration = Duration::from_secs(20);
 
 /// The samples, used by kcat and by Java.
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let [own, foreign] = TOPICS;
-    stage.kubernetes.apply_path(&stage.namespace, &repository().join("manifests/samples"))?;
-    stage.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;
-    stage.settled("events", READY_TIMEOUT)?;
+    fixture.kubernetes.apply_path(&fixture.namespace, &repository().join("manifests/samples"))?;
+    fixture.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;
+    fixture.settled("events", READY_TIMEOUT)?;
     for topic in TOPICS {
-        stage.ready(&format!("kafkatopic/{topic}"))?;
+        fixture.ready(&format!("kafkatopic/{topic}"))?;
     }
-    let user = User::of(stage, "orders-app")?;
-    stays_as_applied(stage)?;
+    let user = User::of(fixture, "orders-app")?;
+    stays_as_applied(fixture)?;
     user.send(own, "first\nsecond\n")?;
     let read = user.receive(own)?;
     let mut lines: Vec<&str> = read.lines().collect();
     lines.sort_unstable();
     ensure!(lines == ["first", "second"], "these records came back: {lines:?}");
     ensure!(user.receive(foreign).is_err(), "the user reads {foreign}, which no ACL allows");
-    check_librdkafka(stage, &user)?;
-    check_java(stage, &user)?;
-    check_cli(stage)?;
-    shows_no_secret(stage, &user)?;
-    reports(stage, &user)?;
-    reverts_drift(stage)?;
+    check_librdkafka(fixture, &user)?;
+    check_java(fixture, &user)?;
+    check_cli(fixture)?;
+    shows_no_secret(fixture, &user)?;
+    reports(fixture, &user)?;
+    reverts_drift(fixture)?;
 
-    delete(stage, &user)?;
-    let is_gone = || Ok(stage.kubernetes.get(&stage.namespace, "secret/orders-app")?.is_none());
-    stage.kubernetes.until("its Secret is gone", READY_TIMEOUT, is_gone).map(|_| ())
+    delete(fixture, &user)?;
+    let is_gone = || Ok(fixture.kubernetes.get(&fixture.namespace, "secret/orders-app")?.is_none());
+    fixture.kubernetes.until("its Secret is gone", READY_TIMEOUT, is_gone).map(|_| ())
 }
 
 /// Checks that live resources do not differ from their manifests, or GitOps tools would keep
 /// reapplying them. Temporarily adds a KafkaTenant and a fuller KafkaUser to cover more fields.
-fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
+fn stays_as_applied(fixture: &Fixture<'_>) -> Result<()> {
     let read = |name: &str| {
         let path = repository().join("crds/tests/good").join(name);
         std::fs::read_to_string(&path).context(path.display())
@@ -77,22 +77,22 @@ fn stays_as_applied(stage: &Stage<'_>) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let more = dir.path().join("more.yaml");
     std::fs::write(&more, format!("{tenant}---\n{user}"))?;
-    stage.kubernetes.apply_path(&stage.namespace, &more)?;
+    fixture.kubernetes.apply_path(&fixture.namespace, &more)?;
     let more = more.display().to_string();
     let samples = repository().join("manifests/samples").display().to_string();
     for way in ["--server-side=true", "--server-side=false"] {
         // A status that is written while kubectl compares shows as a difference, too.
-        stage.kubernetes.until("nothing differs from what was applied", DIFFERS_MAX, || {
-            stage.kubectl(&["diff", way, "-f", &samples, "-f", &more]).map(|_| true)
+        fixture.kubernetes.until("nothing differs from what was applied", DIFFERS_MAX, || {
+            fixture.kubectl(&["diff", way, "-f", &samples, "-f", &more]).map(|_| true)
         })?;
     }
     // The CLI selects a user automatically only if there is exactly one.
-    stage.kubectl(&["delete", "-f", &more, "--timeout=60s"]).map(|_| ())
+    fixture.kubectl(&["delete", "-f", &more, "--timeout=60s"]).map(|_| ())
 }
 
 /// Checks that the Secret's keys work directly as librdkafka properties.
-fn check_librdkafka(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
-    let mut kcat = stage.bed.inside("kcat");
+fn check_librdkafka(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
+    let mut kcat = fixture.bed.inside("kcat");
     kcat.args(["-F", "none", "-L"]);
     for name in PROPERTIES {
         // kcat config files do not support multi-line values.
@@ -105,7 +105,7 @@ fn check_librdkafka(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
 }
 
 /// Checks the Java client with `client.properties` and with the PKCS#12 trust store.
-fn check_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn check_java(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let whole = user.files.path("client.properties");
     let pkcs12 = user.files.path("pkcs12.properties");
     let text = format!(
@@ -120,7 +120,7 @@ fn check_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let libs = clients::kafka_libs()?;
     let bootstrap = user.files.text("bootstrap.servers")?;
     for properties in [whole, pkcs12] {
-        let mut java = stage.bed.inside("java");
+        let mut java = fixture.bed.inside("java");
         java.arg("-cp").arg(format!("{}/*", libs.display()));
         java.args(["org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server"]);
         java.arg(&bootstrap).arg("--command-config").arg(&properties);
@@ -132,8 +132,8 @@ fn check_java(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
 }
 
 /// Checks the CLI from outside the pod network, with only a kubeconfig.
-fn check_cli(stage: &Stage<'_>) -> Result<()> {
-    let run_cli = |line: &str| process::output(stage.barnabas()?.args(line.split(' ')));
+fn check_cli(fixture: &Fixture<'_>) -> Result<()> {
+    let run_cli = |line: &str| process::output(fixture.barnabas()?.args(line.split(' ')));
     // There is no other user.
     for line in ["topic list --output name", "--user orders-app topic list --output name"] {
         let seen = run_cli(line)?;
@@ -145,11 +145,11 @@ fn check_cli(stage: &Stage<'_>) -> Result<()> {
 }
 
 /// Checks that the support bundle has Kubernetes data and no secrets.
-fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn reports(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let path = dir.path().join("report.tar.gz");
     let report = ["--user", "orders-app", "report", "-o"];
-    process::output(stage.barnabas()?.args(report).arg(&path))?;
+    process::output(fixture.barnabas()?.args(report).arg(&path))?;
     let content = process::output(Command::new("tar").arg("-xzOf").arg(&path))?;
     let files = process::output(Command::new("tar").arg("-tzf").arg(&path))?;
     for pod in ["events-brokers-0.", "barnabas-operator-"] {
@@ -172,8 +172,8 @@ fn reports(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
 
 /// Adds an ACL to a managed user and creates an unmanaged user. The operator must revert the first
 /// and ignore the second.
-fn reverts_drift(stage: &Stage<'_>) -> Result<()> {
-    stage.apply(
+fn reverts_drift(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaUser
 metadata: {name: admin}
@@ -183,17 +183,17 @@ spec:
   acls: [{resource: {type: Cluster}, operations: [Alter]}]
 ",
     )?;
-    stage.ready("kafkauser/admin")?;
+    fixture.ready("kafkauser/admin")?;
     let run_cli = |line: &str| {
-        process::output(stage.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
+        process::output(fixture.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
     };
     run_cli("user create stranger")?;
     for user in ["stranger", "orders-app"] {
         run_cli(&format!("acl create {user} --on topic:salaries --operation read"))?;
     }
-    stage.kubernetes.until("the extra ACL is reverted", READY_TIMEOUT, || {
+    fixture.kubernetes.until("the extra ACL is reverted", READY_TIMEOUT, || {
         let selector = "--field-selector=involvedObject.name=orders-app,reason=DriftReverted";
-        let events = stage.kubectl(&["get", "events", selector, "-o", "name"])?;
+        let events = fixture.kubectl(&["get", "events", selector, "-o", "name"])?;
         Ok(!events.is_empty() && !run_cli("acl list orders-app")?.contains("salaries"))
     })?;
     let users = run_cli("user list --output name")?;
@@ -207,12 +207,13 @@ spec:
 }
 
 /// Deletes the user and waits until all brokers reject it and an existing connection is denied.
-fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn delete(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
-    let (access, brokers) = (user.files.access()?, Brokers::new(stage, "events").list()?);
-    let open =
-        |broker: &Broker| Connection::open_to(&format!("{}:{port}", broker.address), host, &access);
+    let (access, brokers) = (user.files.access()?, Brokers::new(fixture, "events").list()?);
+    let open = |broker: &Broker| {
+        Connection::open_with_server_name(&format!("{}:{port}", broker.address), host, &access)
+    };
     let accepts = |broker: &Broker| open(broker).is_ok();
     ensure!(brokers.iter().all(accepts), "a broker rejects the user before it is deleted");
     let topic = TOPICS[0];
@@ -225,7 +226,7 @@ fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
     let request = kafka::produce_request(topic, 0, batch);
 
     let started_at = Instant::now();
-    stage.kubectl(&["delete", "kafkauser", "orders-app", "--wait=false"])?;
+    fixture.kubectl(&["delete", "kafkauser", "orders-app", "--wait=false"])?;
     let rejected = || {
         let sent = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?);
         let is_rejected = sent == Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
@@ -233,29 +234,29 @@ fn delete(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
         ensure!(!brokers.iter().any(accepts), "a broker still accepts the user");
         Ok(true)
     };
-    stage.kubernetes.until("the user is rejected", REVOKE_TIMEOUT, rejected)?;
+    fixture.kubernetes.until("the user is rejected", REVOKE_TIMEOUT, rejected)?;
     let taken = started_at.elapsed();
     let (seconds, goal) = (taken.as_secs_f64(), REVOKE_GOAL.as_secs());
     let message = format!("rejected {seconds:.2} s after its deletion, goal {goal}");
-    stage.say(&message);
-    ensure!(stage.is_shared || taken <= REVOKE_GOAL, "the user is {message}");
+    fixture.log(&message);
+    ensure!(fixture.is_shared || taken <= REVOKE_GOAL, "the user is {message}");
     Ok(())
 }
 
 /// Checks that resources, Events, metrics and the operator log contain no secrets.
-fn shows_no_secret(stage: &Stage<'_>, user: &User<'_>) -> Result<()> {
+fn shows_no_secret(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let password = user.files.text("password")?;
     let all = "events,kafkausers,kafkaclusters,statefulsets,configmaps,pods";
-    let logs = ["logs", "-n", SYSTEM, "-l", OPERATOR_LABEL, "--tail=-1"];
+    let logs = ["logs", "-n", OPERATOR_NAMESPACE, "-l", OPERATOR_LABEL, "--tail=-1"];
     let metrics = |namespace: &str, of: &str| {
         let path = format!("/api/v1/namespaces/{namespace}/{of}/proxy/metrics");
-        stage.kubernetes.kubectl(&["get", "--raw", &path])
+        fixture.kubernetes.kubectl(&["get", "--raw", &path])
     };
     for text in [
-        stage.kubectl(&["get", all, "-o", "yaml"])?,
-        stage.kubernetes.kubectl(&logs)?,
-        metrics(SYSTEM, "services/barnabas-operator-metrics:http")?,
-        metrics(&stage.namespace, "pods/events-brokers-0:8080")?,
+        fixture.kubectl(&["get", all, "-o", "yaml"])?,
+        fixture.kubernetes.kubectl(&logs)?,
+        metrics(OPERATOR_NAMESPACE, "services/barnabas-operator-metrics:http")?,
+        metrics(&fixture.namespace, "pods/events-brokers-0:8080")?,
     ] {
         let found = text.lines().find(|line| line.contains(&password) || line.contains("PRIVATE"));
         ensure!(found.is_none(), "a secret: {}", found.unwrap_or_default());

@@ -20,7 +20,7 @@ use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::scenario::context::{READY_TIMEOUT, Stage, cluster_with};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 
 const CLUSTER: &str = "crowded";
 const LISTENERS: &str =
@@ -45,21 +45,21 @@ const MEMORY: f64 = 40.0;
 /// Memory factor allowed for a build with assertions.
 const MEMORY_SLACK: f64 = 2.5;
 
-pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     // Goals apply only to release builds.
-    let alone = artifacts::wants_release().then(|| baseline::measure(stage)).transpose()?;
-    stage.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
-    stage.settled(CLUSTER, READY_TIMEOUT)?;
-    let few = create(stage, 0..FEW)?;
-    let (usual, _) = change(stage)?;
-    let many = create(stage, FEW..FEW + MANY)?;
-    let rest = create(stage, FEW + MANY..ALL)?;
-    let (median, slow) = change(stage)?;
-    let operator = stage.bed.processes("barnabas-operator").into_iter().next();
+    let alone = artifacts::wants_release().then(|| baseline::measure(fixture)).transpose()?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
+    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    let few = create(fixture, 0..FEW)?;
+    let (usual, _) = change(fixture)?;
+    let many = create(fixture, FEW..FEW + MANY)?;
+    let rest = create(fixture, FEW + MANY..ALL)?;
+    let (median, slow) = change(fixture)?;
+    let operator = fixture.bed.processes("barnabas-operator").into_iter().next();
     let resident = usage::resident_mib(operator.context("no operator runs")?)?;
     for (count, seconds) in [(FEW, few), (MANY, many), (ALL - FEW - MANY, rest)] {
         let rate = f64::from(count) / seconds;
-        stage.say(&format!("{count} more users at once: {rate:.0} a second"));
+        fixture.log(&format!("{count} more users at once: {rate:.0} a second"));
     }
     let mut missed = Vec::new();
     let (at_once, why) = baseline::goal(alone);
@@ -68,27 +68,27 @@ pub(super) fn run(stage: &Stage<'_>) -> Result<()> {
         ("a change among 5,000 users, p99", slow * 1e3, 500.0, "ms", ""),
         ("resident memory with 5,000 users", resident, MEMORY, "MiB", ""),
     ] {
-        stage.say(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}{why}"));
+        fixture.log(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}{why}"));
         if value > goal {
             missed.push(format!("{what}: {value:.1} {unit}, goal {goal}{why}"));
         }
     }
     let of_new = (many / f64::from(MANY)) / (few / f64::from(FEW));
     for (what, growth) in [("a new user", of_new), ("a change", median / usual)] {
-        stage.say(&format!("{what} takes {growth:.2} times as long among many"));
+        fixture.log(&format!("{what} takes {growth:.2} times as long among many"));
         ensure!(growth <= GROWTH_MAX, "{what} takes {growth:.1} times as long among many");
     }
     ensure!(resident <= MEMORY * MEMORY_SLACK, "the operator takes {resident:.0} MiB");
-    let has_to_reach = artifacts::wants_release() && !stage.is_shared;
+    let has_to_reach = artifacts::wants_release() && !fixture.is_shared;
     ensure!(!has_to_reach || missed.is_empty(), "goals are missed:\n{}", missed.join("\n"));
     Ok(())
 }
 
 /// Creates users at once. Returns the seconds until all are Ready.
-fn create(stage: &Stage<'_>, numbers: Range<u32>) -> Result<f64> {
+fn create(fixture: &Fixture<'_>, numbers: Range<u32>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let users = users(stage).await?;
+        let users = users(fixture).await?;
         let mut seen = pin!(watcher(users.clone(), watcher::Config::default()).applied_objects());
         let mut awaited: BTreeSet<String> = numbers.clone().map(name_of).collect();
         let started_at = Instant::now();
@@ -136,11 +136,11 @@ fn spec_of(name: &str) -> Value {
 }
 
 /// Updates the first user repeatedly. Returns the median and p99 reconciliation time in seconds.
-fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
+fn change(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut times: Vec<f64> = Vec::new();
     runtime.block_on(async {
-        let (users, name) = (users(stage).await?, name_of(0));
+        let (users, name) = (users(fixture).await?, name_of(0));
         let only = watcher::Config::default().fields(&format!("metadata.name={name}"));
         let mut seen = pin!(watcher(users.clone(), only).applied_objects());
         for number in 0..CHANGES {
@@ -165,8 +165,8 @@ fn change(stage: &Stage<'_>) -> Result<(f64, f64)> {
     at(50).zip(at(99)).context("nothing was changed")
 }
 
-async fn users(stage: &Stage<'_>) -> Result<Api<KafkaUser>> {
-    Ok(Api::namespaced(stage.kubernetes.client().await?, &stage.namespace))
+async fn users(fixture: &Fixture<'_>) -> Result<Api<KafkaUser>> {
+    Ok(Api::namespaced(fixture.kubernetes.client().await?, &fixture.namespace))
 }
 
 fn name_of(number: u32) -> String {

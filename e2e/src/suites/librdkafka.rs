@@ -56,7 +56,7 @@ fn build() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++"), ("python3", "python3"), OPENSSL, ZSTD])?;
     let manifest = barnabas_testkit::repository().join("e2e/clients/librdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
-    let dir = cache::folder("librdkafka", &[&lock, BUILD.as_bytes()], |dir| {
+    let dir = cache::get_or_create("librdkafka", &[&lock, BUILD.as_bytes()], |dir| {
         progress::step("build librdkafka and its tests (once, about 4 minutes)", || {
             let sources = super::rdkafka::crate_dir(&manifest, "rdkafka-sys")?;
             process::output(Command::new("cp").arg("-r").arg(sources.join("librdkafka")).arg(dir))?;

@@ -74,7 +74,7 @@ fn sources() -> Result<PathBuf> {
     packages::ensure(&[("make", "make"), ("g++", "g++")])?;
     let manifest = barnabas_testkit::repository().join("e2e/clients/rdkafka/Cargo.toml");
     let lock = fs::read(manifest.with_file_name("Cargo.lock"))?;
-    let dir = cache::folder("rdkafka-suite", &[&lock], |dir| {
+    let dir = cache::get_or_create("rdkafka-suite", &[&lock], |dir| {
         progress::step("copy the sources of the rdkafka crate", || {
             let sources = crate_dir(&manifest, "rdkafka")?;
             let copy = dir.join("rdkafka");

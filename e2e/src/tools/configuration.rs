@@ -10,16 +10,16 @@ use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, fail, ports};
 use tempfile::TempDir;
 
-use crate::docs::{Page, Reader, Shell};
-use crate::faults::Setting;
+use crate::docs::{DocTest, Page, Shell};
+use crate::faults::RunOptions;
 
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
     let dir = TempDir::with_prefix("barnabas-manual-")?;
     let [clients, controllers] = ports::free()?;
-    let mut page = Page::open("docs/configuration.md", Reader::Configuration)?;
+    let mut page = Page::open("docs/configuration.md", DocTest::Configuration)?;
     let shell = shell(dir.path(), binary, [clients, controllers])?;
     let smallest = page.configuration("process.roles=")?;
     shell.write("server.properties", smallest)?;
@@ -46,7 +46,7 @@ fn move_offsets(shell: &Shell) -> Result<()> {
         kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP \
             --topic moved --reset-offsets --to-earliest --execute",
     )?;
-    let mut page = Page::open("docs/migration.md", Reader::Configuration)?;
+    let mut page = Page::open("docs/migration.md", DocTest::Configuration)?;
     page.run(shell, "--export")?;
     let written = shell.run("cat GROUP.csv")?;
     ensure!(written.contains("moved"), "the file has {written:?}");

@@ -6,11 +6,11 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_security::sasl::{Login, Mechanism, ScramMechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, ScramMechanism, Secret};
 use barnabas_testkit::broker::CLUSTER_ID;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kafka::{Access, Connection};
+use barnabas_testkit::kafka::{ClientSecurity, Connection};
 use barnabas_testkit::security_config::trusting;
 use barnabas_testkit::system::System;
 use barnabas_testkit::test_cluster::packages;
@@ -20,8 +20,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tempfile::TempDir;
 
-use crate::docs::{BackgroundJob, Page, Reader, Shell};
-use crate::faults::Setting;
+use crate::docs::{BackgroundJob, DocTest, Page, Shell};
+use crate::faults::RunOptions;
 
 /// Timeout for a credential change to reach a broker.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -61,7 +61,7 @@ struct Node {
     tls: Arc<ClientConfig>,
 }
 
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let System::Barnabas(binary) = setting.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
@@ -74,7 +74,7 @@ pub(super) fn run(setting: Setting<'_>) -> Result<()> {
 /// All commands of the page.
 fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     let [clients, controllers] = ports::free()?;
-    let mut page = Page::open("docs/security.md", Reader::Security)?;
+    let mut page = Page::open("docs/security.md", DocTest::Security)?;
     let shell = shell(binary, dir, 1, clients, vec![("localhost:9093", at(controllers))])?;
     page.run(&shell, "openssl req -x509")?;
     let subject = page.run(&shell, "-noout -subject")?;
@@ -120,7 +120,7 @@ fn three_nodes(binary: &Path, dir: &Path) -> Result<()> {
         let voters = ["HOST1:9093", "HOST2:9093", "HOST3:9093"];
         substitutions.extend(voters.into_iter().zip(controllers.map(at)));
         let shell = shell(binary, dir, id, clients, substitutions)?;
-        let mut page = Page::open("docs/security.md", Reader::Security)?;
+        let mut page = Page::open("docs/security.md", DocTest::Security)?;
         page.take("openssl req -x509")?;
         page.take("-noout -subject")?;
         // Later properties override earlier ones.
@@ -231,13 +231,13 @@ impl Node {
     }
 
     fn accepts(&self, user: &User) -> Result<()> {
-        let login = Login {
+        let login = SaslCredentials {
             mechanism: Mechanism::Scram(user.mechanism),
             user: user.name.to_owned(),
             password: Secret::new(user.password),
         };
-        let access = Access { tls: Some(Arc::clone(&self.tls)), login: Some(login) };
-        Connection::open_by(&at(self.port), &access).map(|_| ())
+        let access = ClientSecurity { tls: Some(Arc::clone(&self.tls)), login: Some(login) };
+        Connection::open_with(&at(self.port), &access).map(|_| ())
     }
 
     fn await_accepts(&self, user: &User) -> Result<()> {

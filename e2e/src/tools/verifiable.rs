@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Plan, until};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{ensure, process, system};
 use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::faults::Setting;
+use crate::faults::RunOptions;
 
 const TOPIC: &str = "verified";
 const PARTITIONS: i32 = 6;
@@ -26,12 +26,12 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 const READ_MAX: Duration = Duration::from_secs(90);
 
 /// Kills each broker twice in a short run, otherwise ten times.
-pub(super) fn run(setting: Setting<'_>) -> Result<()> {
+pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     let rounds = if setting.is_short { 2 } else { 10 };
-    let mut cluster = Cluster::start(&Plan::three(setting.system))?;
+    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
     cluster.create(TOPIC, PARTITIONS, &[])?;
     let outcome = kills(&mut cluster, rounds);
-    outcome.map_err(|error| cluster.explain(&error))
+    outcome.map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {

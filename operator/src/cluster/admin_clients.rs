@@ -8,35 +8,35 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::connections::Reach;
+use crate::connections::Connections;
 use crate::fingerprint;
 use crate::kafka::Admin;
-use crate::key::Key;
+use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
 
 /// Creates and caches admin clients.
-pub(crate) struct Admins {
-    reach: Arc<Reach>,
-    clients: Mutex<BTreeMap<Key, Arc<Admin>>>,
-    last_changes: Mutex<BTreeMap<Key, (u64, Instant)>>,
+pub(crate) struct AdminClients {
+    reach: Arc<Connections>,
+    clients: Mutex<BTreeMap<ClusterKey, Arc<Admin>>>,
+    last_changes: Mutex<BTreeMap<ClusterKey, (u64, Instant)>>,
 }
 
-impl Admins {
+impl AdminClients {
     /// Creates an empty cache whose clients use these connection settings.
     #[must_use]
-    pub(crate) fn new(reach: Arc<Reach>) -> Self {
+    pub(crate) fn new(reach: Arc<Connections>) -> Self {
         Self { reach, clients: Mutex::default(), last_changes: Mutex::default() }
     }
 
     /// Returns the broker connection settings.
     #[must_use]
-    pub(crate) fn reach(&self) -> &Reach {
+    pub(crate) fn reach(&self) -> &Connections {
         &self.reach
     }
 
     /// Returns the cluster's admin client, creating it on first use.
     #[must_use]
-    pub(crate) fn of(&self, key: &Key) -> Arc<Admin> {
+    pub(crate) fn get(&self, key: &ClusterKey) -> Arc<Admin> {
         let mut clients = self.clients.lock().unpoisoned();
         let create = || Arc::new(self.reach.admin(key));
         Arc::clone(clients.entry(key.clone()).or_insert_with(create))
@@ -44,7 +44,12 @@ impl Admins {
 
     /// Returns how long the cluster's `description` has been unchanged.
     #[must_use]
-    pub(crate) fn unchanged(&self, key: &Key, description: &str, now: Instant) -> Duration {
+    pub(crate) fn unchanged_for(
+        &self,
+        key: &ClusterKey,
+        description: &str,
+        now: Instant,
+    ) -> Duration {
         let mut last_changes = self.last_changes.lock().unpoisoned();
         let digest = fingerprint::fnv(description);
         let last_change = last_changes.entry(key.clone()).or_insert((digest, now));
@@ -55,14 +60,14 @@ impl Admins {
     }
 
     /// Removes the state of a deleted cluster.
-    pub(crate) fn forget(&self, key: &Key) {
+    pub(crate) fn remove(&self, key: &ClusterKey) {
         self.last_changes.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);
-        self.reach.forget(key);
+        self.reach.remove(key);
     }
 }
 
-impl fmt::Debug for Admins {
+impl fmt::Debug for AdminClients {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Admins").finish_non_exhaustive()
     }
@@ -74,15 +79,15 @@ mod tests {
 
     #[test]
     fn a_cluster_is_unchanged_until_its_description_changes() {
-        let admins = Admins::new(Arc::new(Reach::new(Box::new(|_| String::new()))));
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let admins = AdminClients::new(Arc::new(Connections::new(Box::new(|_| String::new()))));
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let start = Instant::now();
         let at = |description: &str, second: u64| {
-            admins.unchanged(&key, description, start + Duration::from_secs(second)).as_secs()
+            admins.unchanged_for(&key, description, start + Duration::from_secs(second)).as_secs()
         };
         assert_eq!((at("starts", 0), at("starts", 7), at("starts", 9)), (0, 7, 9));
         assert_eq!((at("serves", 10), at("serves", 12), at("starts", 13)), (0, 2, 0));
-        admins.forget(&key);
+        admins.remove(&key);
         assert_eq!(at("starts", 20), 0);
     }
 }

@@ -12,14 +12,14 @@ use kube::ResourceExt;
 use kube::runtime::events::EventType;
 
 use self::dependencies::{has_no_dependents, waits_for};
-use super::plan::step::{Action, Request, Step};
+use super::plan::step::{AdminRequest, KubeAction, PlanStep};
 use super::spec::Cluster;
 use super::state::observed::Observed;
 use super::status::ROLLING;
-use super::status::store::rolls;
+use super::status::store::is_rolling;
 use super::{Context, Error, key_of, retry};
 use crate::condition::Health;
-use crate::event::namespace_ends;
+use crate::event::is_namespace_terminating;
 use crate::kafka::{self, Admin};
 
 /// The failed steps of one reconciliation.
@@ -63,19 +63,19 @@ enum StepError {
 pub(super) async fn execute(
     context: &Context,
     cluster: &KafkaCluster,
-    steps: &[Step],
+    steps: &[PlanStep],
     (valid, observed): (&Cluster, &Observed),
 ) -> Result<StepFailures, Error> {
-    let admin = context.admins.of(&key_of(cluster));
+    let admin = context.admins.get(&key_of(cluster));
     let mut failures = StepFailures::default();
-    let mut rejected: Vec<&Step> = Vec::new();
+    let mut rejected: Vec<&PlanStep> = Vec::new();
     for step in steps {
         if rejected.iter().any(|rejected| waits_for(step, rejected, valid, observed)) {
             continue;
         }
         let result = match step {
-            Step::Kafka(request) => apply_to_kafka(context, cluster, &admin, request).await,
-            Step::Kubernetes(action) => {
+            PlanStep::Kafka(request) => apply_to_kafka(context, cluster, &admin, request).await,
+            PlanStep::Kubernetes(action) => {
                 apply_to_kubernetes(context, cluster, action, observed).await?
             }
         };
@@ -92,7 +92,7 @@ pub(super) async fn execute(
             }
             Err(StepError::Refused(health)) => {
                 failures.blocking.get_or_insert(still_rolling(cluster, health));
-                failures.by_kubernetes |= matches!(step, Step::Kubernetes(_));
+                failures.by_kubernetes |= matches!(step, PlanStep::Kubernetes(_));
                 rejected.push(step);
             }
         }
@@ -103,7 +103,7 @@ pub(super) async fn execute(
 /// Keeps the reason `RollingUpdate` when a step fails at the end of a rolling update. The status is
 /// the only record that the update is unfinished.
 pub(super) fn still_rolling(cluster: &KafkaCluster, mut blocking: Health) -> Health {
-    if rolls(cluster) && blocking.reconciling.is_some() {
+    if is_rolling(cluster) && blocking.reconciling.is_some() {
         blocking.reconciling = Some(ROLLING);
     }
     blocking
@@ -112,7 +112,7 @@ pub(super) fn still_rolling(cluster: &KafkaCluster, mut blocking: Health) -> Hea
 async fn apply_to_kubernetes(
     context: &Context,
     cluster: &KafkaCluster,
-    action: &Action,
+    action: &KubeAction,
     observed: &Observed,
 ) -> Result<Result<(), StepError>, Error> {
     let namespace = cluster.namespace().unwrap_or_default();
@@ -123,15 +123,15 @@ async fn apply_to_kubernetes(
             report_step(context, cluster, &title, reason, about).await;
             Ok(Ok(()))
         }
-        Err(error) if namespace_ends(&error) => Ok(Err(StepError::NamespaceTerminating)),
+        Err(error) if is_namespace_terminating(&error) => Ok(Err(StepError::NamespaceTerminating)),
         Err(kube::Error::Api(response)) => {
             let message = format!("{title}: rejected: {}", response.message);
-            let lasting = context.failures.note(&key_of(cluster), &response);
+            let lasting = context.failures.record(&key_of(cluster), &response);
             let mut health = retry::health(&response, &message, lasting);
-            if let (Action::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
+            if let (KubeAction::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
                 "StorageCannotGrow".clone_into(reason);
             }
-            let is_new = matches!(action, Action::Apply(object) if object.is_new());
+            let is_new = matches!(action, KubeAction::Apply(object) if object.is_new());
             let is_outdated = is_new && response.code == 409;
             Ok(Err(if is_outdated {
                 StepError::Outdated(health)
@@ -147,33 +147,35 @@ async fn apply_to_kafka(
     context: &Context,
     cluster: &KafkaCluster,
     admin: &Admin,
-    request: &Request,
+    request: &AdminRequest,
 ) -> Result<(), StepError> {
     let (reason, result) = match request {
-        Request::Elect(partitions) => match admin.elect_preferred(partitions).await {
+        AdminRequest::Elect(partitions) => match admin.elect_preferred(partitions).await {
             // Brokers without this API elect the preferred leaders by themselves, later.
             Err(kafka::Error::Unsupported(_)) => (None, Ok(Ok(()))),
             other => (None, other.map(Ok)),
         },
-        Request::Unregister(id) => (Some("UnregisteringBroker"), admin.unregister(*id).await),
-        Request::SetDefaults(change) => (Some("SettingDefaults"), admin.set_defaults(change).await),
-        Request::SetDefaultQuotas { change, exempt } => {
+        AdminRequest::Unregister(id) => (Some("UnregisteringBroker"), admin.unregister(*id).await),
+        AdminRequest::SetDefaults(change) => {
+            (Some("SettingDefaults"), admin.set_defaults(change).await)
+        }
+        AdminRequest::SetDefaultQuotas { change, exempt } => {
             (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)
         }
-        Request::ExemptFromQuotas(users) => {
+        AdminRequest::ExemptFromQuotas(users) => {
             (Some("SettingDefaultQuotas"), admin.exempt_from_quotas(users).await)
         }
-        Request::Cordon { brokers, leaving } => {
+        AdminRequest::Cordon { brokers, leaving } => {
             let reason = if *leaving { "RemovingBrokers" } else { "KeepingBrokers" };
             (Some(reason), admin.cordon(brokers, *leaving).await)
         }
-        Request::Replicate(topics) | Request::Drain(topics) => {
-            let rejected = |answers: kafka::Answers<()>| answers.into_values().collect();
-            let drains = matches!(request, Request::Drain(_));
+        AdminRequest::Replicate(topics) | AdminRequest::Drain(topics) => {
+            let rejected = |answers: kafka::ResultsByName<()>| answers.into_values().collect();
+            let drains = matches!(request, AdminRequest::Drain(_));
             let reason = if drains { "DrainingBrokers" } else { "AddingReplicas" };
             (Some(reason), admin.reassign(topics).await.map(rejected))
         }
-        Request::RemoveVoter { id, directory } => {
+        AdminRequest::RemoveVoter { id, directory } => {
             (Some("RemovingVoter"), admin.remove_voter(*id, *directory).await)
         }
     };
@@ -181,7 +183,7 @@ async fn apply_to_kafka(
     match result {
         Ok(Ok(())) => report_step(context, cluster, &title, reason, None).await,
         // The steps after this one rely on the cordon.
-        Ok(Err(rejection)) if matches!(request, Request::Cordon { .. }) => {
+        Ok(Err(rejection)) if matches!(request, AdminRequest::Cordon { .. }) => {
             return Err(retryable(&title, &rejection));
         }
         // The next reconciliation repeats the request if it is still needed.
@@ -218,7 +220,7 @@ async fn report_step(
 }
 
 /// Returns the reason and the related object of an action's Event.
-fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<ObjectReference>) {
+fn event(namespace: &str, action: &KubeAction) -> (Option<&'static str>, Option<ObjectReference>) {
     let about = |kind: &str, name: &str, uid: Option<&String>| {
         Some(ObjectReference {
             api_version: Some("v1".to_owned()),
@@ -230,23 +232,23 @@ fn event(namespace: &str, action: &Action) -> (Option<&'static str>, Option<Obje
         })
     };
     match action {
-        Action::Apply(_)
-        | Action::MarkClaim { .. }
-        | Action::MarkLeaving { .. }
-        | Action::KeepRestarted { .. }
-        | Action::SetRack { .. }
-        | Action::SetAddresses { .. } => (None, None),
-        Action::DropPolicy { .. } => (Some("DeletingNetworkPolicy"), None),
-        Action::DeleteExternalObject { .. } => (Some("RemovingAddress"), None),
-        Action::ResizeClaim { name, .. } => {
+        KubeAction::Apply(_)
+        | KubeAction::MarkClaim { .. }
+        | KubeAction::MarkLeaving { .. }
+        | KubeAction::KeepRestarted { .. }
+        | KubeAction::SetRack { .. }
+        | KubeAction::SetAddresses { .. } => (None, None),
+        KubeAction::DropPolicy { .. } => (Some("DeletingNetworkPolicy"), None),
+        KubeAction::DeleteExternalObject { .. } => (Some("RemovingAddress"), None),
+        KubeAction::ResizeClaim { name, .. } => {
             (Some("GrowingStorage"), about("PersistentVolumeClaim", name, None))
         }
-        Action::DropClaim { name, uid, .. } => {
+        KubeAction::DropClaim { name, uid, .. } => {
             (Some("DeletingClaim"), about("PersistentVolumeClaim", name, Some(uid)))
         }
-        Action::DropPool { .. } => (Some("RemovingPool"), None),
-        Action::Replace { .. } => (Some("ReplacingStatefulSet"), None),
-        Action::Restart { pod, uid, .. } => {
+        KubeAction::DropPool { .. } => (Some("RemovingPool"), None),
+        KubeAction::Replace { .. } => (Some("ReplacingStatefulSet"), None),
+        KubeAction::Restart { pod, uid, .. } => {
             (Some("RestartingBroker"), about("Pod", pod, Some(uid)))
         }
     }

@@ -1,6 +1,6 @@
 //! Conflicts that prevent a spec from being applied.
 
-use super::resources::custom_certificates::Unusable;
+use super::resources::custom_certificates::CertificateError;
 
 /// A condition that blocks all or part of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,7 +42,7 @@ pub(crate) enum Conflict {
         "Secret {secret} is corrupt ({why}): restore it, or delete it so that the operator \
          creates new CAs; certificates from the old CAs stay valid for three weeks"
     )]
-    Damaged {
+    CorruptSecret {
         /// Name of the Secret.
         secret: String,
         /// The error, without any Secret content.
@@ -71,17 +71,17 @@ pub(crate) enum Conflict {
         /// Name of the Secret.
         secret: String,
         /// The validation error.
-        why: Unusable,
+        why: CertificateError,
     },
     /// The user-provided parent CA is unusable.
     #[error(
         "Secret {secret} (cluster CA) {why}. Until then, certificates chain to the previous CA"
     )]
-    Authority {
+    ParentCa {
         /// Name of the Secret.
         secret: String,
         /// The validation error.
-        why: Unusable,
+        why: CertificateError,
     },
     /// The image does not support TLS listeners.
     #[error(
@@ -115,9 +115,9 @@ impl Conflict {
     pub(crate) fn reason(&self) -> &'static str {
         match self {
             Self::Foreign { .. } => "NameTaken",
-            Self::Damaged { .. } => "CertificatesDamaged",
+            Self::CorruptSecret { .. } => "CertificatesDamaged",
             Self::Refused { .. } => "Refused",
-            Self::Certificate { .. } | Self::Authority { .. } => "CertificateUnusable",
+            Self::Certificate { .. } | Self::ParentCa { .. } => "CertificateUnusable",
             Self::OldImage { .. } => "ImageTooOld",
             Self::Moved { .. } => "DisksOfAnotherCluster",
             Self::Renumbered { .. } => "DisksOfOtherNodes",

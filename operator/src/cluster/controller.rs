@@ -16,11 +16,11 @@ use kube::{Resource, ResourceExt};
 
 use super::reconcile::{reconcile, report_failure};
 use super::resources::labels;
-use super::{Context, Error, forget, key_of};
+use super::{Context, Error, evict, key_of};
 use crate::fingerprint;
-use crate::k8s::api_server::{api, watching};
+use crate::k8s::api_server::{api, watcher_config};
 use crate::k8s::ownership::MANAGED;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// Watch events within this interval trigger a single reconciliation.
 const DEBOUNCE: Duration = Duration::from_millis(20);
@@ -34,9 +34,9 @@ pub(crate) fn run(
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) -> impl Future<Output = ()> {
     let (client, kept) = (&context.client, Arc::clone(&context));
-    let ours = || watching().labels(MANAGED).page_size(100);
+    let ours = || watcher_config().labels(MANAGED).page_size(100);
     let (reader, writer) = reflector::store();
-    let clusters = watcher(api::<KafkaCluster>(client, namespace), watching())
+    let clusters = watcher(api::<KafkaCluster>(client, namespace), watcher_config())
         .default_backoff()
         .reflect(writer)
         .touched_objects()
@@ -57,7 +57,7 @@ pub(crate) fn run(
             // Without a finalizer, a deletion only shows up as a missing object.
             if let Err(controller::Error::ObjectNotFound(gone)) = result {
                 let namespace = gone.namespace.unwrap_or_default();
-                forget(&kept, &Key { namespace, cluster: gone.name });
+                evict(&kept, &ClusterKey { namespace, cluster: gone.name });
             }
             std::future::ready(())
         })
@@ -79,7 +79,9 @@ fn changed<K: Resource>(
     move |object| {
         let cluster = cluster_of(&object)?;
         let (namespace, name) = (object.namespace()?, cluster.to_owned());
-        context.views.invalidate(&Key { namespace: namespace.clone(), cluster: name.clone() });
+        context
+            .cache
+            .invalidate(&ClusterKey { namespace: namespace.clone(), cluster: name.clone() });
         Some(ObjectRef::new(&name).within(&namespace))
     }
 }
@@ -93,7 +95,7 @@ fn cluster_of<K: Resource>(object: &K) -> Option<&str> {
 }
 
 async fn timed(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next, Error> {
-    let timer = context.metrics.cluster_pass.start_timer();
+    let timer = context.metrics.cluster_duration.start_timer();
     let result = reconcile(Arc::clone(&cluster), Arc::clone(&context)).await;
     timer.observe_duration();
     if let Err(error) = &result {
@@ -109,12 +111,12 @@ fn retry(cluster: Arc<KafkaCluster>, error: &Error, context: Arc<Context>) -> Ne
     let key = key_of(&cluster);
     match error {
         Error::Kube(kube::Error::Api(response)) => {
-            context.failures.note(&key, response);
+            context.failures.record(&key, response);
         }
         // A transport error is not a rejection.
-        Error::Kube(_) => context.failures.end(&key),
+        Error::Kube(_) => context.failures.reset(&key),
     }
-    Next::requeue(context.failures.pause(&key, cluster.metadata.generation))
+    Next::requeue(context.failures.next_delay(&key, cluster.metadata.generation))
 }
 
 #[cfg(test)]

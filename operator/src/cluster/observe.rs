@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use super::ownership::is_ours;
 use super::plan::addresses;
-use super::plan::desired::Target;
+use super::plan::desired::DesiredState;
 use super::plan::objects::has_drifted;
 use super::resources::broker_services::LISTENER;
 use super::resources::pod::waits_for_rack;
@@ -26,7 +26,7 @@ use super::state::Placements;
 use super::state::observed::Observed;
 use super::{Context, key_of};
 use crate::k8s::apply;
-use crate::managed::Member;
+use crate::managed::ManagedResource;
 
 /// Returns the cluster ID recorded on existing PVCs, which outlive the resource.
 ///
@@ -48,18 +48,18 @@ pub(super) async fn id_from_claims(
 /// # Errors
 ///
 /// Fails if an API request fails.
-pub(super) async fn look(
+pub(super) async fn load(
     context: &Context,
     cluster: &KafkaCluster,
     spec: &Spec,
 ) -> kube::Result<Observed> {
     let key = key_of(cluster);
-    if let Some(observed) = context.views.last(&key, cluster) {
+    if let Some(observed) = context.cache.get(&key, cluster) {
         return Ok(observed);
     }
-    let change_count = context.views.change_count(&key);
+    let change_count = context.cache.change_count(&key);
     let observed = read_state(&context.client, cluster, spec.cluster()).await?;
-    context.views.keep(&key, change_count, cluster, &observed);
+    context.cache.insert(&key, change_count, cluster, &observed);
     Ok(observed)
 }
 
@@ -144,7 +144,7 @@ pub(super) async fn placements(
     }
     // Another namespace can name any topic, but gets its id only if a KafkaTenant allows it.
     let is_allowed = |topic: &KafkaTopic| {
-        !topic.is_elsewhere() || topic.status.as_ref().is_some_and(|it| it.topic_id.is_some())
+        !topic.is_cross_namespace() || topic.status.as_ref().is_some_and(|it| it.topic_id.is_some())
     };
     let topics = topics.into_iter().filter(|topic| topic.key() == key && is_allowed(topic));
     let placed = topics.filter_map(|topic| {
@@ -165,9 +165,9 @@ fn trimmed<K: Resource>(mut object: K) -> K {
 /// # Errors
 ///
 /// Fails if an API request fails.
-pub(super) async fn settle(
+pub(super) async fn mark_converged(
     client: &Client,
-    target: &Target,
+    target: &DesiredState,
     observed: &mut Observed,
 ) -> kube::Result<()> {
     for rendered in &target.objects {
@@ -213,7 +213,7 @@ async fn hosts(
     for name in nodes.collect::<BTreeSet<_>>() {
         match api.get_opt(&name).await {
             Ok(node) => {
-                let address = node.as_ref().and_then(addresses::of_node);
+                let address = node.as_ref().and_then(addresses::node_address);
                 hosts.extend(address.map(|address| (name, address)));
             }
             // A namespace-scoped operator may not read Nodes. The pod's host IP is the fallback.

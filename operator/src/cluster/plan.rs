@@ -23,26 +23,26 @@ pub(crate) mod voters;
 
 use std::collections::BTreeSet;
 
-use self::desired::Target;
+use self::desired::DesiredState;
 use self::nodes::nodes;
 use self::objects::{changes, current_revision};
-use self::roll::{Next, Node};
-use self::step::{Action, Request, Step};
-use self::voters::Change;
+use self::roll::{Node, RollAction};
+use self::step::{AdminRequest, KubeAction, PlanStep};
+use self::voters::VoterChange;
 use super::conflict::Conflict;
 use super::spec::{Cluster, Pool};
-use super::state::Facts;
-use super::state::live::Live;
+use super::state::ClusterState;
+use super::state::live::KafkaState;
 use super::state::observed::Observed;
 use crate::k8s::rendered::Rendered;
 
 /// The plan for one reconciliation.
 #[derive(Clone, Debug)]
-pub(crate) struct Plan {
+pub(crate) struct ClusterPlan {
     /// The steps, in order.
-    pub steps: Vec<Step>,
+    pub steps: Vec<PlanStep>,
     /// The next action of the rolling update.
-    pub next: Next,
+    pub next: RollAction,
     /// The blocking conflict. If set, there are no steps.
     pub conflict: Option<Conflict>,
     /// The nodes that the plan is for.
@@ -51,7 +51,7 @@ pub(crate) struct Plan {
 
 /// Plans the steps towards the desired state.
 #[must_use]
-pub(crate) fn plan(target: &Target, facts: &Facts) -> Plan {
+pub(crate) fn plan(target: &DesiredState, facts: &ClusterState) -> ClusterPlan {
     let (cluster, observed, live) = (&target.cluster, &facts.observed, facts.live.as_ref());
     let mut nodes = nodes(cluster, observed);
     racks::mark_outdated(&mut nodes, cluster, observed, live);
@@ -60,15 +60,17 @@ pub(crate) fn plan(target: &Target, facts: &Facts) -> Plan {
     let (steps, next, conflict) = match decided {
         Ok((mut steps, next)) => {
             // Do not drain during a rolling update or while replicas are being added.
-            let adds = steps.iter().any(|step| matches!(step, Step::Kafka(Request::Replicate(_))));
-            if next == Next::Done && !adds && !target.moves.is_empty() {
-                steps.push(Step::Kafka(Request::Drain(target.moves.clone())));
+            let adds = steps
+                .iter()
+                .any(|step| matches!(step, PlanStep::Kafka(AdminRequest::Replicate(_))));
+            if next == RollAction::Done && !adds && !target.moves.is_empty() {
+                steps.push(PlanStep::Kafka(AdminRequest::Drain(target.moves.clone())));
             }
             (steps, next, None)
         }
-        Err(conflict) => (Vec::new(), Next::Done, Some(conflict)),
+        Err(conflict) => (Vec::new(), RollAction::Done, Some(conflict)),
     };
-    Plan { steps, next, conflict, nodes }
+    ClusterPlan { steps, next, conflict, nodes }
 }
 
 /// Returns the steps and the next action of the rolling update.
@@ -80,23 +82,23 @@ pub(crate) fn decide(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,
-    (nodes, live): (&[Node], Option<&Live>),
+    (nodes, live): (&[Node], Option<&KafkaState>),
     rolling: bool,
-) -> Result<(Vec<Step>, Next), Conflict> {
-    quorum::stayed(cluster, observed)?;
+) -> Result<(Vec<PlanStep>, RollAction), Conflict> {
+    quorum::check_not_moved(cluster, observed)?;
     let mut actions = changes(cluster, wanted, observed)?;
     actions.extend(racks::missing(cluster, observed));
     actions.extend(addresses::missing(cluster, observed));
     actions.extend(quorum::marks(cluster, observed, live));
     // Restart no ready node until the StatefulSet controller has observed the new spec.
     let changed: BTreeSet<String> = actions.iter().filter_map(changed_set).collect();
-    let mut steps: Vec<Step> = actions.into_iter().map(Step::Kubernetes).collect();
+    let mut steps: Vec<PlanStep> = actions.into_iter().map(PlanStep::Kubernetes).collect();
     let defaults = dynamic_config::change(cluster, live);
     if !defaults.is_empty() {
-        steps.push(Step::Kafka(Request::SetDefaults(defaults)));
+        steps.push(PlanStep::Kafka(AdminRequest::SetDefaults(defaults)));
     }
     let quotas = quotas::request(cluster, live).or_else(|| quotas::exemption(cluster, live));
-    steps.extend(quotas.map(Step::Kafka));
+    steps.extend(quotas.map(PlanStep::Kafka));
     steps.extend(cordon::steps(cluster, observed, live));
     let is_observed = |pool: &Pool| {
         let set = observed.stateful_sets.get(&pool.full_name);
@@ -109,47 +111,47 @@ pub(crate) fn decide(
     }
     // Removing a voter takes a single request, so it precedes restarts.
     let next = match voters::next(cluster, nodes, live) {
-        Change::Remove { id, directory } => {
-            steps.push(Step::Kafka(Request::RemoveVoter { id, directory }));
+        VoterChange::Remove { id, directory } => {
+            steps.push(PlanStep::Kafka(AdminRequest::RemoveVoter { id, directory }));
             let message = format!("removing controller {id} from the quorum");
-            return Ok((steps, Next::Leave(message)));
+            return Ok((steps, RollAction::RemoveVoters(message)));
         }
-        Change::Wait(message) => match roll::next(nodes, live, rolling) {
-            Next::Done => Next::Leave(message),
+        VoterChange::Wait(message) => match roll::next(nodes, live, rolling) {
+            RollAction::Done => RollAction::RemoveVoters(message),
             next => next,
         },
-        Change::Nothing => roll::next(nodes, live, rolling),
+        VoterChange::Nothing => roll::next(nodes, live, rolling),
     };
     match &next {
-        Next::Restart { .. } => steps.extend(restart(&next)),
-        Next::Elect(partitions) => {
-            steps.push(Step::Kafka(Request::Elect(partitions.clone())));
+        RollAction::Restart { .. } => steps.extend(restart(&next)),
+        RollAction::Elect(partitions) => {
+            steps.push(PlanStep::Kafka(AdminRequest::Elect(partitions.clone())));
         }
-        Next::Done => {
-            let forgotten = scale::forgotten(cluster, observed, live).into_iter();
-            let short = internal_topics::short(cluster, live);
-            let replicate = (!short.is_empty()).then_some(Request::Replicate(short));
-            let requests = forgotten.map(Request::Unregister);
-            steps.extend(requests.chain(replicate).map(Step::Kafka));
+        RollAction::Done => {
+            let forgotten = scale::to_unregister(cluster, observed, live).into_iter();
+            let short = internal_topics::expansions(cluster, live);
+            let replicate = (!short.is_empty()).then_some(AdminRequest::Replicate(short));
+            let requests = forgotten.map(AdminRequest::Unregister);
+            steps.extend(requests.chain(replicate).map(PlanStep::Kafka));
         }
-        Next::Leave(_) | Next::Wait(_) | Next::Pause(_) => {}
+        RollAction::RemoveVoters(_) | RollAction::Wait(_) | RollAction::Pause(_) => {}
     }
     Ok((steps, next))
 }
 
 /// The StatefulSet that an action changes.
-fn changed_set(action: &Action) -> Option<String> {
+fn changed_set(action: &KubeAction) -> Option<String> {
     match action {
-        Action::Apply(object) if object.api.kind == "StatefulSet" => Some(object.name.clone()),
-        Action::Replace { name, .. } => Some(name.clone()),
+        KubeAction::Apply(object) if object.api.kind == "StatefulSet" => Some(object.name.clone()),
+        KubeAction::Replace { name, .. } => Some(name.clone()),
         _ => None,
     }
 }
 
-fn restart(next: &Next) -> Option<Step> {
-    let Next::Restart { pod, uid, why, exposed } = next else { return None };
+fn restart(next: &RollAction) -> Option<PlanStep> {
+    let RollAction::Restart { pod, uid, why, exposed } = next else { return None };
     let (pod, uid, exposed) = (pod.clone(), uid.clone(), *exposed);
-    Some(Step::Kubernetes(Action::Restart { pod, uid, why, exposed }))
+    Some(PlanStep::Kubernetes(KubeAction::Restart { pod, uid, why, exposed }))
 }
 
 /// Picks an unready node to restart while some StatefulSets have not observed the new spec. Ignores
@@ -157,9 +159,9 @@ fn restart(next: &Next) -> Option<Step> {
 fn recover(
     cluster: &Cluster,
     observed: &Observed,
-    (nodes, live): (&[Node], Option<&Live>),
+    (nodes, live): (&[Node], Option<&KafkaState>),
     is_observed: impl Fn(&Pool) -> bool,
-) -> Next {
+) -> RollAction {
     let with_pools = cluster.nodes().zip(nodes);
     let created =
         with_pools.filter(|((_, pool), _)| observed.stateful_sets.contains_key(&pool.full_name));
@@ -172,5 +174,5 @@ fn recover(
             node
         })
         .collect();
-    roll::recover(&nodes, live).unwrap_or(Next::Done)
+    roll::recover(&nodes, live).unwrap_or(RollAction::Done)
 }

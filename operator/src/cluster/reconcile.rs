@@ -13,21 +13,21 @@ use tokio::time::Instant;
 use super::apply::{StepFailures, execute, still_rolling};
 use super::conflict::Conflict;
 use super::observe::brokers::query_brokers;
-use super::plan::desired::{first, target};
+use super::plan::desired::{desired_state, early_steps};
 use super::plan::plan;
 use super::plan::tls_migration::{
-    Progress, can_run_without_certificates, have_certificates, progress,
+    MigrationState, can_run_without_certificates, have_certificates, progress,
 };
 use super::plan::{addresses, drain};
 use super::spec::{Cluster, Spec, validate};
-use super::state::Facts;
-use super::state::live::Live;
+use super::state::ClusterState;
+use super::state::live::KafkaState;
 use super::state::observed::Observed;
 use super::status::report::report;
-use super::status::store::{rolls, store_status};
+use super::status::store::{is_rolling, store_status};
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
-    RESYNC_INTERVAL, forget, key_of, observe, retry,
+    RESYNC_INTERVAL, evict, key_of, observe, retry,
 };
 use crate::condition::Health;
 
@@ -42,7 +42,7 @@ pub(super) async fn reconcile(
 ) -> Result<Next, Error> {
     // Owned objects are garbage-collected. PVCs follow the StatefulSet's retention policy.
     if cluster.metadata.deletion_timestamp.is_some() {
-        forget(&context, &key_of(&cluster));
+        evict(&context, &key_of(&cluster));
         return Ok(Next::await_change());
     }
     if let Some(rest) = context.failures.too_early(&key_of(&cluster), cluster.metadata.generation) {
@@ -53,7 +53,7 @@ pub(super) async fn reconcile(
         Ok(spec) => spec,
         Err(invalid) => {
             let stalled = Health::stalled(invalid.reason(), invalid.to_string());
-            let health = Health::last_known().but_halted(stalled);
+            let health = Health::last_known().with_failure(stalled);
             let status = cluster.status.clone().unwrap_or_default();
             store_status(&context, &cluster, status, &health).await?;
             return Ok(Next::await_change());
@@ -77,8 +77,9 @@ pub(super) async fn reconcile(
 
 /// Moves the cluster towards a valid spec and updates the status.
 async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Result<Next, Error> {
-    let observed = observe::look(context, cluster, spec).await?;
-    let mut facts = Facts { observed, rolling: rolls(cluster), ..Facts::default() };
+    let observed = observe::load(context, cluster, spec).await?;
+    let mut facts =
+        ClusterState { observed, rolling: is_rolling(cluster), ..ClusterState::default() };
     let conflict = match reconcile_certificates(context, (cluster, spec), &mut facts).await? {
         Err(conflict) if !have_certificates(&facts.observed) => {
             return report_conflict(context, cluster, &conflict).await;
@@ -87,7 +88,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         Err(conflict) => Some(conflict),
         Ok(conflict) => conflict,
     };
-    let first = match first(spec, &facts.observed) {
+    let first = match early_steps(spec, &facts.observed) {
         Ok(first) => first,
         Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
@@ -99,7 +100,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     if !first.is_empty() && early_failures.non_blocking.is_none() {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     }
-    query_brokers(&context.admins.of(&key_of(cluster)), spec, &mut facts).await;
+    query_brokers(&context.admins.get(&key_of(cluster)), spec, &mut facts).await;
     if drain::is_due(spec.cluster(), facts.live.as_ref()) {
         facts.placements =
             observe::placements(&context.client, cluster, &context.namespaces).await?;
@@ -109,11 +110,11 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let stalled = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());
     let lacks_certificates =
         StepFailures { non_blocking: conflict.map(stalled), ..StepFailures::default() };
-    let target = match target(spec, &facts) {
+    let target = match desired_state(spec, &facts) {
         Ok(target) => target,
         Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
-    observe::settle(&context.client, &target, &mut facts.observed).await?;
+    observe::mark_converged(&context.client, &target, &mut facts.observed).await?;
     let plan = plan(&target, &facts);
     if !plan.steps.is_empty() && is_outdated(context, cluster, &facts.observed) {
         return Ok(Next::requeue(Duration::ZERO));
@@ -132,16 +133,16 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
 async fn reconcile_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
-    facts: &mut Facts,
+    facts: &mut ClusterState,
 ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
     let (valid, observed) = (spec.cluster(), &facts.observed);
     let (client, reach) = (&context.client, context.admins.reach());
     let progress = progress(valid, observed, facts.live.as_ref());
     let nodes = (valid, progress, addresses::hosts(valid, observed));
-    let settled = match context.certificates.settle(client, reach, nodes).await? {
+    let settled = match context.certificates.reconcile(client, reach, nodes).await? {
         Err(conflict) if can_run_without_certificates(valid, observed) => {
-            let as_before = (valid, Progress::OPEN, BTreeSet::new());
-            let settled = context.certificates.settle(client, reach, as_before).await?;
+            let as_before = (valid, MigrationState::OPEN, BTreeSet::new());
+            let settled = context.certificates.reconcile(client, reach, as_before).await?;
             facts.lacks_certificates = true;
             settled.map(|_| Some(conflict))
         }
@@ -158,9 +159,9 @@ async fn reconcile_certificates(
 async fn issue_first_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
-    facts: &mut Facts,
+    facts: &mut ClusterState,
 ) -> Result<Option<Conflict>, Error> {
-    let progress = |live: Option<&Live>| progress(spec.cluster(), &facts.observed, live);
+    let progress = |live: Option<&KafkaState>| progress(spec.cluster(), &facts.observed, live);
     if facts.lacks_certificates || progress(facts.live.as_ref()) == progress(None) {
         return Ok(None);
     }
@@ -170,7 +171,7 @@ async fn issue_first_certificates(
 /// Invalidates the cache ahead of a change. Returns whether `observed` came from the cache and must
 /// be reread first.
 fn is_outdated(context: &Context, cluster: &KafkaCluster, observed: &Observed) -> bool {
-    context.views.invalidate(&key_of(cluster));
+    context.cache.invalidate(&key_of(cluster));
     observed.is_cached
 }
 
@@ -184,8 +185,8 @@ async fn finish(
 ) -> Result<Next, Error> {
     let key = key_of(cluster);
     let expires = context.certificates.expires(&key);
-    context.metrics.note_certificate(&key, expires.nodes);
-    context.metrics.resources.note_authorities(&key, expires.authorities);
+    context.metrics.record_certificate(&key, expires.nodes);
+    context.metrics.resources.record_cas(&key, expires.cas);
     status.certificate_expires = expires.nodes.map(|at| at.to_string());
     for listener in &mut status.listeners {
         let expires = expires.listeners.get(&listener.name);
@@ -193,28 +194,28 @@ async fn finish(
     }
     let has_non_blocking = failures.non_blocking.is_some();
     health = failures.non_blocking.into_iter().fold(health, add_non_blocking);
-    if let Some(more) = expires.succession
+    if let Some(more) = expires.ca_rollover
         && health.reconciling.is_none()
         && health.stalled.is_none()
     {
         health.message = format!("{}; {more}", health.message);
     }
-    health.unseen = health.unseen.map(|_| context.admins.of(&key).silence());
-    let description = format!("{status:?}{:?}", Health { unseen: None, ..health.clone() });
-    let unchanged = context.admins.unchanged(&key, &description, Instant::now());
-    let again = patient(again(valid, &health), unchanged);
+    health.unobserved = health.unobserved.map(|_| context.admins.get(&key).unresponsive_for());
+    let description = format!("{status:?}{:?}", Health { unobserved: None, ..health.clone() });
+    let unchanged = context.admins.unchanged_for(&key, &description, Instant::now());
+    let again = with_backoff(requeue_interval(valid, &health), unchanged);
     if health.stalled.is_some() {
         // The cause may be a foreign object, which is not watched.
-        context.views.invalidate(&key);
+        context.cache.invalidate(&key);
     }
     if store_status(context, cluster, status, &health).await?.is_none() {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     }
     if failures.by_kubernetes {
-        return Ok(Next::requeue(context.failures.pause(&key, cluster.metadata.generation)));
+        return Ok(Next::requeue(context.failures.next_delay(&key, cluster.metadata.generation)));
     }
     if !has_non_blocking {
-        context.failures.end(&key);
+        context.failures.reset(&key);
     }
     Ok(Next::requeue(again))
 }
@@ -226,19 +227,19 @@ async fn report_conflict(
     conflict: &Conflict,
 ) -> Result<Next, Error> {
     let stalled = Health::stalled(conflict.reason(), conflict.to_string());
-    let health = Health::last_known().but_halted(stalled);
+    let health = Health::last_known().with_failure(stalled);
     let key = key_of(cluster);
-    context.views.invalidate(&key);
+    context.cache.invalidate(&key);
     store_status(context, cluster, cluster.status.clone().unwrap_or_default(), &health).await?;
     // Leftovers of an earlier cluster disappear soon, and Secrets are not watched.
-    let unchanged = context.admins.unchanged(&key, &conflict.to_string(), Instant::now());
-    Ok(Next::requeue(patient(REQUEUE_WAITING, unchanged)))
+    let unchanged = context.admins.unchanged_for(&key, &conflict.to_string(), Instant::now());
+    Ok(Next::requeue(with_backoff(REQUEUE_WAITING, unchanged)))
 }
 
 /// Adds a non-blocking failure to `health`.
 fn add_non_blocking(mut health: Health, non_blocking: Health) -> Health {
     if health.reconciling.is_none() && health.stalled.is_none() {
-        return health.but_halted(non_blocking);
+        return health.with_failure(non_blocking);
     }
     health.message = format!("{}; {}", health.message, non_blocking.message);
     health
@@ -247,13 +248,13 @@ fn add_non_blocking(mut health: Health, non_blocking: Health) -> Health {
 /// Reports a repeated reconciliation failure in the conditions, keeping the rest of the status.
 pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
     let Error::Kube(kube::Error::Api(response)) = error else { return };
-    let lasting = context.failures.note(&key_of(cluster), response);
+    let lasting = context.failures.record(&key_of(cluster), response);
     if !retry::repeats(lasting) {
         return;
     }
     let message = format!("failed to reconcile the cluster: {}", response.message);
     let blocking = still_rolling(cluster, retry::health(response, &message, lasting));
-    let health = Health::last_known().but_halted(blocking);
+    let health = Health::last_known().with_failure(blocking);
     let status = cluster.status.clone().unwrap_or_default();
     if let Err(error) = store_status(context, cluster, status, &health).await {
         tracing::debug!(%error, "failed to report the error in the status");
@@ -261,7 +262,7 @@ pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, er
 }
 
 /// Returns the polling interval. Kafka state changes trigger no watch events.
-fn again(cluster: &Cluster, health: &Health) -> Duration {
+fn requeue_interval(cluster: &Cluster, health: &Health) -> Duration {
     let many = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
         (Some(_), _) => REQUEUE_WAITING,
@@ -273,7 +274,7 @@ fn again(cluster: &Cluster, health: &Health) -> Duration {
 
 /// Backs off while nothing changes. This adds at most 10% to a wait, and keeps a stuck broker from
 /// loading the API server.
-fn patient(pause: Duration, unchanged: Duration) -> Duration {
+fn with_backoff(pause: Duration, unchanged: Duration) -> Duration {
     if unchanged.is_zero() {
         REQUEUE_CHANGING
     } else {

@@ -10,8 +10,8 @@ use kube::core::Status;
 use tokio::time::Instant;
 
 use crate::condition::Health;
-use crate::k8s::api_server::asked_to_wait;
-use crate::key::Key;
+use crate::k8s::api_server::retry_after_delay;
+use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
 
 /// The initial retry delay.
@@ -23,7 +23,7 @@ const STARTING_MAX: Duration = Duration::from_secs(60);
 
 /// Backoff state of the clusters that fail to reconcile.
 #[derive(Debug, Default)]
-pub(crate) struct Failures(Mutex<BTreeMap<Key, Failing>>);
+pub(crate) struct Failures(Mutex<BTreeMap<ClusterKey, Failing>>);
 
 #[derive(Debug)]
 struct Failing {
@@ -49,17 +49,17 @@ impl Failing {
 
 impl Failures {
     /// Records an API error. Returns how long reconciliations have been failing.
-    pub(crate) fn note(&self, key: &Key, response: &Status) -> Duration {
+    pub(crate) fn record(&self, key: &ClusterKey, response: &Status) -> Duration {
         let now = Instant::now();
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
         failing.retry_after =
-            asked_to_wait(response).map(|pause| now + pause).max(failing.retry_after);
+            retry_after_delay(response).map(|pause| now + pause).max(failing.retry_after);
         now - failing.since
     }
 
     /// Returns the next retry delay: exponential backoff, or `Retry-After` if that is longer.
-    pub(crate) fn pause(&self, key: &Key, generation: Option<i64>) -> Duration {
+    pub(crate) fn next_delay(&self, key: &ClusterKey, generation: Option<i64>) -> Duration {
         let now = Instant::now();
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
@@ -71,18 +71,18 @@ impl Failures {
 
     /// Returns the remaining delay if a reconciliation was triggered early, for example by a status
     /// update. A changed spec does not wait.
-    pub(crate) fn too_early(&self, key: &Key, generation: Option<i64>) -> Option<Duration> {
+    pub(crate) fn too_early(&self, key: &ClusterKey, generation: Option<i64>) -> Option<Duration> {
         let (due, about) = self.clusters().get(key)?.next?;
         let rest = due.saturating_duration_since(Instant::now());
         (about == generation && !rest.is_zero()).then_some(rest)
     }
 
     /// Resets the backoff after a success or deletion.
-    pub(crate) fn end(&self, key: &Key) {
+    pub(crate) fn reset(&self, key: &ClusterKey) {
         self.clusters().remove(key);
     }
 
-    fn clusters(&self) -> MutexGuard<'_, BTreeMap<Key, Failing>> {
+    fn clusters(&self) -> MutexGuard<'_, BTreeMap<ClusterKey, Failing>> {
         self.0.lock().unpoisoned()
     }
 }
@@ -122,10 +122,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn delay_grows_with_repeated_failures() {
         let failures = Failures::default();
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let mut pauses = Vec::new();
         for _ in 0..6 {
-            let pause = failures.pause(&key, Some(1));
+            let pause = failures.next_delay(&key, Some(1));
             pauses.push(pause.as_secs());
             assert_eq!(
                 failures.too_early(&key, Some(1)),
@@ -137,20 +137,20 @@ mod tests {
             assert_eq!(failures.too_early(&key, Some(1)), None);
         }
         assert_eq!(pauses, [2, 2, 4, 8, 10, 10]);
-        failures.end(&key);
-        assert_eq!(failures.note(&key, &response(503)), Duration::ZERO);
+        failures.reset(&key);
+        assert_eq!(failures.record(&key, &response(503)), Duration::ZERO);
     }
 
     #[tokio::test(start_paused = true)]
     async fn honors_retry_after_once() {
         let failures = Failures::default();
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let busy = json!({"code": 429, "details": {"retryAfterSeconds": 30}});
-        failures.note(&key, &serde_json::from_value(busy).unwrap());
+        failures.record(&key, &serde_json::from_value(busy).unwrap());
         // The status update is also rejected.
-        failures.note(&key, &response(429));
-        assert_eq!(failures.pause(&key, Some(1)), Duration::from_secs(30));
-        assert_eq!(failures.pause(&key, Some(1)), MIN_DELAY);
+        failures.record(&key, &response(429));
+        assert_eq!(failures.next_delay(&key, Some(1)), Duration::from_secs(30));
+        assert_eq!(failures.next_delay(&key, Some(1)), MIN_DELAY);
     }
 
     #[test]

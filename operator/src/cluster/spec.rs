@@ -19,7 +19,7 @@ use kube::{Resource, ResourceExt};
 /// A spec validation error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub(super) enum Invalid {
+pub(super) enum SpecError {
     /// The resource did not come from an API server.
     #[error("the resource has no {0}")]
     Incomplete(&'static str),
@@ -48,7 +48,7 @@ pub(super) enum Invalid {
     },
 }
 
-impl Invalid {
+impl SpecError {
     /// Returns the condition reason.
     #[must_use]
     pub(super) fn reason(&self) -> &'static str {
@@ -72,8 +72,8 @@ pub(crate) struct Defaults {
     pub operator_namespace: Option<String>,
 }
 
-/// A validated spec. Resources are built from a [`Target`](super::plan::desired::Target), which
-/// also depends on the observed state.
+/// A validated spec. Resources are built from a
+/// [`DesiredState`](super::plan::desired::DesiredState), which also depends on the observed state.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Spec(Cluster);
 
@@ -87,26 +87,26 @@ impl Spec {
 
 /// A stage of the inter-node migration from plaintext to mutual TLS. Adjacent stages interoperate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
+pub(crate) enum TlsStage {
     /// Plaintext only.
     #[default]
-    Open,
+    Plaintext,
     /// Nodes connect with plaintext and also accept TLS.
-    Understood,
+    AcceptsTls,
     /// Nodes connect with TLS and also accept plaintext.
-    Used,
+    PrefersTls,
     /// TLS only.
-    Closed,
+    TlsOnly,
 }
 
-impl Stage {
+impl TlsStage {
     /// Returns the next stage towards TLS.
     #[must_use]
     pub(crate) fn after(self) -> Self {
         match self {
-            Self::Open => Self::Understood,
-            Self::Understood => Self::Used,
-            Self::Used | Self::Closed => Self::Closed,
+            Self::Plaintext => Self::AcceptsTls,
+            Self::AcceptsTls => Self::PrefersTls,
+            Self::PrefersTls | Self::TlsOnly => Self::TlsOnly,
         }
     }
 
@@ -114,9 +114,9 @@ impl Stage {
     #[must_use]
     pub(crate) fn before(self) -> Self {
         match self {
-            Self::Open | Self::Understood => Self::Open,
-            Self::Used => Self::Understood,
-            Self::Closed => Self::Used,
+            Self::Plaintext | Self::AcceptsTls => Self::Plaintext,
+            Self::PrefersTls => Self::AcceptsTls,
+            Self::TlsOnly => Self::PrefersTls,
         }
     }
 }
@@ -142,9 +142,9 @@ pub(crate) struct Cluster {
     /// Client listeners.
     pub listeners: Vec<Listener>,
     /// Name of the Secret with the user-provided parent CA.
-    pub authority: Option<String>,
+    pub parent_ca_secret: Option<String>,
     /// The inter-node TLS stage.
-    pub stage: Stage,
+    pub stage: TlsStage,
     /// Whether inter-node traffic stays plaintext while no listener has TLS.
     pub plaintext_nodes: bool,
     /// Broker configs that the user set.
@@ -196,7 +196,7 @@ pub(crate) struct Pool {
     pub replicas: i32,
     pub first_node_id: i32,
     /// Size of each volume.
-    pub disk: Quantity,
+    pub volume_size: Quantity,
     /// The largest size that the spec has requested for the existing volumes.
     pub max_requested_size: Option<Quantity>,
     /// StorageClass of each volume.
@@ -338,13 +338,17 @@ impl Cluster {
 /// # Errors
 ///
 /// Fails if this version cannot run the spec.
-pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result<Spec, Invalid> {
-    let name = raw.metadata.name.clone().ok_or(Invalid::Incomplete("name"))?;
-    let namespace = raw.metadata.namespace.clone().ok_or(Invalid::Incomplete("namespace"))?;
-    let owner = raw.controller_owner_ref(&()).ok_or(Invalid::Incomplete("uid"))?;
+pub(super) fn validate(
+    raw: &KafkaCluster,
+    id: &str,
+    defaults: &Defaults,
+) -> Result<Spec, SpecError> {
+    let name = raw.metadata.name.clone().ok_or(SpecError::Incomplete("name"))?;
+    let namespace = raw.metadata.namespace.clone().ok_or(SpecError::Incomplete("namespace"))?;
+    let owner = raw.controller_owner_ref(&()).ok_or(SpecError::Incomplete("uid"))?;
     let spec = &raw.spec;
     if let Some(field) = spec.alias_conflict() {
-        return Err(Invalid::AliasConflict(field));
+        return Err(SpecError::AliasConflict(field));
     }
     let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
     let mut cluster = Cluster {
@@ -361,8 +365,8 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
         image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
         listeners: spec.listeners.iter().map(normalize).collect(),
-        authority: spec.ca_secret().map(str::to_owned),
-        stage: Stage::Open,
+        parent_ca_secret: spec.ca_secret().map(str::to_owned),
+        stage: TlsStage::Plaintext,
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
         config: spec.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect(),
         default_quotas: spec.default_user_quotas.clone(),
@@ -388,13 +392,13 @@ pub(super) fn validate(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Res
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
     tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
-        Invalid::CipherSuites { listener, usable: usable.join(", ") }
+        SpecError::CipherSuites { listener, usable: usable.join(", ") }
     })?;
     // The CRD validates this too, but the object may predate those rules.
     match (cluster.controllers(), cluster.brokers()) {
         (1 | 3 | 5, 1..) => Ok(Spec(cluster)),
-        (1 | 3 | 5, _) => Err(Invalid::NoBrokers),
-        (controllers, _) => Err(Invalid::Controllers(controllers)),
+        (1 | 3 | 5, _) => Err(SpecError::NoBrokers),
+        (controllers, _) => Err(SpecError::Controllers(controllers)),
     }
 }
 
@@ -407,7 +411,7 @@ fn pools(raw: &KafkaCluster, name: &str, image: &str, defaults: &Defaults) -> Ve
         controller: pool.roles.contains(&Role::Controller),
         replicas: pool.replicas,
         first_node_id: pool.first_node_id,
-        disk: pool.storage.size.clone(),
+        volume_size: pool.storage.size.clone(),
         max_requested_size: max_requested_size(raw, &pool.name),
         class: pool.storage.class.clone(),
         delete_claim: pool.storage.delete_claim,
@@ -464,7 +468,7 @@ mod tests {
     use crate::cluster::fixtures::{ID, resource};
 
     /// Validates a cluster with the given CA fields, each as `[new name, deprecated alias]`.
-    fn with_cas(ca: [Option<&str>; 2], client_ca: [Option<&str>; 2]) -> Result<Spec, Invalid> {
+    fn with_cas(ca: [Option<&str>; 2], client_ca: [Option<&str>; 2]) -> Result<Spec, SpecError> {
         let mut raw = resource();
         [raw.spec.ca_secret_name, raw.spec.authority] = ca.map(|it| it.map(str::to_owned));
         let mtls =
@@ -490,8 +494,8 @@ mod tests {
     #[test]
     fn rejects_conflicting_ca_fields() {
         let conflict = [Some("a"), Some("b")];
-        assert_eq!(with_cas(conflict, [None; 2]), Err(Invalid::AliasConflict("caSecretName")));
+        assert_eq!(with_cas(conflict, [None; 2]), Err(SpecError::AliasConflict("caSecretName")));
         let field = "authentication.clientCaSecretName";
-        assert_eq!(with_cas([None; 2], conflict), Err(Invalid::AliasConflict(field)));
+        assert_eq!(with_cas([None; 2], conflict), Err(SpecError::AliasConflict(field)));
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use barnabas_crds::Placement;
 
-use self::live::Live;
+use self::live::KafkaState;
 use self::observed::Observed;
 
 /// KafkaTopic placements by Kafka topic name.
@@ -16,11 +16,11 @@ pub(crate) type Placements = BTreeMap<String, Placement>;
 
 /// The inputs of one reconciliation.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct ClusterState {
     /// The Kubernetes state.
     pub observed: Observed,
     /// The Kafka state, if the brokers responded.
-    pub live: Option<Live>,
+    pub live: Option<KafkaState>,
     /// Whether nodes must stay on plaintext because certificates cannot be issued.
     pub lacks_certificates: bool,
     /// Topic placements. Loaded only during a drain.

@@ -12,18 +12,18 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
 use super::plan::objects::{blocking_leftover, current_revision, runs};
-use super::plan::resize::{self, Growth};
-use super::plan::roll::{self, Next, Node};
-use super::plan::step::{Action, Request, Step};
+use super::plan::resize::{self, Expansion};
+use super::plan::roll::{self, Node, RollAction};
+use super::plan::step::{AdminRequest, KubeAction, PlanStep};
 use super::plan::{addresses, nodes, quotas, unbound_claims, voters};
 use super::resources::pod::BROKER_CONTAINER;
 use super::resources::{BUDGET, labels};
 use super::spec::{Cluster, Pool};
-use super::state::live::Live;
+use super::state::live::KafkaState;
 use super::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// `Reconciling` reason during a rolling update.
 pub(crate) const ROLLING: &str = "RollingUpdate";
@@ -44,7 +44,7 @@ pub(crate) struct StatusInputs<'a> {
     pub observed: &'a Observed,
     pub nodes: &'a [Node],
     /// The Kafka state, if the brokers responded.
-    pub live: Option<&'a Live>,
+    pub live: Option<&'a KafkaState>,
 }
 
 /// The status without its conditions, which follow from [`health`].
@@ -78,7 +78,7 @@ pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaCluster
         default_user_quotas: Some(quotas::status(cluster, seen.live)),
         node_pools: pools,
         nodes,
-        partitions: seen.live.map(Live::partitions_status),
+        partitions: seen.live.map(KafkaState::partitions_status),
         quorum: quorum_status(cluster, seen.live),
         quorum_formed: cluster.quorum_formed || formed(seen),
         ..KafkaClusterStatus::default()
@@ -87,8 +87,8 @@ pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaCluster
 
 /// Returns the quorum status. Keeps the last known voters during an outage, since they are needed
 /// to detect metadata loss.
-fn quorum_status(cluster: &Cluster, live: Option<&Live>) -> Option<QuorumStatus> {
-    let known = live.map(Live::quorum_status);
+fn quorum_status(cluster: &Cluster, live: Option<&KafkaState>) -> Option<QuorumStatus> {
+    let known = live.map(KafkaState::quorum_status);
     let is_unknown = known.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
     if is_unknown && !cluster.known_voters.is_empty() {
         let voters = cluster.known_voters.iter().copied().collect();
@@ -100,7 +100,7 @@ fn quorum_status(cluster: &Cluster, live: Option<&Live>) -> Option<QuorumStatus>
 /// Whether all controllers are ready and one is active. From then on, the metadata must be
 /// preserved.
 fn formed(seen: &StatusInputs<'_>) -> bool {
-    let ready = |node: &Node| matches!(&node.pod, Some(pod) if pod.phase == Phase::Ready);
+    let ready = |node: &Node| matches!(&node.pod, Some(pod) if pod.phase == PodState::Ready);
     seen.nodes.iter().filter(|node| node.controller).all(ready)
         && seen.live.is_some_and(|live| live.quorum.leader.is_some())
 }
@@ -114,7 +114,7 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
     NodePoolStatus {
         name: pool.name.clone(),
         replicas: count(&|_| true),
-        ready_replicas: count(&pods::serves),
+        ready_replicas: count(&pods::is_serving),
         updated_replicas: count(&|pod| revision.is_some_and(|revision| runs(pod, revision))),
         node_ids: pool.node_ids().collect(),
         label_selector: labels::selector_text(cluster, Some(pool)),
@@ -128,15 +128,15 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
 pub(crate) fn health(
     cluster: &Cluster,
     seen: &StatusInputs<'_>,
-    steps: &[Step],
-    next: &Next,
+    steps: &[PlanStep],
+    next: &RollAction,
 ) -> Health {
     let mut health = not_serving(cluster, seen)
         .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers are ready"));
     if cluster.quorum_formed && seen.nodes.len() > 1 {
         health = match seen.live {
             Some(live) => serving(health, seen.nodes, live),
-            None if seen.observed.serves() => unreachable(health),
+            None if seen.observed.is_queryable() => unreachable(health),
             None => health,
         };
     } else if seen.nodes.len() > 1 && health.ready.0 && !formed(seen) {
@@ -149,9 +149,12 @@ pub(crate) fn health(
     let leave = reason == APPLYING && voters::has_surplus(cluster, seen.live);
     let reason = if leave { VOTERS } else { reason };
     // An action may fix a stall, but waiting does not.
-    let waits = matches!(next, Next::Wait(_) | Next::Pause(_) | Next::Leave(_));
+    let waits =
+        matches!(next, RollAction::Wait(_) | RollAction::Pause(_) | RollAction::RemoveVoters(_));
     let blocks = waits && unready(seen).is_none_or(|node| is_relied_on(node, seen));
-    if health.stalled.is_some() && (blocks || matches!(next, Next::Leave(_)) || reason == GROWING) {
+    if health.stalled.is_some()
+        && (blocks || matches!(next, RollAction::RemoveVoters(_)) || reason == GROWING)
+    {
         if blocks {
             health.message.push_str("; no other node is restarted until it is ready");
         }
@@ -178,7 +181,7 @@ fn unreachable(health: Health) -> Health {
     } else {
         health
     };
-    health.unseen_for(Duration::ZERO)
+    health.unobserved_for(Duration::ZERO)
 }
 
 /// Returns the Kubernetes message for a possibly transient problem of the awaited node.
@@ -191,7 +194,7 @@ fn blocking_problem(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<String
 
 /// Derives a multi-node cluster's health from its partitions. It is ready while each has a leader
 /// and meets min ISR.
-fn serving(mut health: Health, nodes: &[Node], live: &Live) -> Health {
+fn serving(mut health: Health, nodes: &[Node], live: &KafkaState) -> Health {
     let partitions = live.partitions_status();
     let problem = if partitions.offline > 0 {
         let text =
@@ -233,8 +236,11 @@ fn serving(mut health: Health, nodes: &[Node], live: &Live) -> Health {
 }
 
 /// Returns a controller that is not a caught-up voter.
-fn not_current(nodes: &[Node], live: &Live) -> Option<i32> {
-    nodes.iter().find(|node| node.controller && !live.quorum.votes(node.id)).map(|node| node.id)
+fn not_current(nodes: &[Node], live: &KafkaState) -> Option<i32> {
+    nodes
+        .iter()
+        .find(|node| node.controller && !live.quorum.is_caught_up_voter(node.id))
+        .map(|node| node.id)
 }
 
 /// Returns the health for the first unready node, or else the first fenced one.
@@ -255,7 +261,8 @@ fn not_serving(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<Health> {
 
 /// Returns the first unready node, preferring one that blocks restarts.
 fn unready<'a>(seen: &StatusInputs<'a>) -> Option<&'a Node> {
-    let is_unready = |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != Phase::Ready);
+    let is_unready =
+        |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != PodState::Ready);
     let mut unready = seen.nodes.iter().filter(is_unready);
     unready.clone().find(|node| is_relied_on(node, seen)).or_else(|| unready.next())
 }
@@ -282,7 +289,7 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
         return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
     }
     if let Some((reason, message)) = problem(node_id, pod, observed) {
-        if pods::may_pass(pod, BROKER_CONTAINER, observed.at) {
+        if pods::is_transient_failure(pod, BROKER_CONTAINER, observed.at) {
             return Health::reconciling("Starting", message);
         }
         return Health::stalled(reason, message);
@@ -337,26 +344,28 @@ fn lost(node_id: i32, pod: &Pod) -> String {
 fn work(
     cluster: &Cluster,
     observed: &Observed,
-    steps: &[Step],
-    next: &Next,
+    steps: &[PlanStep],
+    next: &RollAction,
 ) -> Option<(&'static str, String)> {
     match next {
-        Next::Restart { pod, why, .. } => {
+        RollAction::Restart { pod, why, .. } => {
             return Some((ROLLING, format!("restarting {pod}: {why}")));
         }
-        Next::Wait(message) => return Some((ROLLING, message.clone())),
-        Next::Pause(message) => return Some((PAUSED, message.clone())),
-        Next::Leave(message) => return Some((VOTERS, message.clone())),
-        Next::Done | Next::Elect(_) => {}
+        RollAction::Wait(message) => return Some((ROLLING, message.clone())),
+        RollAction::Pause(message) => return Some((PAUSED, message.clone())),
+        RollAction::RemoveVoters(message) => return Some((VOTERS, message.clone())),
+        RollAction::Done | RollAction::Elect(_) => {}
     }
     let applied = steps.iter().find_map(|step| match step {
         // The budget follows the cluster's health, which is reported anyway.
-        Step::Kubernetes(Action::Apply(rendered)) if rendered.api.kind == BUDGET => None,
-        Step::Kubernetes(Action::Apply(rendered)) => Some(format!("applying {}", rendered.title())),
-        Step::Kubernetes(Action::Replace { name, .. }) => {
+        PlanStep::Kubernetes(KubeAction::Apply(rendered)) if rendered.api.kind == BUDGET => None,
+        PlanStep::Kubernetes(KubeAction::Apply(rendered)) => {
+            Some(format!("applying {}", rendered.title()))
+        }
+        PlanStep::Kubernetes(KubeAction::Replace { name, .. }) => {
             Some(format!("replacing StatefulSet {name}"))
         }
-        Step::Kafka(Request::SetDefaultQuotas { .. }) => {
+        PlanStep::Kafka(AdminRequest::SetDefaultQuotas { .. }) => {
             Some("applying defaultUserQuotas".to_owned())
         }
         _ => None,
@@ -372,7 +381,7 @@ fn work(
             format!("waiting for {name} of an earlier cluster to be deleted"),
         ));
     }
-    if let Some(Growth::Waits(message)) = resize::growth(cluster, observed) {
+    if let Some(Expansion::Pending(message)) = resize::expansion(cluster, observed) {
         return Some((GROWING, message));
     }
     let mut sets =

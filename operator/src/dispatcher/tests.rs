@@ -21,10 +21,10 @@ impl Fixture {
         let (members, topic_writer) = reflector::store();
         let metrics = Metrics::new().unwrap();
         let count = metrics.topics.clone();
-        let context = Arc::new(Context {
+        let context = Arc::new(WorkerContext {
             events: Events::new(client.clone(), "test"),
             metrics,
-            reach: Arc::new(Reach::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
+            connections: Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
             tenants: Tenants::new().0,
             client,
             members,
@@ -47,8 +47,8 @@ impl Fixture {
 
 /// Receives the names of changed resources, and does nothing.
 fn idle(
-    _: Key,
-    _: Arc<Context<KafkaTopic>>,
+    _: ClusterKey,
+    _: Arc<WorkerContext<KafkaTopic>>,
     mut changed: mpsc::UnboundedReceiver<Name>,
 ) -> BoxFuture<'static, ()> {
     async move { while changed.recv().await.is_some() {} }.boxed()

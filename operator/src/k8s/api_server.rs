@@ -51,12 +51,12 @@ fn with_timeouts(mut config: Config) -> Config {
 /// # Errors
 ///
 /// Fails on a non-retriable error, such as rejected credentials.
-pub(crate) async fn answers(client: &Client) -> Result<(), Error> {
+pub(crate) async fn wait_until_available(client: &Client) -> Result<(), Error> {
     let mut is_logged = false;
     loop {
         match within(PROBE_TIMEOUT, client.apiserver_version()).await {
             Ok(_) => return Ok(()),
-            Err(error) if !may_pass(&error) => return Err(error),
+            Err(error) if !is_retriable(&error) => return Err(error),
             Err(error) if !is_logged => {
                 let error = error_text(&error);
                 tracing::warn!(error, "cannot reach the API server; retrying");
@@ -94,20 +94,20 @@ where
 
 /// Returns the configuration shared by all watchers.
 #[must_use]
-pub(crate) fn watching() -> watcher::Config {
+pub(crate) fn watcher_config() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_SECONDS)
 }
 
 /// Returns the `Retry-After` delay of an error, if any.
 #[must_use]
-pub(crate) fn asked_to_wait(response: &Status) -> Option<Duration> {
+pub(crate) fn retry_after_delay(response: &Status) -> Option<Duration> {
     let seconds = response.details.as_ref()?.retry_after_seconds;
     (seconds > 0).then(|| Duration::from_secs(seconds.into()).min(RETRY_AFTER_MAX))
 }
 
 /// Whether an error is retriable: the API server is overloaded, starting or unreachable.
 #[must_use]
-pub(crate) fn may_pass(error: &Error) -> bool {
+pub(crate) fn is_retriable(error: &Error) -> bool {
     match error {
         Error::Api(response) => response.code == 429 || response.code >= 500,
         // Missing credentials are permanent.
@@ -163,8 +163,8 @@ mod tests {
         let error = client.apiserver_version().await.unwrap_err();
         assert_eq!(requests.load(Ordering::Relaxed), 1);
         let Error::Api(response) = &error else { panic!("{error}") };
-        assert_eq!(asked_to_wait(response), Some(Duration::from_secs(7)));
-        assert!(may_pass(&error));
+        assert_eq!(retry_after_delay(response), Some(Duration::from_secs(7)));
+        assert!(is_retriable(&error));
     }
 
     /// A mock API server without pods. Watches stay idle until their timeout.
@@ -212,7 +212,7 @@ mod tests {
         });
         let client =
             Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
-        let mut events = watcher(api::<Pod>(&client, None), watching()).boxed();
+        let mut events = watcher(api::<Pod>(&client, None), watcher_config()).boxed();
         let watched = async {
             while let Some(event) = events.next().await {
                 event.expect("an idle watch must not fail");

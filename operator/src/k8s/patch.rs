@@ -79,7 +79,7 @@ where
 /// # Errors
 ///
 /// Returns `error` if it is transient or not specific to the resource.
-pub(crate) fn lasting(error: kube::Error) -> kube::Result<String> {
+pub(crate) fn permanent_rejection(error: kube::Error) -> kube::Result<String> {
     match error {
         kube::Error::Api(status)
             if (400..500).contains(&status.code) && ![409, 429].contains(&status.code) =>
@@ -174,7 +174,7 @@ mod tests {
     fn distinguishes_permanent_and_transient_errors() {
         let rejection = |code: u16| {
             let status = json!({"status": "Failure", "code": code, "message": "no finalizers."});
-            lasting(kube::Error::Api(serde_json::from_value(status).unwrap()))
+            permanent_rejection(kube::Error::Api(serde_json::from_value(status).unwrap()))
         };
         assert_eq!(rejection(403).unwrap(), "no finalizers");
         assert!([409, 429, 500, 503].into_iter().all(|code| rejection(code).is_err()));

@@ -24,17 +24,17 @@ const STUCK: &[&str] = &[
 
 /// The lifecycle state of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum PodState {
     /// Ready and not terminating.
     Ready,
     /// Starting, or no longer ready.
     Starting,
     /// Blocked from starting by a probably transient problem.
-    Held,
+    Delayed,
     /// Cannot start without user action.
     Stuck,
     /// Unschedulable beyond the grace period.
-    Unplaced,
+    Unschedulable,
     /// Terminating.
     Stopping,
     /// Stuck terminating, because its Kubernetes node has not confirmed the shutdown.
@@ -69,27 +69,27 @@ fn container(pod: &Pod, main: MainContainer) -> Option<&ContainerStatus> {
 
 /// Whether a pod is ready and not terminating.
 #[must_use]
-pub(crate) fn serves(pod: &Pod) -> bool {
+pub(crate) fn is_serving(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_none() && is_ready(pod)
 }
 
 /// Classifies a pod.
 #[must_use]
-pub(crate) fn phase(pod: &Pod, main: MainContainer, now: Timestamp) -> Phase {
+pub(crate) fn phase(pod: &Pod, main: MainContainer, now: Timestamp) -> PodState {
     if is_lost(pod, now) {
-        Phase::Lost
+        PodState::Lost
     } else if pod.metadata.deletion_timestamp.is_some() {
-        Phase::Stopping
+        PodState::Stopping
     } else if is_ready(pod) {
-        Phase::Ready
-    } else if may_pass(pod, main, now) {
-        Phase::Held
+        PodState::Ready
+    } else if is_transient_failure(pod, main, now) {
+        PodState::Delayed
     } else if stuck(pod, main).is_some() {
-        Phase::Stuck
+        PodState::Stuck
     } else if unschedulable(pod).is_some() {
-        Phase::Unplaced
+        PodState::Unschedulable
     } else {
-        Phase::Starting
+        PodState::Starting
     }
 }
 
@@ -103,7 +103,7 @@ pub(crate) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
 
 /// Whether a scheduling or image pull failure is still within its grace period.
 #[must_use]
-pub(crate) fn may_pass(pod: &Pod, main: MainContainer, now: Timestamp) -> bool {
+pub(crate) fn is_transient_failure(pod: &Pod, main: MainContainer, now: Timestamp) -> bool {
     let pulls = |(reason, _): (String, String)| PULLING.contains(&reason.as_str());
     let (unmet, longest) = if unschedulable(pod).is_some() {
         ("PodScheduled", SCHEDULING_MAX)

@@ -12,7 +12,7 @@ use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 
-use super::api_server::{api, watching};
+use super::api_server::{api, watcher_config};
 
 /// A namespace, or all of them.
 pub(crate) type Scope = Option<String>;
@@ -37,7 +37,7 @@ where
     let mut lists: Vec<List<K>> =
         scopes.iter().map(|(scope, _)| List::new(scope.clone())).collect();
     let one = |(number, (scope, start)): (usize, (Scope, BoxFuture<'static, ()>))| {
-        let config = watching().page_size(200);
+        let config = watcher_config().page_size(200);
         let events = watcher(api::<K>(client, scope.as_deref()), config).default_backoff();
         let events = events.map_ok(move |event| (number, event.modify(trim)));
         stream::once(start).filter_map(|()| std::future::ready(None)).chain(events).boxed()

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use super::config::client_config;
 use super::partition::partitions_of;
 use super::transport::ClusterDialer;
-use super::{Error, Partition, Refusal, Transport};
+use super::{ApiError, Error, Partition, Transport};
 use crate::poison::Unpoisoned;
 
 /// The broker-side timeout of requests that change the cluster.
@@ -34,7 +34,7 @@ pub(super) const TOPIC: i8 = 2;
 const SET_ON_TOPIC: i8 = 1;
 
 /// A result for each resource, by name.
-pub(crate) type Answers<T> = BTreeMap<String, Result<T, Refusal>>;
+pub(crate) type ResultsByName<T> = BTreeMap<String, Result<T, ApiError>>;
 /// The config overrides of a topic or a group.
 pub(crate) type Configs = BTreeMap<String, String>;
 
@@ -74,7 +74,7 @@ impl TopicState {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Metadata {
     /// The requested topics. Unknown topics are omitted.
-    pub topics: Answers<TopicState>,
+    pub topics: ResultsByName<TopicState>,
     /// The rack of each live broker.
     pub brokers: BTreeMap<i32, Option<String>>,
 }
@@ -115,19 +115,19 @@ impl Admin {
     }
 
     /// Records whether an observation of the cluster, which may span several requests, succeeded.
-    pub(crate) fn note_answer(&self, succeeded: bool) {
+    pub(crate) fn record_observation(&self, succeeded: bool) {
         let mut since = self.failing_since.lock().unpoisoned();
         *since = if succeeded { None } else { since.or_else(|| Some(Instant::now())) };
     }
 
     /// The time for which observations have been failing.
-    pub(crate) fn silence(&self) -> Duration {
+    pub(crate) fn unresponsive_for(&self) -> Duration {
         let since = self.failing_since.lock().unpoisoned();
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// Switches to another broker, because the current one may have stale metadata.
-    pub(crate) async fn ask_another(&self) {
+    pub(crate) async fn switch_broker(&self) {
         self.dialer.rotate();
         self.client.rebootstrap().await;
     }
@@ -142,14 +142,14 @@ impl Admin {
     }
 
     /// Returns all topics.
-    pub(crate) async fn topics(&self) -> Result<Answers<TopicState>, Error> {
+    pub(crate) async fn topics(&self) -> Result<ResultsByName<TopicState>, Error> {
         let request = metadata_request(None);
         let response = self.send(request).await?;
         Ok(response.topics.into_iter().filter_map(topic_state).collect())
     }
 
     /// Returns the config overrides of the named topics.
-    pub(crate) async fn configs(&self, names: &[String]) -> Result<Answers<Configs>, Error> {
+    pub(crate) async fn configs(&self, names: &[String]) -> Result<ResultsByName<Configs>, Error> {
         self.configs_of((TOPIC, SET_ON_TOPIC), names).await
     }
 
@@ -158,7 +158,7 @@ impl Admin {
         &self,
         (resource_type, source): (i8, i8),
         names: &[String],
-    ) -> Result<Answers<Configs>, Error> {
+    ) -> Result<ResultsByName<Configs>, Error> {
         let resource = |name: &String| DescribeConfigsResource {
             resource_type,
             resource_name: name.clone(),
@@ -170,7 +170,7 @@ impl Admin {
         };
         let response = self.send(request).await?;
         let results = response.results.into_iter().map(|result| {
-            let status = Refusal::unless_none(result.error_code, result.error_message);
+            let status = ApiError::check(result.error_code, result.error_message);
             let configs = result.configs.into_iter().filter(|c| c.config_source == source);
             let configs = configs.map(|config| (config.name, config.value.unwrap_or_default()));
             (result.resource_name, status.map(|()| configs.collect()))
@@ -179,7 +179,10 @@ impl Admin {
     }
 
     /// Creates topics and returns their IDs.
-    pub(crate) async fn create_topics(&self, topics: &[NewTopic]) -> Result<Answers<Uuid>, Error> {
+    pub(crate) async fn create_topics(
+        &self,
+        topics: &[NewTopic],
+    ) -> Result<ResultsByName<Uuid>, Error> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
             timeout_ms: operation_timeout_ms(),
@@ -187,7 +190,7 @@ impl Admin {
         };
         let response = self.send(request).await?;
         let results = response.topics.into_iter().map(|topic| {
-            let status = Refusal::unless_none(topic.error_code, topic.error_message);
+            let status = ApiError::check(topic.error_code, topic.error_message);
             (topic.name, status.map(|()| topic.topic_id))
         });
         Ok(results.collect())
@@ -197,7 +200,7 @@ impl Admin {
     pub(crate) async fn delete_topics(
         &self,
         topics: &[(String, Uuid)],
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let state = |(_, id): &(String, Uuid)| DeleteTopicState { name: None, topic_id: *id };
         let request = DeleteTopicsRequest {
             topics: topics.iter().map(state).collect(),
@@ -208,7 +211,7 @@ impl Admin {
         let response = self.send(request).await?;
         let results = response.responses.into_iter().filter_map(|result| {
             let name = names.get(&result.topic_id)?;
-            let status = Refusal::unless_none(result.error_code, result.error_message);
+            let status = ApiError::check(result.error_code, result.error_message);
             Some(((*name).clone(), status))
         });
         Ok(results.collect())
@@ -220,7 +223,7 @@ impl Admin {
         &self,
         totals: &BTreeMap<String, i32>,
         placed: &BTreeMap<String, Vec<Vec<i32>>>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let topic = |(name, count): (&String, &i32)| CreatePartitionsTopic {
             name: name.clone(),
             count: *count,
@@ -234,9 +237,10 @@ impl Admin {
             ..CreatePartitionsRequest::default()
         };
         let response = self.send(request).await?;
-        let results = response.results.into_iter().map(|result| {
-            (result.name, Refusal::unless_none(result.error_code, result.error_message))
-        });
+        let results = response
+            .results
+            .into_iter()
+            .map(|result| (result.name, ApiError::check(result.error_code, result.error_message)));
         Ok(results.collect())
     }
 
@@ -244,7 +248,7 @@ impl Admin {
     pub(crate) async fn alter_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         self.alter_configs_of(TOPIC, changes).await
     }
 
@@ -253,7 +257,7 @@ impl Admin {
         &self,
         resource_type: i8,
         changes: &BTreeMap<String, ConfigChange>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let resource = |(name, change): (&String, &ConfigChange)| AlterConfigsResource {
             resource_type,
             resource_name: name.clone(),
@@ -265,7 +269,7 @@ impl Admin {
         };
         let response = self.send(request).await?;
         let results = response.responses.into_iter().map(|result| {
-            let status = Refusal::unless_none(result.error_code, result.error_message);
+            let status = ApiError::check(result.error_code, result.error_message);
             (result.resource_name, status)
         });
         Ok(results.collect())
@@ -285,13 +289,13 @@ pub(super) fn only_requested<T>(
     results.filter(move |(name, _)| requested.contains(name))
 }
 
-fn topic_state(topic: MetadataResponseTopic) -> Option<(String, Result<TopicState, Refusal>)> {
+fn topic_state(topic: MetadataResponseTopic) -> Option<(String, Result<TopicState, ApiError>)> {
     let name = topic.name?;
     match topic.error_code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => return None,
         // Leaderless partitions cause a topic-level error, but the topic is still described.
         ErrorCode::NONE | ErrorCode::LEADER_NOT_AVAILABLE => {}
-        code => return Some((name, Err(Refusal { code, message: String::new() }))),
+        code => return Some((name, Err(ApiError { code, message: String::new() }))),
     }
     let (id, internal) = (topic.topic_id, topic.is_internal);
     let mut partitions = partitions_of(&name, topic.partitions);

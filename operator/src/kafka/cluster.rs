@@ -16,7 +16,7 @@ use barnabas_wire::{ApiKey, Uuid};
 use super::admin::{TOPIC, only_requested, operation_timeout_ms};
 use super::config::api_versions_request;
 use super::partition::partitions_of;
-use super::{Admin, Error, Partition, Refusal};
+use super::{Admin, ApiError, Error, Partition};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// `ElectionType.PREFERRED`.
@@ -50,7 +50,7 @@ pub(crate) struct Quorum {
 impl Quorum {
     /// Whether a node is a caught-up voter.
     #[must_use]
-    pub(crate) fn votes(&self, id: i32) -> bool {
+    pub(crate) fn is_caught_up_voter(&self, id: i32) -> bool {
         self.voters.get(&id) == Some(&true)
     }
 
@@ -64,9 +64,9 @@ impl Quorum {
 impl Admin {
     /// Whether the brokers support TLS, which the first release does not. Inferred from the
     /// SaslHandshake API, because every release with TLS also supports SASL.
-    pub(crate) async fn knows_tls(&self) -> Result<bool, Error> {
+    pub(crate) async fn supports_tls(&self) -> Result<bool, Error> {
         let response = self.send(api_versions_request()).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
     }
 
@@ -77,7 +77,7 @@ impl Admin {
             ..DescribeClusterRequest::default()
         };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let brokers = response.brokers.into_iter();
         Ok(brokers.map(|b| (b.broker_id, Broker { rack: b.rack, fenced: b.is_fenced })).collect())
     }
@@ -86,7 +86,7 @@ impl Admin {
     pub(crate) async fn partitions(&self) -> Result<Vec<Partition>, Error> {
         let request = metadata_request(None);
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let topics = response.topics.into_iter().filter_map(|t| Some((t.name?, t.partitions)));
         Ok(topics.flat_map(|(name, partitions)| partitions_of(&name, partitions)).collect())
     }
@@ -123,12 +123,12 @@ impl Admin {
         let topic =
             RequestTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
         let response = self.send(DescribeQuorumRequest { topics: vec![topic] }).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let topic = response.topics.into_iter().next();
         let Some(partition) = topic.and_then(|topic| topic.partitions.into_iter().next()) else {
             return Ok(Quorum::default());
         };
-        partition.error_code.ok().map_err(Error::Refused)?;
+        partition.error_code.ok().map_err(Error::Rejected)?;
         Ok(quorum_of(partition.leader_id, &partition.current_voters, &partition.observers))
     }
 
@@ -149,7 +149,7 @@ impl Admin {
             timeout_ms: operation_timeout_ms(),
         };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)
+        response.error_code.ok().map_err(Error::Rejected)
     }
 
     /// Removes a voter, identified by node ID and directory ID, from the quorum.
@@ -157,21 +157,21 @@ impl Admin {
         &self,
         voter_id: i32,
         voter_directory_id: Uuid,
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         let request = RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id };
         let response = self.send(request).await?;
-        Ok(Refusal::unless_none(response.error_code, response.error_message))
+        Ok(ApiError::check(response.error_code, response.error_message))
     }
 
     /// Unregisters a permanently removed broker.
-    pub(crate) async fn unregister(&self, broker_id: i32) -> Result<Result<(), Refusal>, Error> {
+    pub(crate) async fn unregister(&self, broker_id: i32) -> Result<Result<(), ApiError>, Error> {
         // Uncordon first: the config cannot be removed later and would affect a broker that reuses
         // the ID.
         if let Err(rejection) = self.cordon(&[broker_id], false).await? {
             return Ok(Err(rejection));
         }
         let response = self.send(UnregisterBrokerRequest { broker_id }).await?;
-        Ok(Refusal::unless_none(response.error_code, response.error_message))
+        Ok(ApiError::check(response.error_code, response.error_message))
     }
 }
 

@@ -5,7 +5,7 @@ use barnabas_wire::api::create_topics::CreateTopicsRequest;
 
 use super::admin::{creatable, operation_timeout_ms};
 use super::config::api_versions_request;
-use super::{Admin, ConfigChange, Configs, Error, NewTopic, Refusal};
+use super::{Admin, ApiError, ConfigChange, Configs, Error, NewTopic};
 
 /// The config that lists a broker's cordoned log directories.
 const CORDONED: &str = "cordoned.log.dirs";
@@ -23,7 +23,7 @@ impl Admin {
         &self,
         brokers: &[i32],
         cordoned: bool,
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         let value = cordoned.then(|| ALL.to_owned());
         let change = ConfigChange::from([(CORDONED.to_owned(), value)]);
         self.set_on_brokers(brokers.iter().map(i32::to_string), &change).await

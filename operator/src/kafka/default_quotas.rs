@@ -6,7 +6,7 @@ use barnabas_wire::api::alter_client_quotas::{AlterClientQuotasRequest, EntryDat
 use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 
 use super::users::{QuotaChange, USER, quota_entry};
-use super::{Admin, Error, Refusal};
+use super::{Admin, ApiError, Error};
 
 /// `MATCH_TYPE_DEFAULT` of DescribeClientQuotas.
 const DEFAULT: i8 = 1;
@@ -41,7 +41,7 @@ impl Admin {
         &self,
         change: &DefaultQuotaChange,
         exempt: &[String],
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         let with_rate = |rate: fn(i64) -> f64| -> QuotaChange {
             change.iter().map(|(key, value)| (key.clone(), value.map(rate))).collect()
         };
@@ -57,7 +57,7 @@ impl Admin {
     pub(crate) async fn exempt_from_quotas(
         &self,
         inherited: &InheritedQuotas,
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         let exempt = |(user, keys): (&String, &Vec<String>)| {
             let change: QuotaChange =
                 keys.iter().map(|key| (key.clone(), Some(UNLIMITED))).collect();
@@ -66,9 +66,9 @@ impl Admin {
         self.alter_entries(inherited.iter().map(exempt).collect()).await
     }
 
-    async fn alter_entries(&self, entries: Vec<EntryData>) -> Result<Result<(), Refusal>, Error> {
+    async fn alter_entries(&self, entries: Vec<EntryData>) -> Result<Result<(), ApiError>, Error> {
         let request = AlterClientQuotasRequest { entries, validate_only: false };
         let mut results = self.send(request).await?.entries.into_iter();
-        Ok(results.try_for_each(|it| Refusal::unless_none(it.error_code, it.error_message)))
+        Ok(results.try_for_each(|it| ApiError::check(it.error_code, it.error_message)))
     }
 }

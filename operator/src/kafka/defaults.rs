@@ -8,7 +8,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 };
 
 use super::admin::{ConfigChange, alterable};
-use super::{Admin, Error, Refusal};
+use super::{Admin, ApiError, Error};
 
 /// `ConfigResource.Type` of a broker. An empty name selects the cluster-wide defaults.
 const BROKER: i8 = 4;
@@ -29,7 +29,7 @@ impl Admin {
         };
         let mut found = BTreeMap::new();
         for result in self.send(request).await?.results {
-            result.error_code.ok().map_err(Error::Refused)?;
+            result.error_code.ok().map_err(Error::Rejected)?;
             let set = result.configs.into_iter().filter(|c| c.config_source == SET_FOR_ALL);
             found.extend(set.filter_map(|config| Some((config.name, config.value?))));
         }
@@ -40,7 +40,7 @@ impl Admin {
     pub(crate) async fn set_defaults(
         &self,
         change: &ConfigChange,
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         self.set_on_brokers([String::new()].into_iter(), change).await
     }
 
@@ -49,7 +49,7 @@ impl Admin {
         &self,
         brokers: impl Iterator<Item = String>,
         change: &ConfigChange,
-    ) -> Result<Result<(), Refusal>, Error> {
+    ) -> Result<Result<(), ApiError>, Error> {
         let resource = |resource_name: String| AlterConfigsResource {
             resource_type: BROKER,
             resource_name,
@@ -61,7 +61,7 @@ impl Admin {
         let results = response
             .responses
             .into_iter()
-            .map(|result| Refusal::unless_none(result.error_code, result.error_message));
+            .map(|result| ApiError::check(result.error_code, result.error_message));
         Ok(results.collect())
     }
 }

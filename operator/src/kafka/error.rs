@@ -25,7 +25,7 @@ pub(crate) enum Error {
     Correlation,
     /// The response has a top-level error code.
     #[error("the broker rejected the request: {0}")]
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
 }
 
 impl From<ClientError> for Error {
@@ -41,7 +41,7 @@ impl From<ClientError> for Error {
             }
             PeerError::Frame(FrameError::TooLarge { max, .. }) => Self::TooLarge(max),
             PeerError::Correlation => Self::Correlation,
-            PeerError::Refused(code) => Self::Refused(code),
+            PeerError::Rejected(code) => Self::Rejected(code),
             _ => Self::Client(error.into()),
         }
     }
@@ -50,15 +50,15 @@ impl From<ClientError> for Error {
 /// An error for one item of a request, such as one topic.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{code}: {message}")]
-pub(crate) struct Refusal {
+pub(crate) struct ApiError {
     pub code: ErrorCode,
     /// The broker's error message, or an empty string.
     pub message: String,
 }
 
-impl Refusal {
+impl ApiError {
     /// `Ok` for [`ErrorCode::NONE`].
-    pub(super) fn unless_none(code: ErrorCode, message: Option<String>) -> Result<(), Self> {
+    pub(super) fn check(code: ErrorCode, message: Option<String>) -> Result<(), Self> {
         if code.is_none() {
             return Ok(());
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Admin, Answers, ConfigChange, Configs, Error};
+use super::{Admin, ConfigChange, Configs, Error, ResultsByName};
 
 /// `ConfigResource.Type` of a group.
 const GROUP: i8 = 32;
@@ -11,7 +11,10 @@ const SET_ON_GROUP: i8 = 8;
 
 impl Admin {
     /// Returns the config overrides of groups, which need not exist.
-    pub(crate) async fn group_configs(&self, ids: &[String]) -> Result<Answers<Configs>, Error> {
+    pub(crate) async fn group_configs(
+        &self,
+        ids: &[String],
+    ) -> Result<ResultsByName<Configs>, Error> {
         self.configs_of((GROUP, SET_ON_GROUP), ids).await
     }
 
@@ -19,7 +22,7 @@ impl Admin {
     pub(crate) async fn alter_group_configs(
         &self,
         changes: &BTreeMap<String, ConfigChange>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         self.alter_configs_of(GROUP, changes).await
     }
 }

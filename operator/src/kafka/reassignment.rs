@@ -11,7 +11,7 @@ use barnabas_wire::api::list_partition_reassignments::{
 };
 
 use super::admin::operation_timeout_ms;
-use super::{Admin, Answers, Error, Partition, Refusal};
+use super::{Admin, ApiError, Error, Partition, ResultsByName};
 
 /// Replicas by partition of a topic.
 pub(crate) type Assignment = BTreeMap<i32, Vec<i32>>;
@@ -31,12 +31,15 @@ impl Admin {
             topics: Some(partitions.iter().map(topic).collect()),
         };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         Ok(response.topics.into_iter().map(|topic| (topic.name.clone(), targets(topic))).collect())
     }
 
     /// Fills in [`Partition::adding`] from the ongoing reassignments.
-    pub(crate) async fn note_moves(&self, partitions: &mut [Partition]) -> Result<(), Error> {
+    pub(crate) async fn load_adding_replicas(
+        &self,
+        partitions: &mut [Partition],
+    ) -> Result<(), Error> {
         let request =
             ListPartitionReassignmentsRequest { timeout_ms: operation_timeout_ms(), topics: None };
         let response = match self.send(request).await {
@@ -44,7 +47,7 @@ impl Admin {
             Err(Error::Unsupported(_)) => return Ok(()),
             other => other?,
         };
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let mut adding: BTreeMap<(String, i32), Vec<i32>> = BTreeMap::new();
         for topic in response.topics {
             let moves = topic.partitions.into_iter();
@@ -62,7 +65,7 @@ impl Admin {
     pub(crate) async fn reassign(
         &self,
         topics: &BTreeMap<String, Assignment>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let partition = |(index, replicas): (&i32, &Vec<i32>)| ReassignablePartition {
             partition_index: *index,
             replicas: Some(replicas.clone()),
@@ -77,13 +80,13 @@ impl Admin {
             topics: topics.iter().map(topic).collect(),
         };
         let response = self.send(request).await?;
-        let top_level = Refusal::unless_none(response.error_code, response.error_message);
+        let top_level = ApiError::check(response.error_code, response.error_message);
         if let Err(rejection) = top_level {
             return Ok(topics.keys().map(|name| (name.clone(), Err(rejection.clone()))).collect());
         }
         let results = response.responses.into_iter().map(|topic| {
             let rejected = topic.partitions.into_iter().find(|p| p.error_code != ErrorCode::NONE);
-            let rejected = rejected.map(|p| Refusal::unless_none(p.error_code, p.error_message));
+            let rejected = rejected.map(|p| ApiError::check(p.error_code, p.error_message));
             (topic.name, rejected.unwrap_or(Ok(())))
         });
         Ok(results.collect())

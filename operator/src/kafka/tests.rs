@@ -227,8 +227,8 @@ async fn infers_tls_support_from_api_versions() {
             respond(&mut stream, &header, &response).await;
         }
     });
-    assert!(!admin.knows_tls().await.unwrap());
-    assert!(admin.knows_tls().await.unwrap());
+    assert!(!admin.supports_tls().await.unwrap());
+    assert!(admin.supports_tls().await.unwrap());
 }
 
 async fn peer() -> (TcpListener, Admin) {

@@ -18,7 +18,7 @@ use barnabas_wire::api::describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, UserName,
 };
 
-use super::{Admin, Answers, Error, Refusal};
+use super::{Admin, ApiError, Error, ResultsByName};
 
 /// `ANY` of `ResourceType`, `PatternType`, `AclOperation` and `AclPermissionType`.
 const ANY: i8 = 1;
@@ -71,7 +71,7 @@ impl Admin {
             permission_type: ANY,
         };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let mut found: BTreeMap<String, BTreeSet<AclEntry>> = BTreeMap::new();
         for resource in response.resources {
             for acl in resource.acls {
@@ -93,7 +93,7 @@ impl Admin {
     pub(crate) async fn create_acls(
         &self,
         acls: &[(String, AclEntry)],
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let creation = |(user, acl): &(String, AclEntry)| AclCreation {
             resource_type: acl.resource_type,
             resource_name: acl.resource_name.clone(),
@@ -105,7 +105,7 @@ impl Admin {
         };
         let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
         let results = self.send(request).await?.results.into_iter();
-        let results = results.map(|it| Refusal::unless_none(it.error_code, it.error_message));
+        let results = results.map(|it| ApiError::check(it.error_code, it.error_message));
         Ok(by_user(acls, results))
     }
 
@@ -113,7 +113,7 @@ impl Admin {
     pub(crate) async fn delete_acls(
         &self,
         acls: &[(String, AclEntry)],
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let filter = |(user, acl): &(String, AclEntry)| DeleteAclsFilter {
             resource_type_filter: acl.resource_type,
             resource_name_filter: Some(acl.resource_name.clone()),
@@ -125,7 +125,7 @@ impl Admin {
         };
         let request = DeleteAclsRequest { filters: acls.iter().map(filter).collect() };
         let results = self.send(request).await?.filter_results.into_iter();
-        let results = results.map(|it| Refusal::unless_none(it.error_code, it.error_message));
+        let results = results.map(|it| ApiError::check(it.error_code, it.error_message));
         Ok(by_user(acls, results))
     }
 
@@ -141,13 +141,13 @@ impl Admin {
         let users = users.iter().map(|name| UserName { name: name.clone() }).collect();
         let request = DescribeUserScramCredentialsRequest { users: Some(users) };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let mut found = BTreeMap::new();
         for result in response.results {
             if result.error_code == ErrorCode::RESOURCE_NOT_FOUND {
                 continue;
             }
-            result.error_code.ok().map_err(Error::Refused)?;
+            result.error_code.ok().map_err(Error::Rejected)?;
             let infos = result.credential_infos.into_iter();
             let known = infos.filter_map(|info| {
                 Some((ScramMechanism::from_id(info.mechanism)?, info.iterations))
@@ -161,7 +161,7 @@ impl Admin {
     pub(crate) async fn set_credentials(
         &self,
         upsertions: Vec<ScramCredentialUpsertion>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         self.alter_credentials(AlterUserScramCredentialsRequest {
             deletions: Vec::new(),
             upsertions,
@@ -174,7 +174,7 @@ impl Admin {
         &self,
         mechanism: ScramMechanism,
         users: &[String],
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let deletion = |name: &String| ScramCredentialDeletion {
             name: name.clone(),
             mechanism: mechanism.id(),
@@ -189,10 +189,9 @@ impl Admin {
     async fn alter_credentials(
         &self,
         request: AlterUserScramCredentialsRequest,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let results = self.send(request).await?.results.into_iter();
-        let outcome =
-            results.map(|it| (it.user, Refusal::unless_none(it.error_code, it.error_message)));
+        let outcome = results.map(|it| (it.user, ApiError::check(it.error_code, it.error_message)));
         Ok(outcome.collect())
     }
 
@@ -208,7 +207,7 @@ impl Admin {
         };
         let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
         let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Refused)?;
+        response.error_code.ok().map_err(Error::Rejected)?;
         let entries = response.entries.unwrap_or_default().into_iter();
         let quotas = entries.filter_map(|entry| {
             // Skips the default user, which has no name.
@@ -223,14 +222,14 @@ impl Admin {
     pub(crate) async fn alter_quotas(
         &self,
         changes: &BTreeMap<String, QuotaChange>,
-    ) -> Result<Answers<()>, Error> {
+    ) -> Result<ResultsByName<()>, Error> {
         let entry =
             |(user, change): (&String, &QuotaChange)| quota_entry(Some(user.clone()), change);
         let entries = changes.iter().map(entry).collect();
         let request = AlterClientQuotasRequest { entries, validate_only: false };
         let outcome = self.send(request).await?.entries.into_iter().filter_map(|entry| {
             let name = entry.entity.into_iter().next()?.entity_name?;
-            Some((name, Refusal::unless_none(entry.error_code, entry.error_message)))
+            Some((name, ApiError::check(entry.error_code, entry.error_message)))
         });
         Ok(outcome.collect())
     }
@@ -256,9 +255,9 @@ fn principal(user: &str) -> String {
 /// Merges per-ACL results by user, keeping the first rejection.
 fn by_user(
     acls: &[(String, AclEntry)],
-    results: impl Iterator<Item = Result<(), Refusal>>,
-) -> Answers<()> {
-    let mut merged = Answers::new();
+    results: impl Iterator<Item = Result<(), ApiError>>,
+) -> ResultsByName<()> {
+    let mut merged = ResultsByName::new();
     for ((user, _), result) in acls.iter().zip(results) {
         let outcome = merged.entry(user.clone()).or_insert(Ok(()));
         if outcome.is_ok() {

@@ -13,8 +13,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::certificate::X509Certificate;
 
 use super::{
-    Authorities, Authority, Error, Identity, Outline, blocks, ca_params, first, limit, outline,
-    read,
+    Ca, CaSet, CertificateSummary, Error, Identity, blocks, ca_params, first, read, set_validity,
+    summarize,
 };
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
@@ -24,7 +24,7 @@ const CERTIFICATES_MAX: usize = 16 * 1024;
 
 /// A user-provided CA with its key.
 #[derive(Clone, Debug)]
-pub(crate) struct Parent {
+pub(crate) struct ParentCa {
     /// The CA certificate and its chain.
     certificates: String,
     key: Secret,
@@ -34,45 +34,49 @@ pub(crate) struct Parent {
 /// The reason that a CA cannot cross-sign. Messages complete a sentence about its Secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub(crate) enum Unfit {
+pub(crate) enum ParentCaError {
     /// The CA may not sign intermediate CAs.
     #[error(
         "has a tls.crt that cannot sign intermediate CAs: issue it with isCA: true and without a \
          path length of 0"
     )]
-    Last,
+    CannotSignCas,
     /// rcgen does not support the CA's key type or subject.
     #[error(
         "has a CA with an unsupported key type or a repeated subject attribute, such as two DC \
          or OU: use a CA with an RSA or ECDSA key and a simpler subject"
     )]
-    Unusual,
+    Unsupported,
     /// The chain is too large to send in every handshake.
     #[error(
         "has more than 16 KiB of certificates in tls.crt: omit those that clients already trust"
     )]
-    Long,
+    ChainTooLarge,
 }
 
-impl Parent {
+impl ParentCa {
     /// Loads a CA from its certificate chain and key.
     ///
     /// # Errors
     ///
     /// Fails if the CA cannot cross-sign.
-    pub(crate) fn new(certificates: &str, key: &str) -> Result<Self, Unfit> {
+    pub(crate) fn new(certificates: &str, key: &str) -> Result<Self, ParentCaError> {
         let certificate = |block: &String| Some(format!("{BEGIN}{}", block.split_once(BEGIN)?.1));
         let certificates: String = blocks(certificates).iter().filter_map(certificate).collect();
         if certificates.len() > CERTIFICATES_MAX {
-            return Err(Unfit::Long);
+            return Err(ParentCaError::ChainTooLarge);
         }
         let own = first(&certificates, |own| {
             let ends = own.validity().not_after.timestamp();
             can_sign_cas(own).then(|| (ends, has_simple_subject(own)))
         });
-        let (ends, is_simple) = own.ok_or(Unfit::Last)?;
+        let (ends, is_simple) = own.ok_or(ParentCaError::CannotSignCas)?;
         let parent = Self { certificates, key: Secret::new(key), ends };
-        if is_simple && parent.issuer().is_ok() { Ok(parent) } else { Err(Unfit::Unusual) }
+        if is_simple && parent.issuer().is_ok() {
+            Ok(parent)
+        } else {
+            Err(ParentCaError::Unsupported)
+        }
     }
 
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>, Error> {
@@ -83,20 +87,20 @@ impl Parent {
     }
 
     /// Issues a cross-certificate for the subject and key of `ca`.
-    fn cross_sign(&self, ca: &Authority, now: i64) -> Result<String, Error> {
+    fn cross_sign(&self, ca: &Ca, now: i64) -> Result<String, Error> {
         let mut params = ca_params(&ca.fields.subject)?;
         // The default serial number is derived from the key, but must be unique per certificate.
         params.serial_number = Some(SerialNumber::from(rand::random::<u64>()));
         params.use_authority_key_identifier_extension = true;
-        limit(&mut params, now, ca.fields.ends.min(self.ends));
+        set_validity(&mut params, now, ca.fields.ends.min(self.ends));
         let key = first(&ca.certificate, |it| Some(it.public_key().raw.to_vec()));
         let key = SubjectPublicKeyInfo::from_der(&key.ok_or(Error::Malformed)?)?;
         Ok(params.signed_by(&key, &self.issuer()?)?.pem())
     }
 }
 
-impl Authorities {
-    /// Restores the output of [`Authorities::chains`].
+impl CaSet {
+    /// Restores the output of [`CaSet::chains`].
     #[must_use]
     pub(crate) fn with_chains(mut self, text: &str) -> Self {
         let mut last = None;
@@ -122,7 +126,11 @@ impl Authorities {
     /// # Errors
     ///
     /// Fails if cross-signing fails.
-    pub(crate) fn follow(&mut self, parent: Option<&Parent>, now: i64) -> Result<bool, Error> {
+    pub(crate) fn set_parent(
+        &mut self,
+        parent: Option<&ParentCa>,
+        now: i64,
+    ) -> Result<bool, Error> {
         let mut has_changed = false;
         for ca in &mut self.all {
             let chain = ca.chain.as_str();
@@ -143,7 +151,7 @@ impl Authorities {
 
     /// Appends the chain to the parent CA to a certificate issued by these CAs.
     #[must_use]
-    pub(crate) fn complete(&self, own: Identity) -> Identity {
+    pub(crate) fn append_chain(&self, own: Identity) -> Identity {
         let Some(certificate) = blocks(&own.certificate).into_iter().next() else { return own };
         let issuer = read(&certificate).map(|fields| fields.issuer);
         let ca = self.all.iter().find(|it| Some(&it.fields.subject) == issuer.as_ref());
@@ -155,9 +163,9 @@ impl Authorities {
 impl Identity {
     /// The parent CA in the certificate's chain, if any.
     #[must_use]
-    pub(crate) fn parent(&self) -> Option<Outline> {
+    pub(crate) fn parent(&self) -> Option<CertificateSummary> {
         // Skip the leaf and the cross-certificate.
-        outline(&blocks(&self.certificate).into_iter().nth(2)?)
+        summarize(&blocks(&self.certificate).into_iter().nth(2)?)
     }
 }
 

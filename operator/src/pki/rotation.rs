@@ -9,7 +9,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::{Authorities, Authority, DAY, Takeover};
+use super::{Ca, CaSet, DAY, Takeover};
 
 /// The annotation value that requests a rotation.
 const REQUESTED: &str = "true";
@@ -21,7 +21,7 @@ const PROPAGATION_DELAY: i64 = 2 * 60;
 
 /// The state of a CA rotation, stored as human-readable text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Replacement {
+pub(crate) struct CaRotation {
     phase: RotationPhase,
     /// The start of the current phase.
     since: i64,
@@ -63,10 +63,10 @@ impl RotationPhase {
     }
 }
 
-impl Replacement {
+impl CaRotation {
     /// Whether the annotation requests a rotation.
     #[must_use]
-    pub(crate) fn is_asked(annotation: &str) -> bool {
+    pub(crate) fn is_requested(annotation: &str) -> bool {
         annotation == REQUESTED
     }
 
@@ -80,7 +80,7 @@ impl Replacement {
 
     /// Whether the rotation is in progress.
     #[must_use]
-    pub(crate) fn goes_on(self) -> bool {
+    pub(crate) fn is_in_progress(self) -> bool {
         self.phase != RotationPhase::Done
     }
 
@@ -96,12 +96,12 @@ impl Replacement {
     pub(crate) fn advance(
         annotation: Option<&str>,
         is_distributed: bool,
-        [nodes, clients]: [&mut Authorities; 2],
+        [nodes, clients]: [&mut CaSet; 2],
         now: i64,
     ) -> Option<Self> {
         let before = annotation.and_then(Self::parse);
-        let in_progress = before.filter(|it| it.goes_on());
-        let is_due = annotation.is_some_and(Self::is_asked)
+        let in_progress = before.filter(|it| it.is_in_progress());
+        let is_due = annotation.is_some_and(Self::is_requested)
             || has_lost_keys(nodes, now)
             || has_lost_keys(clients, now);
         let after = match in_progress {
@@ -140,9 +140,9 @@ impl Replacement {
             RotationPhase::Done => None,
             phase if phase >= signs => Some(Takeover::Complete),
             RotationPhase::Trusted => {
-                Some(Takeover::Begun { known_at: self.since + PROPAGATION_DELAY, signs_at })
+                Some(Takeover::Started { known_at: self.since + PROPAGATION_DELAY, signs_at })
             }
-            _ => Some(Takeover::Begun { known_at: self.since, signs_at }),
+            _ => Some(Takeover::Started { known_at: self.since, signs_at }),
         }
     }
 
@@ -155,7 +155,7 @@ impl Replacement {
     }
 }
 
-impl fmt::Display for Replacement {
+impl fmt::Display for CaRotation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since = Timestamp::from_second(self.since).unwrap_or_default();
         write!(f, "{}{SINCE}{since}", self.phase.name())
@@ -164,7 +164,7 @@ impl fmt::Display for Replacement {
 
 /// Whether the newest CA was just created because all others lost their keys. An old loss must not
 /// trigger an unexpected rotation.
-fn has_lost_keys(cas: &Authorities, now: i64) -> bool {
+fn has_lost_keys(cas: &CaSet, now: i64) -> bool {
     let [others @ .., newest] = cas.all.as_slice() else { return false };
     // Validity starts at midnight on the day before creation.
     let is_new = now - newest.fields.begins < 2 * DAY;
@@ -173,8 +173,8 @@ fn has_lost_keys(cas: &Authorities, now: i64) -> bool {
 
 /// Whether the newest CA is cross-signed, or no CA is. If the parent CA is unusable the rotation
 /// must wait, or clients that trust only the parent would reject new certificates.
-fn keeps_parent_chain(cas: &Authorities) -> bool {
-    let has_chain = |ca: &Authority| !ca.chain.is_empty();
+fn keeps_parent_chain(cas: &CaSet) -> bool {
+    let has_chain = |ca: &Ca| !ca.chain.is_empty();
     cas.all.last().is_some_and(has_chain) || !cas.all.iter().any(has_chain)
 }
 

@@ -1,11 +1,11 @@
 use std::collections::BTreeSet;
 
-use super::{Brokers, EligibleBrokers, added, settle};
+use super::{Brokers, EligibleBrokers, assign_new_partitions, reassign};
 use crate::kafka::{Assignment, Partition};
 
 /// Changes the replication factor without placement constraints.
 fn resize(partitions: &[Partition], wanted: usize, brokers: &Brokers) -> Option<Assignment> {
-    settle(partitions, wanted, &EligibleBrokers::new(brokers, None, &BTreeSet::new()))
+    reassign(partitions, wanted, &EligibleBrokers::new(brokers, None, &BTreeSet::new()))
 }
 
 /// Brokers 0 to 5, two in each of three racks: 0 and 3, 1 and 4, 2 and 5.
@@ -90,7 +90,7 @@ fn half(brokers: &Brokers) -> EligibleBrokers {
 #[test]
 fn replicas_elsewhere_are_replaced_and_leaders_stay_spread() {
     let before = partitions(&[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1], &[3, 1, 2]]);
-    let after = settle(&before, 3, &half(&six())).unwrap();
+    let after = reassign(&before, 3, &half(&six())).unwrap();
     let mut leaders = BTreeSet::new();
     for (index, replicas) in &after {
         let members: BTreeSet<i32> = replicas.iter().copied().collect();
@@ -103,7 +103,7 @@ fn replicas_elsewhere_are_replaced_and_leaders_stay_spread() {
 
 #[test]
 fn removes_ineligible_replicas_first() {
-    assert_eq!(settle(&partitions(&[&[0, 4, 5]]), 2, &half(&six())).unwrap()[&0], [4, 5]);
+    assert_eq!(reassign(&partitions(&[&[0, 4, 5]]), 2, &half(&six())).unwrap()[&0], [4, 5]);
 }
 
 #[test]
@@ -111,12 +111,12 @@ fn a_member_that_does_not_serve_keeps_its_replicas() {
     let mut brokers = six();
     brokers.remove(&4);
     let before = partitions(&[&[3, 4]]);
-    assert!(settle(&before, 2, &half(&brokers)).unwrap().is_empty());
+    assert!(reassign(&before, 2, &half(&brokers)).unwrap().is_empty());
     // The offline broker's rack is unknown.
     let rack = BTreeSet::from(["zone-0".to_owned()]);
     let eligible = EligibleBrokers::new(&brokers, Some((3..6).collect()), &rack);
-    assert!(settle(&before, 2, &eligible).unwrap().is_empty());
-    assert_eq!(settle(&partitions(&[&[3, 5]]), 2, &eligible), None, "one broker is left");
+    assert!(reassign(&before, 2, &eligible).unwrap().is_empty());
+    assert_eq!(reassign(&partitions(&[&[3, 5]]), 2, &eligible), None, "one broker is left");
 }
 
 #[test]
@@ -125,16 +125,16 @@ fn broker_with_unknown_rack_keeps_replicas_but_gets_none() {
     brokers.insert(3, None);
     let racks = BTreeSet::from(["zone-0".to_owned(), "zone-1".to_owned()]);
     let eligible = EligibleBrokers::new(&brokers, None, &racks);
-    assert!(settle(&partitions(&[&[3, 4]]), 2, &eligible).unwrap().is_empty());
+    assert!(reassign(&partitions(&[&[3, 4]]), 2, &eligible).unwrap().is_empty());
     assert_eq!(eligible.brokers().collect::<Vec<_>>(), [0, 1, 4]);
 }
 
 #[test]
 fn new_partitions_balance_with_existing_ones() {
     let before = partitions(&[&[3, 4], &[4, 5]]);
-    let new = added(&before, 4, 2, &half(&six())).unwrap();
+    let new = assign_new_partitions(&before, 4, 2, &half(&six())).unwrap();
     let leaders: Vec<i32> = new.iter().map(|replicas| replicas[0]).collect();
     assert_eq!(leaders.iter().filter(|id| **id == 5).count(), 2, "{new:?}");
     assert!(new.iter().all(|replicas| replicas[0] != replicas[1]), "{new:?}");
-    assert_eq!(added(&[], 1, 4, &half(&six())), None);
+    assert_eq!(assign_new_partitions(&[], 1, 4, &half(&six())), None);
 }

@@ -7,25 +7,25 @@ use std::time::Duration;
 
 use kube::{Resource, ResourceExt};
 
-use super::grant::{Broken, Grant, Grants};
-use super::limits::{Amounts, Claim, ClaimState, Used, check_limits};
+use super::grant::{Grant, Grants, Violation};
+use super::limits::{Amounts, Claim, ClaimState, UsageByTenant, check_limits};
 use super::warning::Warning;
 use crate::condition::Health;
 
 /// The request that a resource makes of its grant.
 #[derive(Clone, Debug)]
-pub(crate) enum Asked {
+pub(crate) enum GrantRequest {
     /// The resource names something that its namespace does not own.
-    Foreign(Broken),
+    Foreign(Violation),
     /// The requested amounts, and a grant violation if there is one.
-    Own(Amounts, Option<Broken>),
+    Own(Amounts, Option<Violation>),
 }
 
 /// Admission decisions for cross-namespace resources, by UID.
 #[derive(Debug, Default)]
-pub(crate) struct Rulings {
+pub(crate) struct Admissions {
     /// Rejected resources with their violations.
-    pub refused: BTreeMap<String, Broken>,
+    pub rejected: BTreeMap<String, Violation>,
     /// Resources that name something their namespace does not own. These never affect Kafka.
     pub foreign: BTreeSet<String>,
     /// Resources whose grant is not known yet. These are left unchanged.
@@ -33,30 +33,31 @@ pub(crate) struct Rulings {
     /// Warnings for resources that keep working.
     pub warnings: BTreeMap<String, Warning>,
     /// Usage per tenant and namespace.
-    pub used: Used,
+    pub used: UsageByTenant,
     /// The grants that were applied.
     pub grants: Grants,
 }
 
-impl Rulings {
+impl Admissions {
     /// The health of a resource that names something its namespace does not own.
     #[must_use]
     pub(crate) fn foreign(&self, uid: &str) -> Option<Health> {
-        self.refused.get(uid).filter(|_| self.foreign.contains(uid)).map(Broken::health)
+        self.rejected.get(uid).filter(|_| self.foreign.contains(uid)).map(Violation::health)
     }
 
     /// The health of a resource whose grant is not known yet.
     #[must_use]
     pub(crate) fn unknown(&self, uid: &str) -> Option<Health> {
         let message = "waiting to determine this namespace's access to the KafkaCluster";
-        let health = || Health::reconciling("WaitingForTenant", message).unseen_for(Duration::ZERO);
+        let health =
+            || Health::reconciling("WaitingForTenant", message).unobserved_for(Duration::ZERO);
         self.unknown.contains(uid).then(health)
     }
 
     /// Whether an adopted resource keeps its status because its grant is unknown. A status for the
     /// current generation would imply that the spec was admitted: see [`ClaimState::new`].
     #[must_use]
-    pub(crate) fn leaves<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
+    pub(crate) fn keeps_status<K: Resource>(&self, resource: &K, is_adopted: bool) -> bool {
         is_adopted
             && resource.meta().deletion_timestamp.is_none()
             && resource.uid().is_some_and(|uid| self.unknown.contains(&uid))
@@ -65,17 +66,17 @@ impl Rulings {
     /// The health to report without querying Kafka: a violation, or else `health`. `None` keeps the
     /// current status.
     #[must_use]
-    pub(crate) fn unasked<'a, K: Resource>(
+    pub(crate) fn health_without_kafka<'a, K: Resource>(
         &self,
         resource: &K,
         is_adopted: bool,
         health: &'a Health,
     ) -> Option<Cow<'a, Health>> {
-        if self.leaves(resource, is_adopted) {
+        if self.keeps_status(resource, is_adopted) {
             return None;
         }
         let stays = resource.meta().deletion_timestamp.is_none();
-        let violation = resource.uid().filter(|_| stays).and_then(|uid| self.refused.get(&uid));
+        let violation = resource.uid().filter(|_| stays).and_then(|uid| self.rejected.get(&uid));
         Some(violation.map_or(Cow::Borrowed(health), |violation| Cow::Owned(violation.health())))
     }
 }
@@ -83,16 +84,16 @@ impl Rulings {
 /// Decides admission for cross-namespace resources. `request` returns a resource's request, `state`
 /// its current allocation, and `unclaimed` a namespace's usage outside any resource.
 #[must_use]
-pub(crate) fn rule<K: Resource>(
+pub(crate) fn admit<K: Resource>(
     resources: &[Arc<K>],
     grants: Grants,
-    request: impl Fn(&K, &Grant) -> Asked,
+    request: impl Fn(&K, &Grant) -> GrantRequest,
     state: impl Fn(&K) -> ClaimState,
     unclaimed: impl Fn(&Grant) -> Amounts,
-) -> Rulings {
+) -> Admissions {
     let mut by_age: Vec<&Arc<K>> = resources.iter().collect();
     by_age.sort_by_key(|resource| (resource.creation_timestamp(), resource.name_any()));
-    let mut admissions = Rulings::default();
+    let mut admissions = Admissions::default();
     let mut claims: BTreeMap<String, (&Grant, Vec<Claim>)> = BTreeMap::new();
     for resource in by_age {
         let uid = resource.uid().unwrap_or_default();
@@ -104,14 +105,14 @@ pub(crate) fn rule<K: Resource>(
             }
             Some(None) => Err(not_granted(&namespace)),
             Some(Some(grant)) => match request(&**resource, grant) {
-                Asked::Foreign(violation) => Err(violation),
-                Asked::Own(requested, violation) => Ok((grant, requested, violation)),
+                GrantRequest::Foreign(violation) => Err(violation),
+                GrantRequest::Own(requested, violation) => Ok((grant, requested, violation)),
             },
         };
         match checked {
             Err(violation) => {
                 admissions.foreign.insert(uid.clone());
-                admissions.refused.insert(uid, violation);
+                admissions.rejected.insert(uid, violation);
             }
             // A resource being deleted is about to free its allocation.
             Ok(_) if resource.meta().deletion_timestamp.is_some() => {}
@@ -123,20 +124,20 @@ pub(crate) fn rule<K: Resource>(
     }
     for (namespace, (grant, claims)) in claims {
         let (used, refused) = check_limits(&grant.limits(), unclaimed(grant), &claims);
-        admissions.refused.extend(refused);
+        admissions.rejected.extend(refused);
         admissions.used.insert((grant.tenant.name_any(), namespace), used);
     }
     admissions.grants = grants;
     admissions
 }
 
-fn not_granted(namespace: &str) -> Broken {
+fn not_granted(namespace: &str) -> Violation {
     let message = format!(
         "no KafkaTenant in the KafkaCluster's namespace selects namespace {namespace}: ask the \
          owner of the KafkaCluster for one, or recreate this resource without \
          clusterRef.namespace"
     );
-    Broken { rule: "NotGranted", message }
+    Violation { rule: "NotGranted", message }
 }
 
 #[cfg(test)]
@@ -171,12 +172,15 @@ mod tests {
         let grants = Grants::from([("shop".to_owned(), Some(shop)), ("stranger".to_owned(), None)]);
         let request = |topic: &KafkaTopic, _: &Grant| {
             if topic.name_any() == "taken" {
-                return Asked::Foreign(Broken { rule: "TopicPrefix", message: String::new() });
+                return GrantRequest::Foreign(Violation {
+                    rule: "TopicPrefix",
+                    message: String::new(),
+                });
             }
-            Asked::Own(Amounts { topics: 1, ..Amounts::default() }, None)
+            GrantRequest::Own(Amounts { topics: 1, ..Amounts::default() }, None)
         };
         let admissions =
-            rule(&topics, grants, request, |_| ClaimState::New, |_| Amounts::default());
+            admit(&topics, grants, request, |_| ClaimState::New, |_| Amounts::default());
         let reason = |uid: &str| admissions.foreign(uid).and_then(|health| health.stalled);
         assert_eq!(reason("taken").as_deref(), Some("TopicPrefix"), "even during deletion");
         assert_eq!(reason("any").as_deref(), Some("NotGranted"));
@@ -188,16 +192,16 @@ mod tests {
 
     #[test]
     fn keeps_status_while_grant_is_unknown() {
-        let violation = Broken { rule: "PartitionLimit", message: String::new() };
-        let admissions = Rulings {
-            refused: BTreeMap::from([("large".to_owned(), violation)]),
+        let violation = Violation { rule: "PartitionLimit", message: String::new() };
+        let admissions = Admissions {
+            rejected: BTreeMap::from([("large".to_owned(), violation)]),
             unknown: BTreeSet::from(["late".to_owned()]),
-            ..Rulings::default()
+            ..Admissions::default()
         };
         let waiting = Health::reconciling("WaitingForCluster", "");
         let stall_reason = |uid: &str, is_adopted: bool, metadata: &Value| {
             let topic = topic("shop", uid, metadata);
-            let health = admissions.unasked(&*topic, is_adopted, &waiting)?;
+            let health = admissions.health_without_kafka(&*topic, is_adopted, &waiting)?;
             Some(health.stalled.clone().unwrap_or_default())
         };
         let stays = json!({});

@@ -19,13 +19,13 @@ use tokio::time::{Instant, interval_at};
 use super::diagnostics;
 use super::namespaces::Namespaces;
 use super::registry::Tenants;
-use super::status::{Seen, status};
+use super::status::{ObservedTenant, status};
 use super::warning::Warning;
-use crate::condition::timeless;
+use crate::condition::without_transition_times;
 use crate::event::error_text;
 use crate::k8s::patch;
 use crate::k8s::watch::watch;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// Interval between status updates.
 const STATUS_EVERY: Duration = Duration::from_secs(5);
@@ -77,7 +77,7 @@ async fn write_statuses(
     // A cluster cannot be reported missing before KafkaClusters are listed.
     let Some(clusters) = tenants.clusters() else { return };
     let all = tenants.store.state();
-    let keys: BTreeSet<Key> = all.iter().map(|tenant| key_of(tenant)).collect();
+    let keys: BTreeSet<ClusterKey> = all.iter().map(|tenant| key_of(tenant)).collect();
     let mut found = BTreeMap::new();
     for key in keys {
         let warnings = warnings(client, tenants, &key, namespaces).await;
@@ -89,11 +89,11 @@ async fn write_statuses(
         let cluster = clusters.get(&ObjectRef::new(&spec.cluster_ref.name).within(&namespace));
         // A namespace with usage must exist.
         let lacks_namespace =
-            used.is_empty() && namespaces.lack(client, &spec.namespace_selector).await;
+            used.is_empty() && namespaces.is_missing(client, &spec.namespace_selector).await;
         let cluster = cluster.as_deref();
         let warnings = found.get_mut(&key_of(&tenant)).and_then(|it| it.remove(&tenant.name_any()));
         let warnings = warnings.unwrap_or_default();
-        let seen = Seen { cluster, watched, lacks_namespace, namespaces: used, warnings };
+        let seen = ObservedTenant { cluster, watched, lacks_namespace, namespaces: used, warnings };
         let status = status(&tenant, seen, Timestamp::now());
         if tenant.status.as_ref().is_some_and(|current| is_same(current, &status)) {
             continue;
@@ -106,9 +106,9 @@ async fn write_statuses(
     }
 }
 
-fn key_of(tenant: &KafkaTenant) -> Key {
+fn key_of(tenant: &KafkaTenant) -> ClusterKey {
     let namespace = tenant.namespace().unwrap_or_default();
-    Key { namespace, cluster: tenant.spec.cluster_ref.name.clone() }
+    ClusterKey { namespace, cluster: tenant.spec.cluster_ref.name.clone() }
 }
 
 /// The warnings of a cluster's KafkaTenants, by name. The operator may not list namespaces, so they
@@ -116,7 +116,7 @@ fn key_of(tenant: &KafkaTenant) -> Key {
 async fn warnings(
     client: &Client,
     tenants: &Tenants,
-    key: &Key,
+    key: &ClusterKey,
     namespaces: &mut Namespaces,
 ) -> BTreeMap<String, Vec<Warning>> {
     let (own, mut directory) = (tenants.of_cluster(key), tenants.recent());
@@ -137,5 +137,5 @@ fn is_same(a: &KafkaTenantStatus, b: &KafkaTenantStatus) -> bool {
     a.observed_generation == b.observed_generation
         && a.namespaces == b.namespaces
         && a.effective_grant == b.effective_grant
-        && timeless(&a.conditions) == timeless(&b.conditions)
+        && without_transition_times(&a.conditions) == without_transition_times(&b.conditions)
 }

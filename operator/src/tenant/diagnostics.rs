@@ -8,11 +8,11 @@ use barnabas_crds::KafkaTenant;
 use barnabas_crds::tenant::NAMESPACE;
 use kube::ResourceExt;
 
-use super::grant::Scope;
-use super::namespace_cache::Directory;
+use super::grant::PrefixScope;
+use super::namespace_cache::NamespaceMap;
 use super::overlap::{filled_in, resolve};
 use super::warning::Warning;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// Maximum number of examples in a warning message.
 const EXAMPLES_MAX: usize = 3;
@@ -72,7 +72,7 @@ impl Findings {
 
 /// An effective prefix.
 struct Prefix {
-    scope: Scope,
+    scope: PrefixScope,
     text: String,
     tenant: Arc<KafkaTenant>,
     /// None for a prefix without `{namespace}`, which all namespaces of the tenant share.
@@ -100,8 +100,8 @@ impl Prefix {
 #[must_use]
 pub(super) fn warnings(
     tenants: &[Arc<KafkaTenant>],
-    key: &Key,
-    directory: &Directory,
+    key: &ClusterKey,
+    directory: &NamespaceMap,
     owner_topics: &BTreeSet<String>,
 ) -> BTreeMap<String, Vec<Warning>> {
     let mut findings = Findings::default();
@@ -121,8 +121,8 @@ pub(super) fn warnings(
 
 fn check_selectors(
     tenants: &[Arc<KafkaTenant>],
-    key: &Key,
-    directory: &Directory,
+    key: &ClusterKey,
+    directory: &NamespaceMap,
     findings: &mut Findings,
 ) {
     for (index, tenant) in tenants.iter().enumerate() {
@@ -153,13 +153,13 @@ fn check_selectors(
 /// The effective prefixes, sorted. Withheld prefixes become findings.
 fn prefixes(
     tenants: &[Arc<KafkaTenant>],
-    key: &Key,
-    directory: &Directory,
+    key: &ClusterKey,
+    directory: &NamespaceMap,
     findings: &mut Findings,
 ) -> Vec<Prefix> {
     let mut all = Vec::new();
     for tenant in tenants {
-        for scope in Scope::ALL {
+        for scope in PrefixScope::ALL {
             for text in scope.prefixes(tenant).iter().filter(|text| !text.contains(NAMESPACE)) {
                 let (text, tenant) = (text.clone(), Arc::clone(tenant));
                 all.push(Prefix { scope, text, tenant, namespace: None });
@@ -195,7 +195,7 @@ fn check_prefixes(prefixes: &[Prefix], owner_topics: &BTreeSet<String>, findings
             findings.add(&narrow.tenant, WarningCause::PrefixOverlap, example);
         }
         // A literal prefix is the cluster owner's explicit choice.
-        if wide.scope != Scope::Topics || wide.namespace.is_none() {
+        if wide.scope != PrefixScope::Topics || wide.namespace.is_none() {
             continue;
         }
         let from = (Bound::Included(wide.text.as_str()), Bound::Unbounded);

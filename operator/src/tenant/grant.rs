@@ -8,18 +8,18 @@ use barnabas_crds::tenant::TenantLimits;
 use kube::ResourceExt;
 
 use crate::condition::Health;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// A violation of a tenant rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Broken {
+pub(crate) struct Violation {
     /// The rule's name, used as the condition reason.
     pub rule: &'static str,
     /// The cause and the next step.
     pub message: String,
 }
 
-impl Broken {
+impl Violation {
     /// The `Stalled` health of the violating resource.
     #[must_use]
     pub(crate) fn health(&self) -> Health {
@@ -32,13 +32,13 @@ pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
 /// The kinds of names that have prefixes of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Scope {
+pub(super) enum PrefixScope {
     Topics,
     /// Consumer groups and transactional ids.
     Groups,
 }
 
-impl Scope {
+impl PrefixScope {
     pub(super) const ALL: [Self; 2] = [Self::Topics, Self::Groups];
 
     /// The prefixes in the spec, with `{namespace}` not filled in.
@@ -52,7 +52,7 @@ impl Scope {
 
 /// Whether a KafkaTenant applies to a cluster.
 #[must_use]
-pub(super) fn is_of(tenant: &KafkaTenant, key: &Key) -> bool {
+pub(super) fn applies_to(tenant: &KafkaTenant, key: &ClusterKey) -> bool {
     tenant.metadata.namespace.as_deref() == Some(key.namespace.as_str())
         && tenant.spec.cluster_ref.name == key.cluster
         && tenant.metadata.deletion_timestamp.is_none()
@@ -66,7 +66,7 @@ pub(crate) struct Grant {
     topic_prefixes: Vec<String>,
     group_prefixes: Vec<String>,
     /// The prefixes that the namespace does not get, each with what it overlaps.
-    withheld: BTreeMap<(Scope, String), String>,
+    withheld: BTreeMap<(PrefixScope, String), String>,
 }
 
 impl Grant {
@@ -82,25 +82,25 @@ impl Grant {
     #[must_use]
     pub(crate) fn find(
         tenants: &[Arc<KafkaTenant>],
-        key: &Key,
+        key: &ClusterKey,
         namespace: &str,
         labels: &BTreeMap<String, String>,
     ) -> Option<Self> {
         let is_for = |tenant: &&Arc<KafkaTenant>| {
-            is_of(tenant, key) && tenant.spec.namespace_selector.selects(labels)
+            applies_to(tenant, key) && tenant.spec.namespace_selector.selects(labels)
         };
         let first = tenants.iter().filter(is_for).min_by_key(|tenant| tenant.name_any())?;
         Some(Self::new(Arc::clone(first), namespace))
     }
 
     /// Removes an expanded prefix that overlaps `other`, unless the spec also lists it literally.
-    pub(super) fn withhold(&mut self, scope: Scope, prefix: &str, other: String) {
+    pub(super) fn withhold(&mut self, scope: PrefixScope, prefix: &str, other: String) {
         if scope.prefixes(&self.tenant).iter().any(|text| text == prefix) {
             return;
         }
         let prefixes = match scope {
-            Scope::Topics => &mut self.topic_prefixes,
-            Scope::Groups => &mut self.group_prefixes,
+            PrefixScope::Topics => &mut self.topic_prefixes,
+            PrefixScope::Groups => &mut self.group_prefixes,
         };
         prefixes.retain(|text| text != prefix);
         self.withheld.insert((scope, prefix.to_owned()), other);
@@ -108,35 +108,35 @@ impl Grant {
 
     /// Describes the overlap if the prefix is withheld.
     #[must_use]
-    pub(super) fn overlap(&self, scope: Scope, prefix: &str) -> Option<&str> {
+    pub(super) fn overlap(&self, scope: PrefixScope, prefix: &str) -> Option<&str> {
         self.withheld.get(&(scope, prefix.to_owned())).map(String::as_str)
     }
 
     /// Whether a topic name or prefix is within the grant.
     #[must_use]
-    pub(crate) fn has_topics(&self, name: &str) -> bool {
+    pub(crate) fn allows_topic(&self, name: &str) -> bool {
         self.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
     /// Whether a group ID, transactional ID or prefix of either is within the grant.
     #[must_use]
-    pub(crate) fn has_groups(&self, name: &str) -> bool {
+    pub(crate) fn allows_group(&self, name: &str) -> bool {
         self.group_prefixes.iter().any(|prefix| name.starts_with(prefix))
     }
 
     /// The topic prefixes, formatted for messages.
     #[must_use]
     pub(crate) fn topic_prefixes(&self) -> String {
-        self.describe(Scope::Topics, &self.topic_prefixes)
+        self.describe(PrefixScope::Topics, &self.topic_prefixes)
     }
 
     /// The group and transactional ID prefixes, formatted for messages.
     #[must_use]
     pub(crate) fn group_prefixes(&self) -> String {
-        self.describe(Scope::Groups, &self.group_prefixes)
+        self.describe(PrefixScope::Groups, &self.group_prefixes)
     }
 
-    fn describe(&self, scope: Scope, prefixes: &[String]) -> String {
+    fn describe(&self, scope: PrefixScope, prefixes: &[String]) -> String {
         let granted =
             if prefixes.is_empty() { "no prefix".to_owned() } else { prefixes.join(" or ") };
         match self.withheld.iter().find(|((of, _), _)| *of == scope) {
@@ -174,8 +174,8 @@ pub(super) mod tests {
     use super::*;
 
     /// The cluster of [`tenant`].
-    pub(crate) fn key() -> Key {
-        Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() }
+    pub(crate) fn key() -> ClusterKey {
+        ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() }
     }
 
     /// A tenant of the cluster `events` for the team `shop`.
@@ -201,28 +201,28 @@ pub(super) mod tests {
             tenant("0", &json!({"clusterRef": {"name": "other"}})),
         ];
         let key = key();
-        let find = |key: &Key, labels: &[(&str, &str)]| {
+        let find = |key: &ClusterKey, labels: &[(&str, &str)]| {
             let labels =
                 labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
             Grant::find(&tenants, key, "shop-eu", &labels.collect())
         };
         let grant = find(&key, &[("team", "shop"), ("more", "")]).unwrap();
         assert_eq!(grant.tenant.name_any(), "a");
-        assert!(grant.has_topics("first-x") && !grant.has_topics("second"));
-        assert!(grant.has_groups("g-x") && !grant.has_groups("first-x"));
+        assert!(grant.allows_topic("first-x") && !grant.allows_topic("second"));
+        assert!(grant.allows_group("g-x") && !grant.allows_group("first-x"));
         assert!(find(&key, &[("team", "other")]).is_none());
         assert!(find(&key, &[]).is_none());
-        let elsewhere = Key { namespace: "other".to_owned(), ..key };
+        let elsewhere = ClusterKey { namespace: "other".to_owned(), ..key };
         assert!(find(&elsewhere, &[("team", "shop")]).is_none());
     }
 
     #[test]
     fn namespace_prefixes_do_not_overlap() {
         let grant = |namespace: &str| Grant::new(tenant("a", &json!({})), namespace);
-        assert!(grant("shop").has_topics("shop.orders"));
-        assert!(!grant("shop").has_topics("shop-eu.orders"));
-        assert!(grant("shop-eu").has_groups("shop-eu.orders"));
+        assert!(grant("shop").allows_topic("shop.orders"));
+        assert!(!grant("shop").allows_topic("shop-eu.orders"));
+        assert!(grant("shop-eu").allows_group("shop-eu.orders"));
         // `*` is the wildcard.
-        assert!(!grant("shop").has_topics("*") && !grant("shop").has_topics("shop"));
+        assert!(!grant("shop").allows_topic("*") && !grant("shop").allows_topic("shop"));
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::condition::STALLED;
-use barnabas_crds::tenant::{TenantLimits, TenantUse};
+use barnabas_crds::tenant::{TenantLimits, TenantUsage};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use super::grant::Broken;
+use super::grant::Violation;
 
 /// Usage of the limited resources.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,15 +25,15 @@ pub(crate) struct Amounts {
 }
 
 /// Usage by KafkaTenant name and namespace.
-pub(crate) type Used = BTreeMap<(String, String), Amounts>;
+pub(crate) type UsageByTenant = BTreeMap<(String, String), Amounts>;
 
 /// Whether a resource's request has been applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClaimState {
     /// The current spec is applied.
-    Has,
+    Applied,
     /// A different spec is applied.
-    Changes,
+    Changing,
     /// Nothing is applied yet.
     New,
 }
@@ -46,14 +46,14 @@ pub(super) struct Claim {
     /// The requested amounts.
     pub requested: Amounts,
     /// A violation that does not depend on other resources.
-    pub violation: Option<Broken>,
+    pub violation: Option<Violation>,
     pub state: ClaimState,
 }
 
 impl Amounts {
     /// The saturating sum.
     #[must_use]
-    pub(crate) fn and(self, other: Self) -> Self {
+    pub(crate) fn plus(self, other: Self) -> Self {
         Self {
             topics: self.topics.saturating_add(other.topics),
             partitions: self.partitions.saturating_add(other.partitions),
@@ -66,8 +66,8 @@ impl Amounts {
 
     /// Converts to an entry of the KafkaTenant status.
     #[must_use]
-    pub(crate) fn of(self, namespace: &str) -> TenantUse {
-        TenantUse {
+    pub(crate) fn to_status(self, namespace: &str) -> TenantUsage {
+        TenantUsage {
             name: namespace.to_owned(),
             topics: self.topics,
             partitions: self.partitions,
@@ -87,8 +87,8 @@ impl ClaimState {
         match (is_adopted, is_current) {
             (false, _) => Self::New,
             // A rejected spec is `Stalled` and was not applied. Any other status implies admission.
-            (true, true) if !conditions.iter().any(|it| it.type_ == STALLED) => Self::Has,
-            (true, _) => Self::Changes,
+            (true, true) if !conditions.iter().any(|it| it.type_ == STALLED) => Self::Applied,
+            (true, _) => Self::Changing,
         }
     }
 }
@@ -105,21 +105,21 @@ pub(super) fn check_limits(
     limits: &TenantLimits,
     unclaimed: Amounts,
     claims: &[Claim],
-) -> (Amounts, BTreeMap<String, Broken>) {
+) -> (Amounts, BTreeMap<String, Violation>) {
     let (mut used, mut rejected) = (unclaimed, BTreeMap::new());
     let is_usage_unknown =
-        |claim: &Claim| claim.state == ClaimState::Changes && claim.violation.is_some();
+        |claim: &Claim| claim.state == ClaimState::Changing && claim.violation.is_some();
     let is_usage_unknown = claims.iter().any(is_usage_unknown);
     let (new, existing): (Vec<_>, Vec<_>) =
         claims.iter().partition(|claim| claim.state == ClaimState::New);
     for claim in &existing {
-        used = used.and(claim.requested);
+        used = used.plus(claim.requested);
     }
     for claim in existing.into_iter().chain(new) {
-        let after = if claim.state == ClaimState::New { used.and(claim.requested) } else { used };
+        let after = if claim.state == ClaimState::New { used.plus(claim.requested) } else { used };
         let too_much = || match claim.state {
-            ClaimState::Has => None,
-            ClaimState::Changes | ClaimState::New => exceeded(limits, &claim.requested, &after)
+            ClaimState::Applied => None,
+            ClaimState::Changing | ClaimState::New => exceeded(limits, &claim.requested, &after)
                 .or_else(|| {
                     is_usage_unknown.then(|| unknown_usage(limits, &claim.requested)).flatten()
                 }),
@@ -136,7 +136,7 @@ pub(super) fn check_limits(
 }
 
 /// The first quota limit that the request needs while its usage is unknown.
-fn unknown_usage(limits: &TenantLimits, requested: &Amounts) -> Option<Broken> {
+fn unknown_usage(limits: &TenantLimits, requested: &Amounts) -> Option<Violation> {
     let all = [
         ("ProducerLimit", limits.producer_byte_rate, requested.producer_byte_rate),
         ("ConsumerLimit", limits.consumer_byte_rate, requested.consumer_byte_rate),
@@ -146,11 +146,11 @@ fn unknown_usage(limits: &TenantLimits, requested: &Amounts) -> Option<Broken> {
         all.into_iter().find(|(_, limit, requested)| limit.is_some() && *requested > 0)?;
     let message = "the remaining quota is unknown because another resource in this namespace \
          violates a rule: first fix the resources that are Stalled for another reason";
-    Some(Broken { rule, message: message.to_owned() })
+    Some(Violation { rule, message: message.to_owned() })
 }
 
 /// The first limit that a resource would exceed.
-fn exceeded(limits: &TenantLimits, requested: &Amounts, after: &Amounts) -> Option<Broken> {
+fn exceeded(limits: &TenantLimits, requested: &Amounts, after: &Amounts) -> Option<Violation> {
     let all = [
         ("TopicLimit", "topics", limits.topics, requested.topics, after.topics),
         ("PartitionLimit", "partitions", limits.partitions, requested.partitions, after.partitions),
@@ -193,7 +193,7 @@ fn exceeded(limits: &TenantLimits, requested: &Amounts, after: &Amounts) -> Opti
          requests {requested}: lower the request, delete other resources, or ask the owner of \
          the KafkaCluster to raise the limit"
     );
-    Some(Broken { rule, message })
+    Some(Violation { rule, message })
 }
 
 #[cfg(test)]
@@ -231,7 +231,7 @@ mod tests {
         ];
         assert_eq!(rejected(TEN, &new), (10, vec![("b".to_owned(), "PartitionLimit")]));
         // A lowered limit keeps existing allocations and blocks new ones.
-        let has = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Has)];
+        let has = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Applied)];
         assert_eq!(rejected(TEN, &has), (12, vec![("a".to_owned(), "PartitionLimit")]));
     }
 
@@ -246,11 +246,11 @@ mod tests {
 
     #[test]
     fn rejected_change_frees_no_capacity() {
-        let claims = [claim("a", 11, ClaimState::Changes), claim("b", 1, ClaimState::New)];
+        let claims = [claim("a", 11, ClaimState::Changing), claim("b", 1, ClaimState::New)];
         let expected = ["a", "b"].map(|uid| (uid.to_owned(), "PartitionLimit"));
         assert_eq!(rejected(TEN, &claims), (11, expected.to_vec()));
-        for older in [ClaimState::New, ClaimState::Changes] {
-            let claims = [claim("a", 10, older), claim("b", 11, ClaimState::Changes)];
+        for older in [ClaimState::New, ClaimState::Changing] {
+            let claims = [claim("a", 10, older), claim("b", 11, ClaimState::Changing)];
             assert_eq!(rejected(TEN, &claims).1, expected, "{older:?}");
         }
     }
@@ -259,14 +259,16 @@ mod tests {
     fn invalid_spec_blocks_new_quota() {
         let rate = |uid: &str, rate: i64, state: ClaimState, violation: Option<&'static str>| {
             let requested = Amounts { producer_byte_rate: rate, ..Amounts::default() };
-            let violation = violation.map(|rule| Broken { rule, message: String::new() });
+            let violation = violation.map(|rule| Violation { rule, message: String::new() });
             Claim { uid: uid.to_owned(), requested, violation, state }
         };
         let limits = TenantLimits { producer_byte_rate: Some(10), ..TenantLimits::default() };
         // `a` still has its previous rate of 10.
         let rejected = |violation: Option<&'static str>| {
-            let claims =
-                [rate("a", 1, ClaimState::Changes, violation), rate("b", 9, ClaimState::New, None)];
+            let claims = [
+                rate("a", 1, ClaimState::Changing, violation),
+                rate("b", 9, ClaimState::New, None),
+            ];
             let (_, rejected) = check_limits(&limits, Amounts::default(), &claims);
             rejected.into_values().map(|violation| violation.rule).collect::<Vec<_>>()
         };
@@ -311,7 +313,7 @@ mod tests {
 
     #[test]
     fn zero_request_ignores_exceeded_limit() {
-        let claims = [claim("a", 20, ClaimState::Has), claim("b", 0, ClaimState::New)];
+        let claims = [claim("a", 20, ClaimState::Applied), claim("b", 0, ClaimState::New)];
         assert_eq!(rejected(TEN, &claims), (20, Vec::new()));
         let one = TenantLimits { topics: Some(1), ..TEN };
         assert_eq!(rejected(one, &claims), (20, vec![("b".to_owned(), "TopicLimit")]));

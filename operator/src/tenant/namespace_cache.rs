@@ -9,16 +9,16 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 const NAME_MAX: usize = 63;
 
 /// Namespaces by name: `None` for one that does not exist. Those that were not read are absent.
-pub(super) type Directory = BTreeMap<String, Option<Facts>>;
+pub(super) type NamespaceMap = BTreeMap<String, Option<NamespaceInfo>>;
 
 /// The namespace metadata that grants depend on.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Facts {
+pub(super) struct NamespaceInfo {
     pub labels: BTreeMap<String, String>,
     pub created: Option<Time>,
 }
 
-impl From<Namespace> for Facts {
+impl From<Namespace> for NamespaceInfo {
     fn from(namespace: Namespace) -> Self {
         let metadata = namespace.metadata;
         Self { labels: metadata.labels.unwrap_or_default(), created: metadata.creation_timestamp }
@@ -40,12 +40,12 @@ pub(super) mod tests {
     use super::*;
 
     /// Namespaces of the team `shop` that were created in this order.
-    pub(in super::super) fn directory(names: &[&str]) -> Directory {
+    pub(in super::super) fn directory(names: &[&str]) -> NamespaceMap {
         let all = (0_i64..).zip(names).map(|(second, name)| {
             let labels = [("team", "shop"), ("kubernetes.io/metadata.name", *name)];
             let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
             let created = Some(Time(Timestamp::from_second(second).unwrap()));
-            ((*name).to_owned(), Some(Facts { labels, created }))
+            ((*name).to_owned(), Some(NamespaceInfo { labels, created }))
         });
         all.collect()
     }

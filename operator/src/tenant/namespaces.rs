@@ -12,7 +12,7 @@ use kube::Client;
 use kube::api::Api;
 use tokio::time::Instant;
 
-use super::namespace_cache::{Facts, is_namespace_name};
+use super::namespace_cache::{NamespaceInfo, is_namespace_name};
 use crate::event::error_text;
 
 /// How often a namespace is read.
@@ -25,20 +25,28 @@ pub(super) struct Namespaces(BTreeMap<String, Read>);
 #[derive(Debug)]
 struct Read {
     /// None if it could not be read, and `Some(None)` if it does not exist.
-    found: Option<Option<Facts>>,
+    found: Option<Option<NamespaceInfo>>,
     at: Instant,
 }
 
 impl Namespaces {
     /// Whether the namespace that a selector names is known not to exist, or to lack a label.
-    pub(super) async fn lack(&mut self, client: &Client, selector: &NamespaceSelector) -> bool {
+    pub(super) async fn is_missing(
+        &mut self,
+        client: &Client,
+        selector: &NamespaceSelector,
+    ) -> bool {
         let Some(name) = selector.namespace() else { return false };
         let found = self.get(client, name).await;
         found.is_some_and(|facts| facts.is_none_or(|facts| !selector.selects(&facts.labels)))
     }
 
     /// A namespace, or `Some(None)` if it does not exist. None if it cannot be read.
-    pub(super) async fn get(&mut self, client: &Client, name: &str) -> Option<Option<Facts>> {
+    pub(super) async fn get(
+        &mut self,
+        client: &Client,
+        name: &str,
+    ) -> Option<Option<NamespaceInfo>> {
         let is_fresh = |read: &Read| read.at.elapsed() < READ_EVERY;
         let read = match self.0.remove(name).filter(is_fresh) {
             Some(read) => read,
@@ -53,14 +61,14 @@ impl Namespaces {
     }
 }
 
-async fn find(client: &Client, name: &str) -> Option<Option<Facts>> {
+async fn find(client: &Client, name: &str) -> Option<Option<NamespaceInfo>> {
     // A selector may hold any text, such as an empty one.
     if !is_namespace_name(name) {
         return Some(None);
     }
     let api: Api<Namespace> = Api::all(client.clone());
     match api.get_opt(name).await {
-        Ok(found) => Some(found.map(Facts::from)),
+        Ok(found) => Some(found.map(NamespaceInfo::from)),
         Err(error) => {
             let error = error_text(&error);
             tracing::debug!(namespace = name, error, "failed to get namespace");
@@ -113,7 +121,7 @@ pub(super) mod tests {
             (json!({"team": "other"}), false),
         ] {
             let selector = serde_json::from_value(json!({"matchLabels": labels})).unwrap();
-            assert_eq!(namespaces.lack(&client, &selector).await, expected, "{labels}");
+            assert_eq!(namespaces.is_missing(&client, &selector).await, expected, "{labels}");
         }
     }
 }

@@ -19,9 +19,9 @@ use std::sync::Arc;
 use barnabas_crds::KafkaTenant;
 use barnabas_crds::tenant::NAMESPACE;
 
-use super::grant::{Grant, Scope};
-use super::namespace_cache::{Directory, Facts, is_namespace_name};
-use crate::key::Key;
+use super::grant::{Grant, PrefixScope};
+use super::namespace_cache::{NamespaceInfo, NamespaceMap, is_namespace_name};
+use crate::key::ClusterKey;
 
 /// One of these follows `{namespace}` in a prefix. No namespace has them in its name.
 const SEPARATORS: [char; 2] = ['.', '_'];
@@ -39,9 +39,9 @@ struct Template<'a> {
 #[must_use]
 pub(super) fn needed(
     tenants: &[Arc<KafkaTenant>],
-    key: &Key,
+    key: &ClusterKey,
     namespace: &str,
-    directory: &Directory,
+    directory: &NamespaceMap,
 ) -> BTreeSet<String> {
     let facts = directory.get(namespace).and_then(Option::as_ref);
     let grant = facts.and_then(|facts| Grant::find(tenants, key, namespace, &facts.labels));
@@ -57,15 +57,16 @@ pub(super) fn needed(
 #[must_use]
 pub(super) fn resolve(
     tenants: &[Arc<KafkaTenant>],
-    key: &Key,
+    key: &ClusterKey,
     namespace: &str,
-    directory: &Directory,
+    directory: &NamespaceMap,
 ) -> Option<Option<Grant>> {
     let facts = directory.get(namespace)?.as_ref()?;
     let Some(mut grant) = Grant::find(tenants, key, namespace, &facts.labels) else {
         return Some(None);
     };
-    let rank = |name: &str, facts: &Facts| (facts.created.clone(), name.len(), name.to_owned());
+    let rank =
+        |name: &str, facts: &NamespaceInfo| (facts.created.clone(), name.len(), name.to_owned());
     for (scope, prefix) in filled_in(&grant.tenant, namespace) {
         if let Some(template) = covered(tenants, scope, namespace, &prefix) {
             grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
@@ -86,15 +87,18 @@ pub(super) fn resolve(
 
 /// The prefixes with `{namespace}` that a KafkaTenant gives a namespace.
 #[must_use]
-pub(super) fn filled_in(tenant: &KafkaTenant, namespace: &str) -> Vec<(Scope, String)> {
-    let all = Scope::ALL.into_iter().flat_map(|scope| {
+pub(super) fn filled_in(tenant: &KafkaTenant, namespace: &str) -> Vec<(PrefixScope, String)> {
+    let all = PrefixScope::ALL.into_iter().flat_map(|scope| {
         let own = scope.prefixes(tenant).iter().filter(|text| text.contains(NAMESPACE));
         own.map(move |text| (scope, text.replace(NAMESPACE, namespace)))
     });
     all.collect()
 }
 
-fn templates(tenants: &[Arc<KafkaTenant>], scope: Scope) -> impl Iterator<Item = Template<'_>> {
+fn templates(
+    tenants: &[Arc<KafkaTenant>],
+    scope: PrefixScope,
+) -> impl Iterator<Item = Template<'_>> {
     tenants.iter().map(|tenant| &**tenant).flat_map(move |tenant| {
         scope.prefixes(tenant).iter().filter_map(move |text| {
             let (head, _) = text.split_once(NAMESPACE)?;
@@ -107,7 +111,7 @@ fn templates(tenants: &[Arc<KafkaTenant>], scope: Scope) -> impl Iterator<Item =
 /// name of the namespace does.
 fn covered<'a>(
     tenants: &'a [Arc<KafkaTenant>],
-    scope: Scope,
+    scope: PrefixScope,
     namespace: &str,
     prefix: &str,
 ) -> Option<&'a str> {
@@ -126,7 +130,7 @@ fn covered<'a>(
 /// The namespaces that would collide with `prefix`, each if it exists and has the KafkaTenant.
 fn colliding_namespaces<'a>(
     tenants: &'a [Arc<KafkaTenant>],
-    scope: Scope,
+    scope: PrefixScope,
     namespace: &str,
     prefix: &str,
 ) -> Vec<(String, &'a KafkaTenant)> {
@@ -173,9 +177,9 @@ mod tests {
     fn no_namespace_gets_the_dead_letters_of_all_others() {
         let found = grants(&with(&["{namespace}.", "dlq.{namespace}."]), &["dlq", "shop"]);
         let (dlq, shop) = (&found[0], &found[1]);
-        assert!(!dlq.has_topics("dlq.shop.orders") && !dlq.has_groups("dlq.shop.app"));
-        assert!(dlq.has_topics("dlq.dlq.orders"), "its other prefix stays");
-        assert!(shop.has_topics("dlq.shop.orders") && shop.has_topics("shop.orders"));
+        assert!(!dlq.allows_topic("dlq.shop.orders") && !dlq.allows_group("dlq.shop.app"));
+        assert!(dlq.allows_topic("dlq.dlq.orders"), "its other prefix stays");
+        assert!(shop.allows_topic("dlq.shop.orders") && shop.allows_topic("shop.orders"));
         let text = dlq.topic_prefixes();
         assert!(text.contains("dlq. is withheld: it overlaps dlq.{namespace}."), "{text}");
     }
@@ -185,9 +189,9 @@ mod tests {
         let tenants = with(&["{namespace}.", "dev-{namespace}."]);
         for names in [["shop", "dev-shop"], ["dev-shop", "shop"]] {
             let found = grants(&tenants, &names);
-            assert!(found[0].has_topics("dev-shop.a") && !found[1].has_topics("dev-shop.a"));
+            assert!(found[0].allows_topic("dev-shop.a") && !found[1].allows_topic("dev-shop.a"));
         }
-        assert!(grants(&tenants, &["dev-shop"])[0].has_topics("dev-shop.a"), "there is no shop");
+        assert!(grants(&tenants, &["dev-shop"])[0].allows_topic("dev-shop.a"), "there is no shop");
         let unread = resolve(&tenants, &key(), "shop", &directory(&["shop"]));
         assert!(unread.is_none(), "dev-shop may exist");
     }
@@ -196,15 +200,15 @@ mod tests {
     fn a_namespace_without_the_grant_takes_no_prefix_away() {
         let tenants = with(&["{namespace}.", "dev-{namespace}."]);
         let mut directory = directory(&["dev-shop", "shop"]);
-        directory.insert("dev-shop".to_owned(), Some(Facts::default()));
+        directory.insert("dev-shop".to_owned(), Some(NamespaceInfo::default()));
         let shop = resolve(&tenants, &key(), "shop", &directory).unwrap().unwrap();
-        assert!(shop.has_topics("dev-shop.a"));
+        assert!(shop.allows_topic("dev-shop.a"));
     }
 
     #[test]
     fn a_prefix_without_the_placeholder_is_shared() {
         let found = grants(&with(&["{namespace}.", "public."]), &["shop", "public"]);
-        assert!(found.iter().all(|grant| grant.has_topics("public.news")));
+        assert!(found.iter().all(|grant| grant.allows_topic("public.news")));
     }
 
     #[test]
@@ -223,7 +227,7 @@ mod tests {
             for found in [grants(&together, &names), grants(&apart, &names)] {
                 for name in names {
                     for topic in [one, two].map(|text| text.replace(NAMESPACE, name)) {
-                        let owners = found.iter().filter(|it| it.has_topics(&topic)).count();
+                        let owners = found.iter().filter(|it| it.allows_topic(&topic)).count();
                         assert!(owners <= 1, "{topic} with {one} and {two}");
                     }
                 }

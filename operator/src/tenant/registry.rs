@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use barnabas_crds::cluster::ListenerAuthenticationType;
-use barnabas_crds::tenant::TenantUse;
+use barnabas_crds::tenant::TenantUsage;
 use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
 use futures::StreamExt;
 use k8s_openapi::api::core::v1::Namespace;
@@ -17,13 +17,13 @@ use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use super::admission::Rulings;
-use super::grant::{Grant, Grants, is_of};
-use super::limits::{Amounts, Used};
-use super::namespace_cache::{Directory, Facts};
+use super::admission::Admissions;
+use super::grant::{Grant, Grants, applies_to};
+use super::limits::{Amounts, UsageByTenant};
+use super::namespace_cache::{NamespaceInfo, NamespaceMap};
 use super::{overlap, reserved};
 use crate::event::error_text;
-use crate::key::Key;
+use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
 
 /// How long to wait for the initial KafkaTenant list after startup.
@@ -43,7 +43,7 @@ const NAMESPACES_MAX: usize = 100;
 
 /// The resource kind that usage is recorded for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kind {
+pub(crate) enum UsageKind {
     /// KafkaTopics.
     Topics,
     /// KafkaUsers.
@@ -59,7 +59,7 @@ pub(crate) struct Tenants {
     is_listed: watch::Sender<bool>,
     listed_by: Instant,
     labels: Mutex<BTreeMap<String, CachedNamespace>>,
-    used: Mutex<BTreeMap<(Key, Kind), Used>>,
+    used: Mutex<BTreeMap<(ClusterKey, UsageKind), UsageByTenant>>,
 }
 
 /// A cached namespace lookup.
@@ -67,7 +67,7 @@ pub(crate) struct Tenants {
 struct CachedNamespace {
     read_at: Instant,
     /// None if it was never read.
-    facts: Option<Facts>,
+    facts: Option<NamespaceInfo>,
     /// Whether it does not exist, or is one that the operator does not manage.
     is_missing: bool,
 }
@@ -88,8 +88,8 @@ impl CachedNamespace {
         self.read_at.elapsed() < if is_settled { LABELS_EVERY } else { RETRY }
     }
 
-    /// The entry of a [`Directory`], if anything is known.
-    fn entry(&self, lookup: Lookup) -> Option<Option<Facts>> {
+    /// The entry of a [`NamespaceMap`], if anything is known.
+    fn entry(&self, lookup: Lookup) -> Option<Option<NamespaceInfo>> {
         if self.is_missing && lookup == Lookup::Name {
             return Some(None);
         }
@@ -128,26 +128,26 @@ impl Tenants {
     }
 
     /// The topics of the KafkaTopics in a cluster's own namespace.
-    pub(super) fn owner_topics(&self, key: &Key) -> BTreeSet<String> {
+    pub(super) fn owner_topics(&self, key: &ClusterKey) -> BTreeSet<String> {
         let Some(store) = self.topics.get() else { return BTreeSet::new() };
         let home = Some(key.namespace.as_str());
         let own = store.state_filter(|topic| {
             topic.metadata.namespace.as_deref() == home
                 && topic.spec.cluster_ref.name == key.cluster
-                && topic.spec.cluster_ref.elsewhere(home).is_none()
+                && topic.spec.cluster_ref.foreign_namespace(home).is_none()
         });
         own.iter().map(|topic| topic.topic_name().to_owned()).collect()
     }
 
     /// The KafkaTenants that apply to a cluster, sorted by name.
-    pub(super) fn of_cluster(&self, key: &Key) -> Vec<Arc<KafkaTenant>> {
-        let mut tenants = self.store.state_filter(|tenant| is_of(tenant, key));
+    pub(super) fn of_cluster(&self, key: &ClusterKey) -> Vec<Arc<KafkaTenant>> {
+        let mut tenants = self.store.state_filter(|tenant| applies_to(tenant, key));
         tenants.sort_by_cached_key(|tenant| tenant.name_any());
         tenants
     }
 
     /// Recently read namespaces.
-    pub(super) fn recent(&self) -> Directory {
+    pub(super) fn recent(&self) -> NamespaceMap {
         let all = lock(&self.labels);
         let recent = all.iter().filter(|(_, cached)| cached.read_at.elapsed() < REPORTED_FOR);
         recent
@@ -167,7 +167,7 @@ impl Tenants {
     pub(crate) async fn grants(
         &self,
         client: &Client,
-        key: &Key,
+        key: &ClusterKey,
         namespaces: BTreeSet<String>,
     ) -> Grants {
         if namespaces.is_empty() || !self.are_listed().await {
@@ -193,9 +193,9 @@ impl Tenants {
     pub(crate) async fn reserve_names(
         &self,
         client: &Client,
-        key: &Key,
+        key: &ClusterKey,
         (users, elsewhere): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
-        admissions: &mut Rulings,
+        admissions: &mut Admissions,
     ) {
         let mut named = Vec::new();
         for user in users {
@@ -218,7 +218,7 @@ impl Tenants {
     async fn can_get_certificates(
         &self,
         client: &Client,
-        key: &Key,
+        key: &ClusterKey,
         namespaces: BTreeSet<String>,
     ) -> BTreeMap<String, bool> {
         let Some(clusters) = self.clusters() else { return BTreeMap::new() };
@@ -247,7 +247,7 @@ impl Tenants {
         client: &Client,
         names: BTreeSet<String>,
         lookup: Lookup,
-    ) -> Directory {
+    ) -> NamespaceMap {
         let reads = names.into_iter().map(|name| async move {
             let cached = self.read(client, &name, lookup).await;
             (name, cached)
@@ -266,7 +266,7 @@ impl Tenants {
         }
         let api: Api<Namespace> = Api::all(client.clone());
         let (facts, is_missing) = match api.get(namespace).await {
-            Ok(found) => (Some(Facts::from(found)), false),
+            Ok(found) => (Some(NamespaceInfo::from(found)), false),
             Err(error) => {
                 let facts = cached.and_then(|cached| cached.facts);
                 // With `watchNamespaces`, the operator may read only its own namespaces.
@@ -287,7 +287,7 @@ impl Tenants {
     }
 
     /// Records a cluster's usage by one resource kind.
-    pub(crate) fn note(&self, key: &Key, kind: Kind, used: Used) {
+    pub(crate) fn record_usage(&self, key: &ClusterKey, kind: UsageKind, used: UsageByTenant) {
         let mut all = lock(&self.used);
         if used.is_empty() {
             all.remove(&(key.clone(), kind));
@@ -298,19 +298,19 @@ impl Tenants {
 
     /// A KafkaTenant's usage per namespace.
     #[must_use]
-    pub(crate) fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUse> {
+    pub(crate) fn used(&self, tenant: &KafkaTenant) -> Vec<TenantUsage> {
         let namespace = tenant.namespace().unwrap_or_default();
-        let key = Key { namespace, cluster: tenant.spec.cluster_ref.name.clone() };
+        let key = ClusterKey { namespace, cluster: tenant.spec.cluster_ref.name.clone() };
         let (name, all) = (tenant.name_any(), lock(&self.used));
         let mut sums: BTreeMap<&str, Amounts> = BTreeMap::new();
-        for kind in [Kind::Topics, Kind::Users] {
+        for kind in [UsageKind::Topics, UsageKind::Users] {
             let of_kind = all.get(&(key.clone(), kind)).into_iter().flatten();
             for ((_, namespace), amounts) in of_kind.filter(|((of, _), _)| *of == name) {
                 let sum = sums.entry(namespace).or_default();
-                *sum = sum.and(*amounts);
+                *sum = sum.plus(*amounts);
             }
         }
-        let uses = sums.into_iter().map(|(namespace, amounts)| amounts.of(namespace));
+        let uses = sums.into_iter().map(|(namespace, amounts)| amounts.to_status(namespace));
         uses.take(NAMESPACES_MAX).collect()
     }
 }
@@ -365,11 +365,11 @@ mod tests {
         let grants = tenants.grants(&client, &key(), namespaces.into()).await;
         assert_eq!(grants.keys().collect::<Vec<_>>(), ["dev-shop", "shop"], "secret is unreadable");
         let shop = grants["shop"].as_ref().unwrap();
-        assert!(shop.has_topics("dev-shop.a") && shop.has_topics("secret-shop.a"));
+        assert!(shop.allows_topic("dev-shop.a") && shop.allows_topic("secret-shop.a"));
         // The older namespace keeps its prefix even while it has no resources.
         let grants = tenants.grants(&client, &key(), ["dev-shop".to_owned()].into()).await;
         let younger = grants["dev-shop"].as_ref().unwrap();
-        assert!(!younger.has_topics("dev-shop.a") && younger.has_topics("dev-dev-shop.a"));
+        assert!(!younger.allows_topic("dev-shop.a") && younger.allows_topic("dev-dev-shop.a"));
     }
 
     #[test]
@@ -381,12 +381,12 @@ mod tests {
         };
         let topics = Amounts { topics: 2, partitions: 6, ..Amounts::default() };
         let users = Amounts { producer_byte_rate: 100, ..Amounts::default() };
-        tenants.note(&key, Kind::Topics, of("a", topics));
-        tenants.note(&key, Kind::Users, of("a", users));
-        let expected = topics.and(users).of("shop");
+        tenants.record_usage(&key, UsageKind::Topics, of("a", topics));
+        tenants.record_usage(&key, UsageKind::Users, of("a", users));
+        let expected = topics.plus(users).to_status("shop");
         assert_eq!(tenants.used(&tenant("a", &json!({}))), [expected]);
         assert!(tenants.used(&tenant("b", &json!({}))).is_empty());
-        tenants.note(&key, Kind::Topics, BTreeMap::new());
-        assert_eq!(tenants.used(&tenant("a", &json!({}))), [users.of("shop")]);
+        tenants.record_usage(&key, UsageKind::Topics, BTreeMap::new());
+        assert_eq!(tenants.used(&tenant("a", &json!({}))), [users.to_status("shop")]);
     }
 }

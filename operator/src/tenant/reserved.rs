@@ -11,18 +11,18 @@ use barnabas_crds::KafkaUser;
 use barnabas_crds::condition::STALLED;
 use kube::ResourceExt;
 
-use super::admission::Rulings;
-use super::grant::Broken;
+use super::admission::Admissions;
+use super::grant::Violation;
 use super::namespace_cache::is_namespace_name;
 use super::warning::Warning;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// The reason of the `Stalled` or `Warning` condition.
 const NAME_RESERVED: &str = "NameReserved";
 
 /// The namespace that the name of a user in the cluster's own namespace begins with.
 #[must_use]
-pub(super) fn namespace_in_name(user: &KafkaUser, key: &Key) -> Option<String> {
+pub(super) fn namespace_in_name(user: &KafkaUser, key: &ClusterKey) -> Option<String> {
     if user.metadata.namespace.as_deref() != Some(key.namespace.as_str()) {
         return None;
     }
@@ -56,7 +56,7 @@ pub(super) fn check(
     user: &KafkaUser,
     namespace: &str,
     (is_open, is_certified): (Option<bool>, bool),
-    admissions: &mut Rulings,
+    admissions: &mut Admissions,
 ) {
     let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
     let message = format!(
@@ -69,7 +69,7 @@ pub(super) fn check(
         if is_new {
             admissions.foreign.insert(uid.clone());
         }
-        admissions.refused.insert(uid, Broken { rule: NAME_RESERVED, message });
+        admissions.rejected.insert(uid, Violation { rule: NAME_RESERVED, message });
     } else if is_open == Some(true) {
         admissions.warnings.insert(uid, Warning { reason: NAME_RESERVED, message });
     } else if is_new && is_open.is_none() {
@@ -136,10 +136,10 @@ mod tests {
             (&working, (Some(true), true), [true, false, false, false]),
             (&working, (None, false), [false; 4]),
         ] {
-            let mut admissions = Rulings::default();
+            let mut admissions = Admissions::default();
             check(&user("kafka", "api.partner.com", status), "api", facts, &mut admissions);
             let found = [
-                admissions.refused.contains_key("1"),
+                admissions.rejected.contains_key("1"),
                 admissions.foreign.contains("1"),
                 admissions.warnings.contains_key("1"),
                 admissions.unknown.contains("1"),

@@ -1,6 +1,6 @@
 //! Computes a KafkaTenant's status. No I/O.
 
-use barnabas_crds::tenant::TenantUse;
+use barnabas_crds::tenant::TenantUsage;
 use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTenantStatus};
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -10,7 +10,7 @@ use crate::condition::Health;
 
 /// The observed state that the status is derived from.
 #[derive(Debug)]
-pub(super) struct Seen<'a> {
+pub(super) struct ObservedTenant<'a> {
     /// The KafkaCluster, if there is one.
     pub cluster: Option<&'a KafkaCluster>,
     /// The watched namespaces. `None` means all.
@@ -18,14 +18,18 @@ pub(super) struct Seen<'a> {
     /// Whether the namespace that the selector names does not exist, or lacks another label.
     pub lacks_namespace: bool,
     /// Usage per namespace.
-    pub namespaces: Vec<TenantUse>,
+    pub namespaces: Vec<TenantUsage>,
     /// The causes of the `Warning` condition.
     pub warnings: Vec<Warning>,
 }
 
 /// The status of a KafkaTenant.
 #[must_use]
-pub(super) fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> KafkaTenantStatus {
+pub(super) fn status(
+    tenant: &KafkaTenant,
+    seen: ObservedTenant<'_>,
+    now: Timestamp,
+) -> KafkaTenantStatus {
     let before = tenant.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let generation = tenant.metadata.generation;
     let mut health = health(tenant, &seen);
@@ -44,7 +48,7 @@ pub(super) fn status(tenant: &KafkaTenant, seen: Seen<'_>, now: Timestamp) -> Ka
     }
 }
 
-fn health(tenant: &KafkaTenant, seen: &Seen<'_>) -> Health {
+fn health(tenant: &KafkaTenant, seen: &ObservedTenant<'_>) -> Health {
     let own = tenant.namespace().unwrap_or_default();
     let exists = |cluster: &&KafkaCluster| cluster.metadata.deletion_timestamp.is_none();
     let Some(cluster) = seen.cluster.filter(exists) else {
@@ -125,15 +129,21 @@ mod tests {
     }
 
     /// Status, reason and message of `Ready`, and the reason of `Stalled`.
-    fn reported(spec: &Value, seen: Seen<'_>) -> (String, String, String, Option<String>) {
+    fn reported(
+        spec: &Value,
+        seen: ObservedTenant<'_>,
+    ) -> (String, String, String, Option<String>) {
         let status = status(&tenant("a", spec), seen, Timestamp::UNIX_EPOCH);
         let stalled = status.conditions.iter().find(|condition| condition.type_ == STALLED);
         let ready = status.conditions[0].clone();
         (ready.status, ready.reason, ready.message, stalled.map(|stalled| stalled.reason.clone()))
     }
 
-    fn seen<'a>(cluster: Option<&'a KafkaCluster>, watched: &'a [Option<String>]) -> Seen<'a> {
-        Seen {
+    fn seen<'a>(
+        cluster: Option<&'a KafkaCluster>,
+        watched: &'a [Option<String>],
+    ) -> ObservedTenant<'a> {
+        ObservedTenant {
             cluster,
             watched,
             lacks_namespace: false,
@@ -161,7 +171,7 @@ mod tests {
     fn a_tenant_with_a_warning_stays_ready_and_states_its_grant() {
         let cluster = closed();
         let warnings = vec![Warning { reason: "AllNamespaces", message: "all".to_owned() }];
-        let seen = Seen { warnings, ..seen(Some(&cluster), ALL) };
+        let seen = ObservedTenant { warnings, ..seen(Some(&cluster), ALL) };
         let all = tenant("a", &json!({"namespaceSelector": {"matchLabels": null}}));
         let status = json!(status(&all, seen, Timestamp::UNIX_EPOCH));
         let (ready, warning) = (&status["conditions"][0], &status["conditions"][1]);
@@ -202,7 +212,7 @@ mod tests {
         let cluster = closed();
         let labels = json!({"kubernetes.io/metadata.name": "shpo"});
         let spec = json!({"namespaceSelector": {"matchLabels": labels}});
-        let seen = Seen { lacks_namespace: true, ..seen(Some(&cluster), ALL) };
+        let seen = ObservedTenant { lacks_namespace: true, ..seen(Some(&cluster), ALL) };
         let (ready, reason, message, _) = reported(&spec, seen);
         assert_eq!(
             (ready.as_str(), reason.as_str()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::plan::Requests;
-use crate::kafka::{Admin, Answers, Error, NewTopic, Refusal};
+use crate::kafka::{Admin, ApiError, Error, NewTopic, ResultsByName};
 
 /// Maximum number of topics per mutating request.
 const CHANGES_MAX: usize = 200;
@@ -20,7 +20,7 @@ const DEFAULT_PARTITIONS: usize = 100;
 pub(super) async fn apply(
     admin: &Admin,
     requests: Requests,
-) -> Result<BTreeMap<String, Refusal>, Error> {
+) -> Result<BTreeMap<String, ApiError>, Error> {
     let mut rejections = BTreeMap::new();
     let count = |partitions: i32| usize::try_from(partitions).unwrap_or(DEFAULT_PARTITIONS);
     let created = |topic: &NewTopic| 1 + topic.configs.len() + count(topic.partitions);
@@ -43,7 +43,7 @@ pub(super) async fn apply(
     Ok(rejections)
 }
 
-fn collect<T>(rejections: &mut BTreeMap<String, Refusal>, results: Answers<T>) {
+fn collect<T>(rejections: &mut BTreeMap<String, ApiError>, results: ResultsByName<T>) {
     rejections.extend(results.into_iter().filter_map(|(name, result)| Some((name, result.err()?))));
 }
 

@@ -1,13 +1,13 @@
 //! Handles a finalizer that the API server rejects.
 
-use super::step::Step;
+use super::step::TopicStep;
 
 /// Stalls the topic with the API server's error message.
 #[must_use]
-pub(super) fn refused(cause: &str) -> Step {
+pub(super) fn rejected(cause: &str) -> TopicStep {
     let message = format!(
         "deletionPolicy: Delete needs a finalizer, which the API server rejected: {cause}. Allow \
          it, or set deletionPolicy: Retain"
     );
-    Step::Stall { reason: "FinalizerRefused".to_owned(), message }
+    TopicStep::Stall { reason: "FinalizerRefused".to_owned(), message }
 }

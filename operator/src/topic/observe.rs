@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::step::Step;
+use super::step::TopicStep;
 use super::validate::Topic;
-use crate::kafka::{Admin, Answers, Assignment, Configs, Error, Metadata, TopicState};
+use crate::kafka::{Admin, Assignment, Configs, Error, Metadata, ResultsByName, TopicState};
 use crate::placement::Brokers;
 
 /// Maximum number of topics per DescribeConfigs request, to bound the response size.
@@ -15,11 +15,11 @@ const CONFIG_BYTES_MAX: usize = 16 << 20;
 
 /// The state of topics in Kafka.
 #[derive(Debug, Default)]
-pub(super) struct Observed {
+pub(super) struct ObservedTopics {
     /// Existing topics by name.
-    pub topics: Answers<TopicState>,
+    pub topics: ResultsByName<TopicState>,
     /// Config overrides of the existing topics.
-    pub configs: Answers<Configs>,
+    pub configs: ResultsByName<Configs>,
     /// Targets of ongoing reassignments.
     pub moves: BTreeMap<String, Assignment>,
     /// Live brokers with their racks.
@@ -40,7 +40,7 @@ pub(super) struct Layout {
     pub throttled: bool,
 }
 
-impl Observed {
+impl ObservedTopics {
     /// Live brokers that are drained or no longer in any node pool.
     #[must_use]
     pub(super) fn leaving(&self) -> BTreeSet<i32> {
@@ -52,12 +52,12 @@ impl Observed {
 
     /// Records the configs that `step` has set. The configs of a topic that another client created
     /// in the meantime stay unknown.
-    pub(super) fn set(&mut self, name: &str, step: Option<&Step>) {
+    pub(super) fn set(&mut self, name: &str, step: Option<&TopicStep>) {
         match step {
-            Some(Step::Create(topic)) => {
+            Some(TopicStep::Create(topic)) => {
                 self.configs.insert(name.to_owned(), Ok(topic.configs.clone()));
             }
-            Some(Step::Change { configs: change, .. }) => {
+            Some(TopicStep::Change { configs: change, .. }) => {
                 let Some(Ok(configs)) = self.configs.get_mut(name) else { return };
                 for (name, value) in change {
                     match value {
@@ -80,9 +80,9 @@ pub(super) async fn observe(
     admin: &Admin,
     wanted: &[&Topic],
     layout: Layout,
-) -> Result<Observed, Error> {
+) -> Result<ObservedTopics, Error> {
     if wanted.is_empty() {
-        return Ok(Observed::default());
+        return Ok(ObservedTopics::default());
     }
     let names: Vec<String> = wanted.iter().map(|topic| topic.name.clone()).collect();
     let Metadata { topics, brokers } = admin.metadata(&names).await?;
@@ -100,7 +100,7 @@ pub(super) async fn observe(
     }
     let moves = moves(admin, wanted, &topics).await?;
     let brokers_wanted = layout.pools.values().map(BTreeSet::len).sum();
-    Ok(Observed { topics, configs, moves, brokers, brokers_wanted, layout })
+    Ok(ObservedTopics { topics, configs, moves, brokers, brokers_wanted, layout })
 }
 
 /// Reads the targets of ongoing reassignments.
@@ -111,7 +111,7 @@ pub(super) async fn observe(
 pub(super) async fn moves(
     admin: &Admin,
     wanted: &[&Topic],
-    topics: &Answers<TopicState>,
+    topics: &ResultsByName<TopicState>,
 ) -> Result<BTreeMap<String, Assignment>, Error> {
     let mut differing: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     for topic in wanted {

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::observe::Observed;
-use super::step::{MOVING, Step, TRYING_AGAIN};
+use super::observe::ObservedTopics;
+use super::step::{MOVING, TRYING_AGAIN, TopicStep};
 use super::validate::{Intent, Topic};
-use crate::kafka::{Assignment, ConfigChange, Configs, NewTopic, Partition, Refusal, TopicState};
+use crate::kafka::{ApiError, Assignment, ConfigChange, Configs, NewTopic, Partition, TopicState};
 use crate::placement::{self, EligibleBrokers};
 
 const MIN_ISR: &str = "min.insync.replicas";
@@ -24,14 +24,14 @@ const PARTITIONS_MAX: u16 = 9_900;
 
 /// The next step of a topic.
 #[must_use]
-pub(super) fn plan(topic: &Topic, observed: &Observed) -> Step {
+pub(super) fn plan(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
     let state = match observed.topics.get(&topic.name) {
-        Some(Err(rejection)) => return refused(rejection, observed),
+        Some(Err(rejection)) => return rejected(rejection, observed),
         Some(Ok(state)) => Some(state),
         None => None,
     };
     match (topic.intent, state) {
-        (Intent::Release, _) | (Intent::Delete, None) => Step::Release,
+        (Intent::Release, _) | (Intent::Delete, None) => TopicStep::Release,
         (Intent::Delete, Some(state)) => delete(topic, state, observed),
         (Intent::Exist, None) => create(topic, observed),
         (Intent::Exist, Some(state)) => update(topic, state, observed),
@@ -39,37 +39,37 @@ pub(super) fn plan(topic: &Topic, observed: &Observed) -> Step {
 }
 
 /// Plans the update of an existing topic.
-fn update(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
+fn update(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> TopicStep {
     match observed.configs.get(&topic.name) {
-        Some(Err(rejection)) => refused(rejection, observed),
+        Some(Err(rejection)) => rejected(rejection, observed),
         Some(Ok(configs)) => change(topic, state, configs, observed),
         // Deleted between two requests. The next reconciliation creates it.
-        None => Step::Nothing,
+        None => TopicStep::Nothing,
     }
 }
 
 /// Plans the step for a deleted resource. The topic is deleted if it was adopted, or if it matches
 /// the spec exactly, as when the operator created it and exited before writing the status. Any
 /// other topic is retained.
-fn delete(topic: &Topic, state: &TopicState, observed: &Observed) -> Step {
+fn delete(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> TopicStep {
     if topic.has_adopted(state) {
-        return Step::Delete(state.id);
+        return TopicStep::Delete(state.id);
     }
     if !topic.has_finalizer() {
-        return Step::Release;
+        return TopicStep::Release;
     }
     match update(topic, state, observed) {
         // The topic cannot be compared with the spec yet.
-        step @ Step::Wait { reason: TRYING_AGAIN, .. } => step,
-        Step::Nothing if !observed.configs.contains_key(&topic.name) => Step::Nothing,
-        Step::Nothing => Step::Delete(state.id),
-        _ => Step::Release,
+        step @ TopicStep::Wait { reason: TRYING_AGAIN, .. } => step,
+        TopicStep::Nothing if !observed.configs.contains_key(&topic.name) => TopicStep::Nothing,
+        TopicStep::Nothing => TopicStep::Delete(state.id),
+        _ => TopicStep::Release,
     }
 }
 
 /// Maps a Kafka rejection to `Wait` if it may be transient, and otherwise to `Stall`.
 #[must_use]
-pub(super) fn refused(rejection: &Refusal, observed: &Observed) -> Step {
+pub(super) fn rejected(rejection: &ApiError, observed: &ObservedTopics) -> TopicStep {
     let starting = observed.brokers.len() < observed.brokers_wanted;
     let is_transient = match rejection.code {
         ErrorCode::INVALID_REPLICATION_FACTOR => starting,
@@ -83,7 +83,7 @@ pub(super) fn refused(rejection: &Refusal, observed: &Observed) -> Step {
         code => code.is_retriable(),
     };
     if is_transient {
-        return Step::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
+        return TopicStep::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
     }
     let mut message = rejection.to_string();
     if rejection.code == ErrorCode::TOPIC_DELETION_DISABLED {
@@ -92,10 +92,10 @@ pub(super) fn refused(rejection: &Refusal, observed: &Observed) -> Step {
              Retain to delete this resource and keep the topic"
                 .to_owned();
     }
-    Step::Stall { reason: reason(rejection.code), message }
+    TopicStep::Stall { reason: reason(rejection.code), message }
 }
 
-fn create(topic: &Topic, observed: &Observed) -> Step {
+fn create(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
     let eligible = match eligible_brokers(topic, observed) {
         Ok(eligible) => eligible,
         Err(step) => return step,
@@ -105,7 +105,7 @@ fn create(topic: &Topic, observed: &Observed) -> Step {
     }
     // Later reconciliations add the remaining partitions.
     let partitions = topic.partitions.map(|wanted| wanted.min(PARTITIONS_MAX.into()));
-    Step::Create(NewTopic {
+    TopicStep::Create(NewTopic {
         name: topic.name.clone(),
         partitions: partitions.unwrap_or(-1),
         replicas: topic.replicas.unwrap_or(-1),
@@ -115,7 +115,10 @@ fn create(topic: &Topic, observed: &Observed) -> Step {
 }
 
 /// The brokers that may host the topic, or a stall if its placement is invalid.
-fn eligible_brokers(topic: &Topic, observed: &Observed) -> Result<EligibleBrokers, Step> {
+fn eligible_brokers(
+    topic: &Topic,
+    observed: &ObservedTopics,
+) -> Result<EligibleBrokers, TopicStep> {
     let pools = &observed.layout.pools;
     let Some(placement) = &topic.placement else {
         let eligible = EligibleBrokers::new(&observed.brokers, None, &BTreeSet::new());
@@ -151,12 +154,16 @@ fn added(
         return Vec::new();
     };
     let more = usize::try_from(total).unwrap_or_default().saturating_sub(settled.len());
-    placement::added(settled, more, usize::from(replicas.unsigned_abs()), eligible)
+    placement::assign_new_partitions(settled, more, usize::from(replicas.unsigned_abs()), eligible)
         .unwrap_or_default()
 }
 
 /// Waits or stalls if the replication factor exceeds the number of eligible brokers.
-fn too_few_brokers(topic: &Topic, eligible: &EligibleBrokers, observed: &Observed) -> Option<Step> {
+fn too_few_brokers(
+    topic: &Topic,
+    eligible: &EligibleBrokers,
+    observed: &ObservedTopics,
+) -> Option<TopicStep> {
     let replicas = usize::from(topic.replicas?.unsigned_abs());
     let available = eligible.brokers().count();
     if replicas <= available {
@@ -170,13 +177,13 @@ fn too_few_brokers(topic: &Topic, eligible: &EligibleBrokers, observed: &Observe
              set rack in the node pools",
             unknown.join(", ")
         );
-        return Some(Step::Wait { reason: "WaitingForRacks", message });
+        return Some(TopicStep::Wait { reason: "WaitingForRacks", message });
     }
     let starting = observed.brokers.len() < observed.brokers_wanted;
     let wanted =
         if starting { eligible.size().unwrap_or(observed.brokers_wanted) } else { available };
     Some(if replicas <= wanted {
-        Step::Wait {
+        TopicStep::Wait {
             reason: "WaitingForBrokers",
             message: format!(
                 "the topic needs {replicas} replicas, but only {available} brokers are available"
@@ -194,7 +201,12 @@ fn too_few_brokers(topic: &Topic, eligible: &EligibleBrokers, observed: &Observe
     })
 }
 
-fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Observed) -> Step {
+fn change(
+    topic: &Topic,
+    state: &TopicState,
+    configs: &Configs,
+    observed: &ObservedTopics,
+) -> TopicStep {
     if state.internal {
         return stall("InternalTopic", "this is an internal Kafka topic: choose another topicName");
     }
@@ -217,7 +229,7 @@ fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Obser
     };
     let settled = settled(topic, state, observed);
     let Some(replicas) = replicas(topic, &settled, &eligible) else {
-        return too_few_brokers(topic, &eligible, observed).unwrap_or(Step::Nothing);
+        return too_few_brokers(topic, &eligible, observed).unwrap_or(TopicStep::Nothing);
     };
     let next = current.saturating_add(PARTITIONS_MAX.into());
     let partitions =
@@ -230,18 +242,18 @@ fn change(topic: &Topic, state: &TopicState, configs: &Configs, observed: &Obser
     let catching_up = settled.iter().any(|p| p.replicas.iter().any(|id| !p.isr.contains(id)));
     let deferred = (catching_up || !replicas.is_empty()) && defer_min_isr(&mut configs, state);
     if partitions.is_some() || !configs.is_empty() || !replicas.is_empty() {
-        Step::Change { partitions, placed, configs, replicas }
+        TopicStep::Change { partitions, placed, configs, replicas }
     } else if deferred {
         let message = format!("{MIN_ISR} is set as soon as that many replicas are in sync");
-        Step::Wait { reason: MOVING, message }
+        TopicStep::Wait { reason: MOVING, message }
     } else {
-        Step::Nothing
+        TopicStep::Nothing
     }
 }
 
 /// Blocks adoption of a topic with configs that are missing from the spec. Reverting them as drift
 /// could delete records.
-fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<Step> {
+fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<TopicStep> {
     if topic.has_adopted(state) {
         return None;
     }
@@ -271,7 +283,7 @@ fn extra_configs<'a>(wanted: &Configs, found: &'a Configs) -> impl Iterator<Item
 }
 
 /// The partitions with the replicas that they will have when all moves are finished.
-fn settled(topic: &Topic, state: &TopicState, observed: &Observed) -> Vec<Partition> {
+fn settled(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> Vec<Partition> {
     let moves = observed.moves.get(&topic.name);
     let settled = |partition: &Partition| {
         let target = moves.and_then(|moves| moves.get(&partition.index));
@@ -289,7 +301,7 @@ fn replicas(
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
     let Some(wanted) = topic.replicas else { return Some(Assignment::new()) };
-    let moved = placement::settle(settled, usize::from(wanted.unsigned_abs()), eligible)?;
+    let moved = placement::reassign(settled, usize::from(wanted.unsigned_abs()), eligible)?;
     Some(moved.into_iter().take(PARTITIONS_MAX.into()).collect())
 }
 
@@ -322,24 +334,24 @@ fn config_change(wanted: &Configs, found: &Configs, throttle: Option<bool>) -> C
 
 /// Whether a step only sets or removes the replication throttle.
 #[must_use]
-pub(super) fn only_throttles(step: &Step) -> bool {
-    only_moves(step) && matches!(step, Step::Change { replicas, .. } if replicas.is_empty())
+pub(super) fn only_throttles(step: &TopicStep) -> bool {
+    only_moves(step) && matches!(step, TopicStep::Change { replicas, .. } if replicas.is_empty())
 }
 
 /// Whether a step only reassigns replicas or waits for a reassignment.
 #[must_use]
-pub(super) fn only_moves(step: &Step) -> bool {
+pub(super) fn only_moves(step: &TopicStep) -> bool {
     match step {
-        Step::Change { partitions: None, configs, .. } => {
+        TopicStep::Change { partitions: None, configs, .. } => {
             configs.keys().all(|name| THROTTLED.contains(&&**name))
         }
-        Step::Wait { reason, .. } => *reason == MOVING,
+        TopicStep::Wait { reason, .. } => *reason == MOVING,
         _ => false,
     }
 }
 
-fn stall(reason: &str, message: &str) -> Step {
-    Step::Stall { reason: reason.to_owned(), message: message.to_owned() }
+fn stall(reason: &str, message: &str) -> TopicStep {
+    TopicStep::Stall { reason: reason.to_owned(), message: message.to_owned() }
 }
 
 /// The reason of a condition from Kafka's error name: `INVALID_CONFIG` is `InvalidConfig`.
@@ -375,12 +387,12 @@ pub(super) struct Requests {
 
 /// Gathers steps into requests.
 #[must_use]
-pub(super) fn gather(steps: &BTreeMap<String, Step>) -> Requests {
+pub(super) fn gather(steps: &BTreeMap<String, TopicStep>) -> Requests {
     let mut requests = Requests::default();
     for (name, step) in steps {
         match step {
-            Step::Create(topic) => requests.create.push(topic.clone()),
-            Step::Change { partitions, placed, configs, replicas } => {
+            TopicStep::Create(topic) => requests.create.push(topic.clone()),
+            TopicStep::Change { partitions, placed, configs, replicas } => {
                 if !placed.is_empty() {
                     requests.placed.insert(name.clone(), placed.clone());
                 }
@@ -394,8 +406,11 @@ pub(super) fn gather(steps: &BTreeMap<String, Step>) -> Requests {
                     requests.configs.insert(name.clone(), configs.clone());
                 }
             }
-            Step::Delete(id) => requests.delete.push((name.clone(), *id)),
-            Step::Nothing | Step::Release | Step::Wait { .. } | Step::Stall { .. } => {}
+            TopicStep::Delete(id) => requests.delete.push((name.clone(), *id)),
+            TopicStep::Nothing
+            | TopicStep::Release
+            | TopicStep::Wait { .. }
+            | TopicStep::Stall { .. } => {}
         }
     }
     requests

@@ -15,26 +15,26 @@ use kube::runtime::events::EventType;
 use prometheus::{Histogram, IntGauge};
 
 use super::apply::apply;
-use super::observe::{Layout, Observed, moves, observe};
+use super::observe::{Layout, ObservedTopics, moves, observe};
 use super::plan;
-use super::step::{Step, TRYING_AGAIN};
+use super::step::{TRYING_AGAIN, TopicStep};
 use super::unmanaged::{TenantTopics, claimed};
 use super::validate::{Intent, Topic, superseded, validate};
 use super::{FINALIZER, finalizer, status, tenancy};
-use crate::condition::{self, Health, UNSEEN_MAX};
-use crate::failure::Failure;
+use crate::condition::{self, Health, UNOBSERVED_MAX};
+use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::{self, Admin, Metadata};
-use crate::key::Key;
-use crate::managed::{Context, Member, Name};
+use crate::key::ClusterKey;
+use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
-use crate::tenant::{Amounts, Grant, Grants, Kind, Rulings, Used, rule};
+use crate::tenant::{Admissions, Amounts, Grant, Grants, UsageByTenant, UsageKind, admit};
 use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
 /// Reconciles the KafkaTopics of one cluster.
 pub(crate) struct TopicReconciler {
-    key: Key,
-    context: Arc<Context<KafkaTopic>>,
+    key: ClusterKey,
+    context: Arc<WorkerContext<KafkaTopic>>,
     admin: Admin,
     /// The last written statuses by UID, because the watch cache lags.
     written: BTreeMap<String, KafkaTopicStatus>,
@@ -47,17 +47,17 @@ impl Reconciler for TopicReconciler {
 
     const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 0, retry_in_batches: true };
 
-    fn new(key: Key, context: Arc<Context<KafkaTopic>>) -> Self {
-        let admin = context.reach.admin(&key);
+    fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaTopic>>) -> Self {
+        let admin = context.connections.admin(&key);
         context.tenants.set_topics(&context.members);
         Self { key, context, admin, written: BTreeMap::new(), found: None }
     }
 
     fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
-        (&metrics.topics, &metrics.topic_pass)
+        (&metrics.topics, &metrics.topic_duration)
     }
 
-    fn scope(&self) -> (&Key, &Context<KafkaTopic>) {
+    fn scope(&self) -> (&ClusterKey, &WorkerContext<KafkaTopic>) {
         (&self.key, &self.context)
     }
 
@@ -65,7 +65,7 @@ impl Reconciler for TopicReconciler {
         &mut self,
         resources: &[Arc<KafkaTopic>],
         full: bool,
-    ) -> Result<Vec<Name>, Failure> {
+    ) -> Result<Vec<Name>, ReconcileError> {
         let topics: Vec<Topic> = resources.iter().map(|resource| self.topic(resource)).collect();
         let topics = topics.as_slice();
         if full {
@@ -77,7 +77,7 @@ impl Reconciler for TopicReconciler {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
-        if !self.context.cluster_lives(&self.key) {
+        if !self.context.cluster_exists(&self.key) {
             let health = Health::reconciling(
                 "WaitingForCluster",
                 format!(
@@ -93,12 +93,12 @@ impl Reconciler for TopicReconciler {
             return Ok(Vec::new());
         }
         let converged = self.converge(topics, &admissions).await;
-        self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
+        self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(outcomes) => {
                 // A broker partitioned from the controllers would reject requests indefinitely.
-                if full && outcomes.iter().any(TopicReport::refused) {
-                    self.admin.ask_another().await;
+                if full && outcomes.iter().any(TopicReport::is_retrying) {
+                    self.admin.switch_broker().await;
                 }
                 let needs_requeue = outcomes.iter().filter(|outcome| outcome.needs_requeue());
                 let names =
@@ -106,11 +106,11 @@ impl Reconciler for TopicReconciler {
                 self.write_reports(outcomes).await?;
                 Ok(names)
             }
-            Err(Failure::Kafka(error)) => {
+            Err(ReconcileError::Kafka(error)) => {
                 let cluster = &self.key.cluster;
                 tracing::debug!(cluster, %error, "Kafka request failed");
                 // Switch brokers, in case this one accepts connections but never responds.
-                self.admin.ask_another().await;
+                self.admin.switch_broker().await;
                 self.report_unreachable(topics, &admissions).await?;
                 Err(error.into())
             }
@@ -133,13 +133,13 @@ impl TopicReconciler {
     }
 
     /// Checks cross-namespace topics against their grants.
-    async fn admissions(&mut self, topics: &[Topic], full: bool) -> Rulings {
+    async fn admissions(&mut self, topics: &[Topic], full: bool) -> Admissions {
         let taken = topics.iter().map(|topic| &topic.resource);
-        let elsewhere = self.context.elsewhere(&self.key, taken);
+        let elsewhere = self.context.cross_namespace(&self.key, taken);
         if elsewhere.is_empty() {
             self.found = None;
-            self.context.tenants.note(&self.key, Kind::Topics, Used::new());
-            return Rulings::default();
+            self.context.tenants.record_usage(&self.key, UsageKind::Topics, UsageByTenant::new());
+            return Admissions::default();
         }
         let mut grants = self.context.grants(&self.key, &elsewhere).await;
         self.find(&grants, full).await;
@@ -162,8 +162,12 @@ impl TopicReconciler {
         let state = |topic: &KafkaTopic| {
             tenancy::state(topic, self.last_status(topic), has(topic).topics > 0)
         };
-        let mut admissions = rule(&elsewhere, grants, grant_request, state, unclaimed);
-        self.context.tenants.note(&self.key, Kind::Topics, std::mem::take(&mut admissions.used));
+        let mut admissions = admit(&elsewhere, grants, grant_request, state, unclaimed);
+        self.context.tenants.record_usage(
+            &self.key,
+            UsageKind::Topics,
+            std::mem::take(&mut admissions.used),
+        );
         admissions
     }
 
@@ -201,8 +205,8 @@ impl TopicReconciler {
     async fn converge(
         &self,
         topics: &[Topic],
-        admissions: &Rulings,
-    ) -> Result<Vec<TopicReport>, Failure> {
+        admissions: &Admissions,
+    ) -> Result<Vec<TopicReport>, ReconcileError> {
         // Wait for the TLS config: nodes with TLS close plaintext connections.
         self.context.trust(&self.key)?;
         let uid = |topic: &KafkaTopic| topic.uid().unwrap_or_default();
@@ -218,9 +222,9 @@ impl TopicReconciler {
         };
         let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
-        let mut steps: BTreeMap<String, Step> =
+        let mut steps: BTreeMap<String, TopicStep> =
             owned.iter().map(|topic| (topic.name.clone(), plan::plan(topic, &observed))).collect();
-        let rejected = tenancy::refused(&owned, admissions);
+        let rejected = tenancy::rejected(&owned, admissions);
         steps.extend(rejected.clone());
         let (finalizer_added, mut blocked) = self.add_finalizers(&owned, &steps).await?;
         blocked.extend(rejected);
@@ -235,16 +239,16 @@ impl TopicReconciler {
         let now = Timestamp::now();
         let outcome = |topic: &Topic| match excluded(topic) {
             None => {
-                let step = steps.get(&topic.name).cloned().unwrap_or(Step::Nothing);
+                let step = steps.get(&topic.name).cloned().unwrap_or(TopicStep::Nothing);
                 let status = status::status(topic, &observed, &step, now);
                 let finalizer_added = finalizer_added.contains(&topic.name);
-                let release = step == Step::Release;
+                let release = step == TopicStep::Release;
                 Some(TopicReport { topic: topic.clone(), release, finalizer_added, status })
             }
-            Some(_) if admissions.leaves(&*topic.resource, topic.adopted.is_some()) => None,
+            Some(_) if admissions.keeps_status(&*topic.resource, topic.adopted.is_some()) => None,
             Some(health) => {
                 let status = status::unknown(topic, &health, now);
-                let release = topic.intent != Intent::Exist && health.unseen.is_none();
+                let release = topic.intent != Intent::Exist && health.unobserved.is_none();
                 Some(TopicReport { topic: topic.clone(), release, finalizer_added: false, status })
             }
         };
@@ -255,9 +259,9 @@ impl TopicReconciler {
     async fn change(
         &self,
         owned: &[&Topic],
-        observed: &mut Observed,
-        (before, requests): (BTreeMap<String, Step>, plan::Requests),
-    ) -> Result<BTreeMap<String, Step>, kafka::Error> {
+        observed: &mut ObservedTopics,
+        (before, requests): (BTreeMap<String, TopicStep>, plan::Requests),
+    ) -> Result<BTreeMap<String, TopicStep>, kafka::Error> {
         let rejections = apply(&self.admin, requests).await?;
         let names: Vec<String> = owned.iter().map(|topic| topic.name.clone()).collect();
         let Metadata { topics, brokers } = self.admin.metadata(&names).await?;
@@ -266,7 +270,7 @@ impl TopicReconciler {
         let mut steps = BTreeMap::new();
         for topic in owned {
             let step = if let Some(rejection) = rejections.get(&topic.name) {
-                plan::refused(rejection, observed)
+                plan::rejected(rejection, observed)
             } else {
                 // Assume that accepted configs are set. The next full resync verifies them.
                 observed.set(&topic.name, before.get(&topic.name));
@@ -283,10 +287,10 @@ impl TopicReconciler {
     async fn add_finalizers(
         &self,
         owned: &[&Topic],
-        steps: &BTreeMap<String, Step>,
-    ) -> kube::Result<(BTreeSet<String>, BTreeMap<String, Step>)> {
+        steps: &BTreeMap<String, TopicStep>,
+    ) -> kube::Result<(BTreeSet<String>, BTreeMap<String, TopicStep>)> {
         let created = owned.iter().filter(|topic| {
-            matches!(steps.get(&topic.name), Some(Step::Create(_)))
+            matches!(steps.get(&topic.name), Some(TopicStep::Create(_)))
                 && topic.finalizer_change(true) == Some(true)
         });
         let write = |topic: &&Topic| {
@@ -303,10 +307,10 @@ impl TopicReconciler {
                     finalizer_added.insert(name);
                 }
                 Ok(false) => {
-                    blocked.insert(name, Step::Release);
+                    blocked.insert(name, TopicStep::Release);
                 }
                 Err(error) => {
-                    blocked.insert(name, finalizer::refused(&patch::lasting(error)?));
+                    blocked.insert(name, finalizer::rejected(&patch::permanent_rejection(error)?));
                 }
             }
         }
@@ -314,7 +318,7 @@ impl TopicReconciler {
     }
 
     /// Publishes Events for deletions and reverted drift, and counts the drift.
-    async fn report_changes(&self, topics: &[&Topic], steps: &BTreeMap<String, Step>) {
+    async fn report_changes(&self, topics: &[&Topic], steps: &BTreeMap<String, TopicStep>) {
         let events = topics.iter().filter_map(|topic| {
             let (reason, note) = self.event_for(topic, steps.get(&topic.name)?)?;
             tracing::info!(topic = topic.name, reason, "{note}");
@@ -325,17 +329,19 @@ impl TopicReconciler {
             .await;
     }
 
-    fn event_for(&self, topic: &Topic, step: &Step) -> Option<(&'static str, &'static str)> {
+    fn event_for(&self, topic: &Topic, step: &TopicStep) -> Option<(&'static str, &'static str)> {
         let before = topic.resource.status.as_ref().and_then(|status| status.observed_generation);
         let reached = before == topic.resource.metadata.generation && self.was_ready(topic);
         let note = match step {
-            Step::Delete(_) => return Some(("Deleting", "deleting the topic and its records")),
-            Step::Change { .. }
+            TopicStep::Delete(_) => {
+                return Some(("Deleting", "deleting the topic and its records"));
+            }
+            TopicStep::Change { .. }
                 if reached && self.was_converged(topic) && !plan::only_throttles(step) =>
             {
                 "the topic was changed in Kafka; reverted to the spec"
             }
-            Step::Create(_) if reached => "the topic was deleted in Kafka; recreated it empty",
+            TopicStep::Create(_) if reached => "the topic was deleted in Kafka; recreated it empty",
             _ => return None,
         };
         self.context.metrics.drift_reverted.inc();
@@ -359,13 +365,13 @@ impl TopicReconciler {
     async fn report_unreachable(
         &mut self,
         topics: &[Topic],
-        admissions: &Rulings,
-    ) -> Result<(), Failure> {
-        let silence = self.admin.silence();
+        admissions: &Admissions,
+    ) -> Result<(), ReconcileError> {
+        let silence = self.admin.unresponsive_for();
         let (was_in_sync, others): (Vec<_>, Vec<_>) =
             topics.iter().cloned().partition(|topic| self.was_in_sync(topic));
-        if silence >= UNSEEN_MAX {
-            let health = self.waiting().unseen_for(silence);
+        if silence >= UNOBSERVED_MAX {
+            let health = self.waiting().unobserved_for(silence);
             self.report_without_kafka(&was_in_sync, (&health, admissions), false).await?;
         }
         self.report_without_kafka(&others, (&self.waiting(), admissions), false).await
@@ -386,12 +392,16 @@ impl TopicReconciler {
     async fn report_without_kafka(
         &mut self,
         topics: &[Topic],
-        (health, admissions): (&Health, &Rulings),
+        (health, admissions): (&Health, &Admissions),
         release: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ReconcileError> {
         let now = Timestamp::now();
         let outcome = |topic: &Topic| {
-            let health = admissions.unasked(&*topic.resource, topic.adopted.is_some(), health)?;
+            let health = admissions.health_without_kafka(
+                &*topic.resource,
+                topic.adopted.is_some(),
+                health,
+            )?;
             let is_released = topic.intent == Intent::Release;
             Some(TopicReport {
                 topic: topic.clone(),
@@ -415,7 +425,7 @@ impl TopicReconciler {
     }
 
     /// Writes what changed: finalizers first, then statuses.
-    async fn write_reports(&mut self, outcomes: Vec<TopicReport>) -> Result<(), Failure> {
+    async fn write_reports(&mut self, outcomes: Vec<TopicReport>) -> Result<(), ReconcileError> {
         let changed = outcomes.into_iter().filter(|outcome| self.needs_write(outcome));
         let writes = changed.map(|outcome| {
             let api = self.context.api_of(&outcome.topic.resource);
@@ -501,7 +511,7 @@ impl TopicReport {
     }
 
     /// Whether Kafka rejected a step with a transient error.
-    fn refused(&self) -> bool {
+    fn is_retrying(&self) -> bool {
         self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
     }
 }
@@ -509,7 +519,7 @@ impl TopicReport {
 /// Whether two statuses are equal, ignoring transition times.
 fn same(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
     let timeless = |status: &KafkaTopicStatus| {
-        let conditions = condition::timeless(&status.conditions);
+        let conditions = condition::without_transition_times(&status.conditions);
         KafkaTopicStatus { conditions, ..status.clone() }
     };
     timeless(a) == timeless(b)

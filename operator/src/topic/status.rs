@@ -5,9 +5,9 @@ use std::time::Duration;
 use barnabas_crds::KafkaTopicStatus;
 use jiff::Timestamp;
 
-use super::observe::Observed;
+use super::observe::ObservedTopics;
 use super::plan::only_moves;
-use super::step::{MOVING, Step, TRYING_AGAIN};
+use super::step::{MOVING, TRYING_AGAIN, TopicStep};
 use super::validate::Topic;
 use crate::condition::Health;
 use crate::kafka::{Assignment, Partition, TopicState};
@@ -25,16 +25,16 @@ pub(super) fn unknown(topic: &Topic, health: &Health, now: Timestamp) -> KafkaTo
 #[must_use]
 pub(super) fn status(
     topic: &Topic,
-    observed: &Observed,
-    step: &Step,
+    observed: &ObservedTopics,
+    step: &TopicStep,
     now: Timestamp,
 ) -> KafkaTopicStatus {
     let state = observed.topics.get(&topic.name).and_then(|state| state.as_ref().ok());
     let mut health = match step {
-        Step::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
-        Step::Wait { reason, message } => Health::reconciling(reason, message.clone()),
-        Step::Create(_) => Health::reconciling("Creating", "the topic is being created"),
-        Step::Change { partitions, .. } => {
+        TopicStep::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
+        TopicStep::Wait { reason, message } => Health::reconciling(reason, message.clone()),
+        TopicStep::Create(_) => Health::reconciling("Creating", "the topic is being created"),
+        TopicStep::Change { partitions, .. } => {
             let message = match (partitions, state, topic.partitions) {
                 (Some(_), Some(state), Some(wanted)) => {
                     format!("adding partitions: {} of {wanted} created", state.count())
@@ -43,10 +43,10 @@ pub(super) fn status(
             };
             Health::reconciling("Changing", message)
         }
-        Step::Delete(_) | Step::Release => {
+        TopicStep::Delete(_) | TopicStep::Release => {
             Health::reconciling("Deleting", "the resource is being deleted")
         }
-        Step::Nothing => match state {
+        TopicStep::Nothing => match state {
             None => Health::reconciling("Creating", "the topic is being created"),
             // Another client created the topic during this reconciliation.
             Some(_) if !is_compared(topic, observed) => {
@@ -61,7 +61,7 @@ pub(super) fn status(
         health.ready = (true, "InSync");
     }
     let health = if is_unobserved(topic, observed, step) {
-        health.unseen_for(Duration::ZERO)
+        health.unobserved_for(Duration::ZERO)
     } else {
         health
     };
@@ -83,11 +83,11 @@ pub(super) fn status(
 
 /// Whether an adopted topic with an unchanged spec could not be observed because of a transient
 /// error or stale metadata.
-fn is_unobserved(topic: &Topic, observed: &Observed, step: &Step) -> bool {
+fn is_unobserved(topic: &Topic, observed: &ObservedTopics, step: &TopicStep) -> bool {
     let status = topic.resource.status.as_ref();
     let known = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
         && !observed.configs.get(&topic.name).is_some_and(Result::is_err);
-    matches!(step, Step::Wait { reason: TRYING_AGAIN, .. })
+    matches!(step, TopicStep::Wait { reason: TRYING_AGAIN, .. })
         && topic.adopted.is_some()
         && status.and_then(|status| status.observed_generation)
             == topic.resource.metadata.generation
@@ -96,18 +96,18 @@ fn is_unobserved(topic: &Topic, observed: &Observed, step: &Step) -> bool {
 
 /// Whether the resource manages the topic. Adoption happens once the topic has been compared with
 /// the spec without a conflict.
-fn adopts(topic: &Topic, state: &TopicState, observed: &Observed, step: &Step) -> bool {
+fn adopts(topic: &Topic, state: &TopicState, observed: &ObservedTopics, step: &TopicStep) -> bool {
     let compared = is_compared(topic, observed);
     let fits = match step {
-        Step::Nothing | Step::Change { .. } => compared,
-        Step::Wait { reason, .. } => compared && *reason != TRYING_AGAIN,
+        TopicStep::Nothing | TopicStep::Change { .. } => compared,
+        TopicStep::Wait { reason, .. } => compared && *reason != TRYING_AGAIN,
         _ => false,
     };
     fits || topic.has_adopted(state)
 }
 
 /// Whether the topic's configs are known.
-fn is_compared(topic: &Topic, observed: &Observed) -> bool {
+fn is_compared(topic: &Topic, observed: &ObservedTopics) -> bool {
     observed.configs.get(&topic.name).is_some_and(Result::is_ok)
 }
 

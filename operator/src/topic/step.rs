@@ -12,7 +12,7 @@ pub(super) const MOVING: &str = "MovingReplicas";
 
 /// The next action for a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum TopicStep {
     /// The topic matches its spec.
     Nothing,
     /// Create the topic.

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus, config};
 use kube::ResourceExt;
 
-use super::step::Step;
+use super::step::TopicStep;
 use super::validate::{Intent, Topic};
-use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings};
+use crate::tenant::{Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation};
 
 const RETENTION: &str = "retention.bytes";
 const POLICY: &str = "cleanup.policy";
@@ -15,25 +15,25 @@ const POLICY: &str = "cleanup.policy";
 /// The topic's request against its grant. Its `actual` usage in Kafka is charged if higher, because
 /// a spec that requests less may be rejected.
 #[must_use]
-pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts) -> Asked {
+pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts) -> GrantRequest {
     let name = topic.topic_name();
-    if !grant.has_topics(name) {
+    if !grant.allows_topic(name) {
         let message = format!(
             "topic {name} must start with {} in this namespace: recreate the KafkaTopic with a \
              different topicName",
             grant.topic_prefixes()
         );
-        return Asked::Foreign(Broken { rule: "TopicPrefix", message });
+        return GrantRequest::Foreign(Violation { rule: "TopicPrefix", message });
     }
     let partitions = i64::from(topic.spec.partitions.unwrap_or_default()).max(actual.partitions);
     let bytes = partitions.saturating_mul(retention_bytes(topic).unwrap_or_default());
     let storage_bytes = bytes.max(actual.storage_bytes);
     let amounts = Amounts { topics: 1, partitions, storage_bytes, ..Amounts::default() };
-    Asked::Own(amounts, violation(topic, grant))
+    GrantRequest::Own(amounts, violation(topic, grant))
 }
 
 /// The first violation that does not depend on other resources.
-fn violation(topic: &KafkaTopic, grant: &Grant) -> Option<Broken> {
+fn violation(topic: &KafkaTopic, grant: &Grant) -> Option<Violation> {
     let (spec, limits) = (&topic.spec, grant.limits());
     if let Some(allowed) = &grant.tenant.spec.topic_configs
         && let Some(name) = spec.config.keys().find(|name| !allowed.contains(*name))
@@ -42,19 +42,19 @@ fn violation(topic: &KafkaTopic, grant: &Grant) -> Option<Broken> {
             "topics in this namespace may not set {name}: remove it. Allowed configs: {}",
             allowed.join(", ")
         );
-        return Some(Broken { rule: "TopicConfig", message });
+        return Some(Violation { rule: "TopicConfig", message });
     }
     if spec.partitions.is_none() && (limits.partitions.is_some() || limits.storage_bytes.is_some())
     {
         let message = "this namespace has a partition or storage limit: set partitions";
-        return Some(Broken { rule: "PartitionsRequired", message: message.to_owned() });
+        return Some(Violation { rule: "PartitionsRequired", message: message.to_owned() });
     }
     if limits.storage_bytes.is_some() && retention_bytes(topic).is_none() {
         let message = format!(
             "this namespace has a storage limit, so topics need size-based retention: set \
              {RETENTION} in config, and omit {POLICY} or include delete in it"
         );
-        return Some(Broken { rule: "RetentionRequired", message });
+        return Some(Violation { rule: "RetentionRequired", message });
     }
     None
 }
@@ -78,7 +78,7 @@ pub(super) fn state(
 ) -> ClaimState {
     let Some(status) = status.filter(|status| status.topic_id.is_some()) else {
         // A topic left by an earlier resource uses capacity even if it is never adopted.
-        return if exists { ClaimState::Changes } else { ClaimState::New };
+        return if exists { ClaimState::Changing } else { ClaimState::New };
     };
     let is_current = status.observed_generation == topic.metadata.generation;
     ClaimState::new(true, is_current, &status.conditions)
@@ -86,11 +86,11 @@ pub(super) fn state(
 
 /// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
 #[must_use]
-pub(super) fn refused(topics: &[&Topic], admissions: &Rulings) -> BTreeMap<String, Step> {
+pub(super) fn rejected(topics: &[&Topic], admissions: &Admissions) -> BTreeMap<String, TopicStep> {
     let steps = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
-        let violation = admissions.refused.get(&topic.resource.uid()?)?;
+        let violation = admissions.rejected.get(&topic.resource.uid()?)?;
         let (reason, message) = (violation.rule.to_owned(), violation.message.clone());
-        Some((topic.name.clone(), Step::Stall { reason, message }))
+        Some((topic.name.clone(), TopicStep::Stall { reason, message }))
     });
     steps.collect()
 }
@@ -111,8 +111,8 @@ mod tests {
         json_patch::merge(&mut resource["spec"], topic);
         let topic: KafkaTopic = serde_json::from_value(resource).unwrap();
         match grant_request(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default()) {
-            Asked::Foreign(violation) => (-1, violation.rule),
-            Asked::Own(amounts, violation) => {
+            GrantRequest::Foreign(violation) => (-1, violation.rule),
+            GrantRequest::Own(amounts, violation) => {
                 (amounts.storage_bytes, violation.map_or("", |violation| violation.rule))
             }
         }
@@ -149,8 +149,8 @@ mod tests {
         let counted = |partitions: i64, storage_bytes: i64| {
             let actual = Amounts { partitions, storage_bytes, ..Amounts::default() };
             match grant_request(&topic, &grant, &actual) {
-                Asked::Own(amounts, _) => (amounts.partitions, amounts.storage_bytes),
-                Asked::Foreign(violation) => panic!("{violation:?}"),
+                GrantRequest::Own(amounts, _) => (amounts.partitions, amounts.storage_bytes),
+                GrantRequest::Foreign(violation) => panic!("{violation:?}"),
             }
         };
         assert_eq!([counted(0, 0), counted(1, 0), counted(9, 5)], [(2, 0), (2, 0), (9, 5)]);
@@ -158,10 +158,10 @@ mod tests {
         assert_eq!(state(&topic, Some(&rejected), false), ClaimState::New);
         assert_eq!(
             state(&topic, Some(&rejected), true),
-            ClaimState::Changes,
+            ClaimState::Changing,
             "existing topic is counted"
         );
         let adopted = KafkaTopicStatus { topic_id: Some("id".to_owned()), ..rejected };
-        assert_eq!(state(&topic, Some(&adopted), true), ClaimState::Has);
+        assert_eq!(state(&topic, Some(&adopted), true), ClaimState::Applied);
     }
 }

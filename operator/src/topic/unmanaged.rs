@@ -7,7 +7,7 @@ use std::sync::Arc;
 use barnabas_crds::{DeletionPolicy, KafkaTopic};
 
 use crate::kafka::{Admin, Configs, Error};
-use crate::managed::Member;
+use crate::managed::ManagedResource;
 use crate::tenant::{Amounts, Grant, Grants};
 
 const RETENTION: &str = "retention.bytes";
@@ -30,7 +30,7 @@ impl TenantTopics {
         let mut topics = BTreeMap::new();
         for (name, state) in admin.topics().await? {
             let Ok(state) = state else { continue };
-            if grants.values().flatten().any(|grant| grant.has_topics(&name)) {
+            if grants.values().flatten().any(|grant| grant.allows_topic(&name)) {
                 let partitions = i64::from(state.count());
                 topics.insert(name, Amounts { topics: 1, partitions, ..Amounts::default() });
             }
@@ -60,9 +60,9 @@ impl TenantTopics {
     /// The total usage of topics within `grant` that are not `claimed`.
     #[must_use]
     pub(super) fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
-        let counts = |name: &String| grant.has_topics(name) && !claimed.contains(name);
+        let counts = |name: &String| grant.allows_topic(name) && !claimed.contains(name);
         let unclaimed = self.topics.iter().filter(|(name, _)| counts(name));
-        unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.and(*amounts))
+        unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.plus(*amounts))
     }
 }
 
@@ -80,8 +80,8 @@ pub(super) fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSe
         let namespace = topic.metadata.namespace.as_deref().unwrap_or_default();
         let grant = grants.get(namespace).and_then(Option::as_ref);
         (stays || topic.spec.deletion_policy == DeletionPolicy::Delete)
-            && (!topic.is_elsewhere()
-                || grant.is_some_and(|grant| grant.has_topics(topic.topic_name())))
+            && (!topic.is_cross_namespace()
+                || grant.is_some_and(|grant| grant.allows_topic(topic.topic_name())))
     };
     resources.iter().filter(claims).map(|topic| topic.topic_name().to_owned()).collect()
 }

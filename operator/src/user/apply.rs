@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::credentials::Credentials;
 use super::plan::Requests;
-use crate::kafka::{Admin, Answers, Error, Refusal};
+use crate::kafka::{Admin, ApiError, Error, ResultsByName};
 
 /// Maximum number of ACLs per request.
 const ACLS_MAX: usize = 1000;
@@ -26,7 +26,7 @@ pub(super) async fn apply(
     admin: &Admin,
     requests: Requests,
     mut credentials: Credentials,
-) -> Result<BTreeMap<String, Refusal>, Error> {
+) -> Result<BTreeMap<String, ApiError>, Error> {
     let mut rejections = BTreeMap::new();
     let (removed, set): (Vec<_>, Vec<_>) =
         requests.quotas.into_iter().partition(|(_, change)| change.values().all(Option::is_none));
@@ -34,7 +34,7 @@ pub(super) async fn apply(
         let changes = changes.iter().cloned().collect();
         collect(&mut rejections, admin.alter_quotas(&changes).await?);
     }
-    for acls in requests.given.chunks(ACLS_MAX) {
+    for acls in requests.create_acls.chunks(ACLS_MAX) {
         collect(&mut rejections, admin.create_acls(acls).await?);
     }
     for users in requests.passwords.chunks(CREDENTIALS_MAX) {
@@ -55,7 +55,7 @@ pub(super) async fn apply(
             collect(&mut rejections, admin.drop_credentials(*mechanism, users).await?);
         }
     }
-    for acls in requests.taken.chunks(ACLS_MAX) {
+    for acls in requests.delete_acls.chunks(ACLS_MAX) {
         collect(&mut rejections, admin.delete_acls(acls).await?);
     }
     for changes in removed.chunks(QUOTAS_MAX) {
@@ -65,6 +65,6 @@ pub(super) async fn apply(
     Ok(rejections)
 }
 
-fn collect(rejections: &mut BTreeMap<String, Refusal>, results: Answers<()>) {
+fn collect(rejections: &mut BTreeMap<String, ApiError>, results: ResultsByName<()>) {
     rejections.extend(results.into_iter().filter_map(|(name, result)| Some((name, result.err()?))));
 }

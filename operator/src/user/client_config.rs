@@ -5,7 +5,7 @@ use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType}
 use barnabas_crds::user::AuthenticationType;
 use kube::ResourceExt;
 
-use crate::connections::Trust;
+use crate::connections::ClusterTrust;
 use crate::fingerprint;
 
 /// Condition reason if [`listener`] finds no match.
@@ -13,7 +13,7 @@ pub(super) const NO_LISTENER: &str = "NoListener";
 
 /// Connection settings for a user's clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Access {
+pub(super) struct ClientConnection {
     /// `bootstrap.servers`.
     pub bootstrap: String,
     /// The CA certificates of all listeners that the user can use, as PEM. Empty if all of them
@@ -70,28 +70,28 @@ pub(super) fn listener(
 /// See [`listener`].
 pub(super) fn access(
     cluster: &KafkaCluster,
-    trust: &Trust,
+    trust: &ClusterTrust,
     type_: AuthenticationType,
-) -> Result<Access, String> {
+) -> Result<ClientConnection, String> {
     let preferred = listener(cluster, type_)?;
     let is_public =
         |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
     let mut private = listeners(cluster, type_);
     private.retain(|it| !is_public(it));
-    let mut ca_bundle = private.first().map(|it| trust.at(&it.name)).unwrap_or_default();
+    let mut ca_bundle = private.first().map(|it| trust.ca_bundle(&it.name)).unwrap_or_default();
     for more in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
         if !ca_bundle.contains(more.as_str()) {
             ca_bundle.push_str(more);
         }
     }
     let bootstrap = bootstrap(cluster, preferred);
-    Ok(Access { bootstrap, ca_bundle, is_public: is_public(preferred) })
+    Ok(ClientConnection { bootstrap, ca_bundle, is_public: is_public(preferred) })
 }
 
 /// Addresses outside of Kubernetes are only known from the status.
 fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
     let known = cluster.status.iter().flat_map(|status| &status.listeners);
-    let mut known = known.filter(|_| listener.reach() != ListenerType::Internal);
+    let mut known = known.filter(|_| listener.effective_type() != ListenerType::Internal);
     if let Some(known) = known.find(|known| known.name == listener.name) {
         return known.bootstrap_servers.clone();
     }
@@ -103,7 +103,7 @@ fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
 /// for a new address or CA.
 pub(super) fn config_hashes(
     cluster: &KafkaCluster,
-    trust: &Trust,
+    trust: &ClusterTrust,
 ) -> impl Fn(AuthenticationType) -> u64 {
     use AuthenticationType::{ScramSha256, ScramSha512, ServiceAccount, Tls, TlsExternal};
     let clients = trust.clients.certificates() + &trust.clients.chains();
@@ -138,9 +138,9 @@ mod tests {
     }
 
     /// The `ca.crt` of the listeners on these ports.
-    fn trust(given: &[(i32, &str)]) -> Trust {
+    fn trust(given: &[(i32, &str)]) -> ClusterTrust {
         let given = given.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
-        Trust { listeners: given.collect(), ..Trust::default() }
+        ClusterTrust { listeners: given.collect(), ..ClusterTrust::default() }
     }
 
     #[test]

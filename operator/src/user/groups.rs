@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::step::{Step, difference};
-use crate::kafka::{AclEntry, Answers, ConfigChange, Configs};
+use super::step::{UserStep, difference};
+use crate::kafka::{AclEntry, ConfigChange, Configs, ResultsByName};
 
 /// `ResourceType.GROUP`.
 const GROUP: i8 = 3;
@@ -58,7 +58,10 @@ pub(super) fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
 
 /// The config changes needed for each group.
 #[must_use]
-pub(super) fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<String, ConfigChange> {
+pub(super) fn changes(
+    groups: &Groups,
+    found: &ResultsByName<Configs>,
+) -> BTreeMap<String, ConfigChange> {
     let none = Configs::new();
     let change = |(id, group): (&String, &Group)| {
         let found = found.get(id)?.as_ref().ok()?;
@@ -72,7 +75,7 @@ pub(super) fn changes(groups: &Groups, found: &Answers<Configs>) -> BTreeMap<Str
 /// The groups that a resource manages or is about to adopt.
 pub(super) fn held<'a>(
     groups: &'a Groups,
-    found: &'a Answers<Configs>,
+    found: &'a ResultsByName<Configs>,
 ) -> impl Iterator<Item = &'a String> {
     let is_free = move |id: &String, group: &Group| {
         found
@@ -85,7 +88,10 @@ pub(super) fn held<'a>(
 
 /// Stalls if an unadopted group has configs that are not in the spec.
 #[must_use]
-pub(super) fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<Step> {
+pub(super) fn adoption_conflict(
+    groups: &Groups,
+    found: &ResultsByName<Configs>,
+) -> Option<UserStep> {
     groups.iter().find_map(|(id, group)| {
         let found = found.get(id)?.as_ref().ok()?;
         let extra_configs = group.extra_configs(found).into_iter();
@@ -96,7 +102,7 @@ pub(super) fn in_the_way(groups: &Groups, found: &Answers<Configs>) -> Option<St
              values, or delete them from the group. Missing from the spec: {}",
             extra_configs.join(", ")
         );
-        (!extra_configs.is_empty()).then(|| Step::stall("ConfigsNotInSpec", message))
+        (!extra_configs.is_empty()).then(|| UserStep::stall("ConfigsNotInSpec", message))
     })
 }
 
@@ -141,10 +147,11 @@ mod tests {
             let group = Group { configs: Some(configs(&[own])), is_held };
             Groups::from([("g".to_owned(), group)])
         };
-        let found = Answers::from([("g".to_owned(), Ok(configs(&[other])))]);
+        let found = ResultsByName::from([("g".to_owned(), Ok(configs(&[other])))]);
         assert!(changes(&group(false), &found).is_empty());
         assert_eq!(held(&group(false), &found).count(), 0);
-        let Some(Step::Stall { reason, message }) = in_the_way(&group(false), &found) else {
+        let Some(UserStep::Stall { reason, message }) = adoption_conflict(&group(false), &found)
+        else {
             panic!("expected a stall")
         };
         assert_eq!(reason, "ConfigsNotInSpec");
@@ -153,6 +160,6 @@ mod tests {
         let expected = [(own.0, Some(own.1.to_owned())), (other.0, None)];
         let expected = expected.map(|(name, value)| (name.to_owned(), value));
         assert_eq!(change, ConfigChange::from(expected));
-        assert_eq!(in_the_way(&group(true), &found), None);
+        assert_eq!(adoption_conflict(&group(true), &found), None);
     }
 }

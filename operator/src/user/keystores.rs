@@ -68,17 +68,17 @@ mod tests {
     use p12_keystore::Pkcs12Archive;
 
     use super::*;
-    use crate::pki::Authorities;
+    use crate::pki::CaSet;
 
     const NOW: i64 = 1_800_000_000;
 
-    fn cas() -> Authorities {
-        let mut cas = Authorities::default();
+    fn cas() -> CaSet {
+        let mut cas = CaSet::default();
         cas.renew("events-clients", NOW).unwrap();
         cas
     }
 
-    fn secret(trusted: &Authorities, own: Option<&Authorities>) -> Secret {
+    fn secret(trusted: &CaSet, own: Option<&CaSet>) -> Secret {
         let mut secret = Secret::default();
         put(&mut secret, CA_BUNDLE, trusted.certificates().into_bytes());
         if let Some(identity) = own.map(|own| own.issue("app", &[], NOW).unwrap()) {

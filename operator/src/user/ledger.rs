@@ -20,11 +20,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::ownership::{Claim, Claimant, Entity};
+use super::ownership::{Claimant, Entity, OwnershipClaim};
 use crate::MANAGER;
-use crate::event::namespace_ends;
+use crate::event::is_namespace_terminating;
 use crate::k8s::patch;
-use crate::key::Key;
+use crate::key::ClusterKey;
 
 /// Label of the ConfigMaps, with the name of the KafkaCluster.
 const LABEL: &str = "kafka.barnabas.dev/users-of";
@@ -61,7 +61,11 @@ pub(super) struct Entry {
 impl Entry {
     /// The entry for what a resource holds.
     #[must_use]
-    pub(super) fn new(resource: &KafkaUser, claims: Vec<Claim>, id: Option<String>) -> Self {
+    pub(super) fn new(
+        resource: &KafkaUser,
+        claims: Vec<OwnershipClaim>,
+        id: Option<String>,
+    ) -> Self {
         let mut entry = Self {
             namespace: resource.namespace().unwrap_or_default(),
             name: resource.name_any(),
@@ -80,7 +84,7 @@ impl Entry {
 
     /// A placeholder for the deleted resource, through which all of its access is revoked.
     #[must_use]
-    pub(super) fn claimant(&self, uid: &str, key: &Key) -> Option<Claimant> {
+    pub(super) fn claimant(&self, uid: &str, key: &ClusterKey) -> Option<Claimant> {
         let resource = json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1",
             "kind": "KafkaUser",
@@ -96,8 +100,9 @@ impl Entry {
         let resource = Arc::new(serde_json::from_value(resource).ok()?);
         let users = self.users.iter().cloned().map(Entity::User);
         let entities = users.chain(self.groups.iter().cloned().map(Entity::Group));
-        let claims =
-            entities.map(|entity| Claim { entity, is_wanted: false, is_held: true }).collect();
+        let claims = entities
+            .map(|entity| OwnershipClaim { entity, is_wanted: false, is_held: true })
+            .collect();
         Some(Claimant { resource, claims, had_access: true })
     }
 
@@ -118,7 +123,7 @@ struct Page {
 /// The entries of one cluster. Changes take effect in memory at once, and are durable after
 /// [`Ledger::save`].
 pub(super) struct Ledger {
-    key: Key,
+    key: ClusterKey,
     api: Api<ConfigMap>,
     pages: BTreeMap<usize, Page>,
     /// Uids of the entries that were never stored.
@@ -131,7 +136,7 @@ pub(super) struct Ledger {
 impl Ledger {
     /// The ledger of a cluster, not loaded yet.
     #[must_use]
-    pub(super) fn new(client: Client, key: Key) -> Self {
+    pub(super) fn new(client: Client, key: ClusterKey) -> Self {
         let api = Api::namespaced(client, &key.namespace);
         let (pages, unsaved) = Default::default();
         Self { key, api, pages, unsaved, is_loaded: false, rejection: None }
@@ -249,7 +254,7 @@ impl Ledger {
             match self.write(number).await {
                 // The cluster's volumes are deleted with its namespace, so nothing is left to
                 // revoke.
-                Err(error) if is_not_found(&error) || namespace_ends(&error) => {}
+                Err(error) if is_not_found(&error) || is_namespace_terminating(&error) => {}
                 Err(error) => return self.record_rejection(error),
                 Ok(()) => {}
             }
@@ -305,7 +310,7 @@ impl Ledger {
     }
 
     fn record_rejection(&mut self, error: Error) -> kube::Result<()> {
-        let reason = patch::lasting(error)?;
+        let reason = patch::permanent_rejection(error)?;
         if self.rejection.is_none() {
             let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
             tracing::warn!(
@@ -331,7 +336,7 @@ mod tests {
     use super::*;
 
     async fn loaded(api: &FakeApi) -> Ledger {
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let mut ledger = Ledger::new(api.client(), key);
         ledger.load().await.unwrap();
         ledger

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::ErrorCode;
 
-use super::plan::Observed;
+use super::plan::ObservedUsers;
 use super::validate::User;
-use crate::kafka::{AclEntry, Admin, Answers, Configs, Error, Quotas};
+use crate::kafka::{AclEntry, Admin, Configs, Error, Quotas, ResultsByName};
 
 /// Maximum number of users queried individually. Larger batches use one unfiltered request.
 const SINGLY_MAX: usize = 16;
@@ -20,13 +20,13 @@ const GROUPS_MAX: usize = 500;
 /// # Errors
 ///
 /// Fails if the cluster does not respond.
-pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<Observed, Error> {
+pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<ObservedUsers, Error> {
     if users.is_empty() {
-        return Ok(Observed::default());
+        return Ok(ObservedUsers::default());
     }
     let names: Vec<String> = users.iter().map(|user| user.name.clone()).collect();
     let acls = match acls(admin, &names).await {
-        Err(Error::Refused(ErrorCode::SECURITY_DISABLED)) => None,
+        Err(Error::Rejected(ErrorCode::SECURITY_DISABLED)) => None,
         other => Some(other?),
     };
     let mut credentials = BTreeMap::new();
@@ -34,7 +34,7 @@ pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<Observed, 
         credentials.extend(admin.credentials(names).await?);
     }
     let (quotas, groups) = (quotas(admin, &names).await?, groups(admin, users).await?);
-    Ok(Observed { acls, credentials, quotas, groups })
+    Ok(ObservedUsers { acls, credentials, quotas, groups })
 }
 
 async fn acls(
@@ -66,9 +66,9 @@ async fn quotas(admin: &Admin, names: &[String]) -> Result<BTreeMap<String, Quot
     Ok(found)
 }
 
-async fn groups(admin: &Admin, users: &[&User]) -> Result<Answers<Configs>, Error> {
+async fn groups(admin: &Admin, users: &[&User]) -> Result<ResultsByName<Configs>, Error> {
     let ids: Vec<String> = users.iter().flat_map(|user| user.groups.keys().cloned()).collect();
-    let mut found = Answers::new();
+    let mut found = ResultsByName::new();
     for ids in ids.chunks(GROUPS_MAX) {
         found.extend(admin.group_configs(ids).await?);
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use crate::managed::Member;
+use crate::managed::ManagedResource;
 
 /// A Kafka entity that is owned by at most one KafkaUser.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +23,7 @@ pub(super) enum Entity {
 
 /// A resource's claim on an entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Claim {
+pub(super) struct OwnershipClaim {
     pub entity: Entity,
     /// Whether the resource should own the entity. If not, it releases the entity.
     pub is_wanted: bool,
@@ -35,7 +35,7 @@ pub(super) struct Claim {
 #[derive(Clone, Debug)]
 pub(super) struct Claimant {
     pub resource: Arc<KafkaUser>,
-    pub claims: Vec<Claim>,
+    pub claims: Vec<OwnershipClaim>,
     /// Whether the operator has a record of granting the resource access. A finalizer is no proof.
     pub had_access: bool,
 }
@@ -49,7 +49,7 @@ pub(super) struct Owner {
 }
 
 /// The owners of contested entities, by the losing resource's UID and the entity.
-pub(super) type Lost = BTreeMap<(String, Entity), Owner>;
+pub(super) type LostClaims = BTreeMap<(String, Entity), Owner>;
 
 /// A resource's claims: the entities in its spec and those still held from earlier specs.
 #[must_use]
@@ -57,7 +57,7 @@ pub(super) fn claims(
     resource: &KafkaUser,
     last_status: Option<&KafkaUserStatus>,
     is_adopted: bool,
-) -> Vec<Claim> {
+) -> Vec<OwnershipClaim> {
     let last_status = last_status.filter(|_| is_adopted);
     let users = if is_adopted { held_users(resource, last_status) } else { BTreeSet::new() };
     let groups = last_status
@@ -76,15 +76,18 @@ fn of_kind(
     held: &BTreeSet<String>,
     stays: bool,
     entity: fn(String) -> Entity,
-) -> Vec<Claim> {
-    let current = named.iter().map(|name| Claim {
+) -> Vec<OwnershipClaim> {
+    let current = named.iter().map(|name| OwnershipClaim {
         entity: entity(name.clone()),
         is_wanted: stays,
         is_held: held.contains(name),
     });
     let former = held.iter().filter(|name| !named.contains(name));
-    let former =
-        former.map(|name| Claim { entity: entity(name.clone()), is_wanted: false, is_held: true });
+    let former = former.map(|name| OwnershipClaim {
+        entity: entity(name.clone()),
+        is_wanted: false,
+        is_held: true,
+    });
     current.chain(former).collect()
 }
 
@@ -108,14 +111,14 @@ fn held_users(resource: &KafkaUser, last_status: Option<&KafkaUserStatus>) -> BT
 /// block a revocation, unless another resource has taken over. Next are resources in the cluster's
 /// namespace, then current holders, then the oldest.
 #[must_use]
-pub(super) fn lost<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> Lost {
+pub(super) fn lost_claims<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> LostClaims {
     let claims =
         claimants.flat_map(|claimant| claimant.claims.iter().map(move |claim| (claimant, claim)));
-    let mut claims: Vec<(&Claimant, &Claim)> = claims.collect();
+    let mut claims: Vec<(&Claimant, &OwnershipClaim)> = claims.collect();
     let kept = kept(claims.iter().copied());
     claims.sort_by_cached_key(|(claimant, claim)| {
         let resource = &claimant.resource;
-        let is_tenant = resource.is_elsewhere();
+        let is_tenant = resource.is_cross_namespace();
         let is_taken_over = kept.contains(&(&claim.entity, false))
             || (is_tenant && kept.contains(&(&claim.entity, true)));
         let revokes = !claim.is_wanted && claim.is_held && (claimant.had_access || !is_tenant);
@@ -123,8 +126,8 @@ pub(super) fn lost<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> Lost {
         let rank = (priority, is_tenant, !(claim.is_held && claimant.had_access), !claim.is_held);
         (rank, resource.creation_timestamp(), resource.name_any(), resource.namespace())
     });
-    let mut owners: BTreeMap<&Entity, (&Claimant, &Claim)> = BTreeMap::new();
-    let mut lost = Lost::new();
+    let mut owners: BTreeMap<&Entity, (&Claimant, &OwnershipClaim)> = BTreeMap::new();
+    let mut lost = LostClaims::new();
     for (claimant, claim) in claims {
         match owners.entry(&claim.entity) {
             Entry::Vacant(free) => {
@@ -144,11 +147,11 @@ pub(super) fn lost<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> Lost {
 
 /// The entities that are granted and still wanted, each with whether its holder is a tenant.
 fn kept<'a>(
-    claims: impl Iterator<Item = (&'a Claimant, &'a Claim)>,
+    claims: impl Iterator<Item = (&'a Claimant, &'a OwnershipClaim)>,
 ) -> BTreeSet<(&'a Entity, bool)> {
     let kept =
         claims.filter(|(claimant, claim)| claimant.had_access && claim.is_held && claim.is_wanted);
-    kept.map(|(claimant, claim)| (&claim.entity, claimant.resource.is_elsewhere())).collect()
+    kept.map(|(claimant, claim)| (&claim.entity, claimant.resource.is_cross_namespace())).collect()
 }
 
 /// The uids of resources in the cluster's namespace that take over a tenant's user. They manage it
@@ -156,7 +159,7 @@ fn kept<'a>(
 #[must_use]
 pub(super) fn successors<'a>(
     claimants: impl Iterator<Item = &'a Claimant>,
-    lost: &Lost,
+    lost: &LostClaims,
 ) -> BTreeSet<String> {
     let mut all = Vec::new();
     for claimant in claimants {
@@ -167,7 +170,7 @@ pub(super) fn successors<'a>(
     let mut successors = BTreeSet::new();
     for (claimant, claim) in all {
         if claim.is_wanted
-            && !claimant.resource.is_elsewhere()
+            && !claimant.resource.is_cross_namespace()
             && kept.contains(&(&claim.entity, true))
         {
             let uid = claimant.resource.uid().unwrap_or_default();
@@ -182,7 +185,7 @@ pub(super) fn successors<'a>(
 /// The status to write before granting: the last status plus the entities in `has`. `None` if
 /// nothing is new or the only name is immutable in the spec.
 #[must_use]
-pub(super) fn ahead(
+pub(super) fn write_ahead_status(
     resource: &KafkaUser,
     last_status: Option<&KafkaUserStatus>,
     has: &BTreeSet<Entity>,
@@ -212,7 +215,7 @@ pub(super) fn ahead(
 }
 
 /// Copies the held entities from the last status to the next, except the released ones.
-pub(super) fn carry(
+pub(super) fn carry_over(
     status: &mut KafkaUserStatus,
     resource: &KafkaUser,
     last_status: Option<&KafkaUserStatus>,
@@ -288,7 +291,7 @@ mod tests {
             user_name: Some(listed.resource.user_name().into_owned()),
             ..KafkaUserStatus::default()
         };
-        carry(&mut next, &listed.resource, last_status, &BTreeSet::new());
+        carry_over(&mut next, &listed.resource, last_status, &BTreeSet::new());
         let claims = claims(&listed.resource, Some(&next), true);
         let held = claims.iter().filter(|claim| claim.is_held).map(|claim| &claim.entity);
         assert_eq!(held.collect::<Vec<_>>(), [&account("orders")]);
@@ -300,11 +303,13 @@ mod tests {
         let old = user("old", 1, &["web", "worker"], &has(&["web"]));
         let young = user("young", 2, &["worker"], &has(&["worker"]));
         let owner = |name: &str, is_releasing| Owner { name: name.to_owned(), is_releasing };
-        let lost_to = |claimants: [&Claimant; 2]| lost(claimants.into_iter());
-        let taken = Lost::from([(("old".to_owned(), account("worker")), owner("young", false))]);
+        let lost_to = |claimants: [&Claimant; 2]| lost_claims(claimants.into_iter());
+        let taken =
+            LostClaims::from([(("old".to_owned(), account("worker")), owner("young", false))]);
         assert_eq!(lost_to([&old, &young]), taken);
         let leaving = user("young", 2, &["other"], &has(&["worker"]));
-        let taken = Lost::from([(("old".to_owned(), account("worker")), owner("young", true))]);
+        let taken =
+            LostClaims::from([(("old".to_owned(), account("worker")), owner("young", true))]);
         assert_eq!(lost_to([&leaving, &old]), taken);
     }
 
@@ -322,7 +327,7 @@ mod tests {
         };
         // The tenant's resource is older and already holds the user.
         let claimants = [claimant("shop", "app", 1), claimant("kafka", "shop.app", 2)];
-        let lost = lost(claimants.iter());
+        let lost = lost_claims(claimants.iter());
         assert_eq!(successors(claimants.iter(), &lost), BTreeSet::from(["kafka".to_owned()]));
         let losers: Vec<&str> = lost.keys().map(|(uid, _)| uid.as_str()).collect();
         assert_eq!(losers, ["shop"]);
@@ -333,18 +338,22 @@ mod tests {
         let new = user("a", 1, &["web", "worker"], &json!({}));
         let has =
             BTreeSet::from([account("web"), account("worker"), Entity::Group("g".to_owned())]);
-        let status = ahead(&new.resource, None, &has).unwrap();
+        let status = write_ahead_status(&new.resource, None, &has).unwrap();
         assert_eq!(status.service_accounts, ["web", "worker"]);
         assert_eq!(status.groups, ["g"]);
-        assert_eq!(ahead(&new.resource, Some(&status), &has), None, "already recorded");
+        assert_eq!(
+            write_ahead_status(&new.resource, Some(&status), &has),
+            None,
+            "already recorded"
+        );
         let mut next = KafkaUserStatus::default();
-        carry(&mut next, &new.resource, Some(&status), &BTreeSet::from([account("web")]));
+        carry_over(&mut next, &new.resource, Some(&status), &BTreeSet::from([account("web")]));
         assert_eq!(
             (next.service_accounts, next.groups),
             (vec!["worker".to_owned()], status.groups)
         );
         let single = resource(&json!({}), &json!({"authentication": {"type": "service-account"}}));
         let has = BTreeSet::from([account("app")]);
-        assert_eq!(ahead(&single, None, &has), None, "this name never changes");
+        assert_eq!(write_ahead_status(&single, None, &has), None, "this name never changes");
     }
 }

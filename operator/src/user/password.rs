@@ -3,7 +3,7 @@
 
 use barnabas_security::sasl::{ITERATIONS_MIN, Secret, random_text};
 
-use super::plan::Expected;
+use super::plan::ExpectedPassword;
 use crate::fingerprint;
 
 /// Random bytes for a password and its nonce.
@@ -61,9 +61,9 @@ impl Password {
 
     /// The properties that planning needs.
     #[must_use]
-    pub(super) fn expected(&self) -> Expected {
+    pub(super) fn expected(&self) -> ExpectedPassword {
         let iterations = i32::try_from(self.iterations()).unwrap_or(i32::MAX);
-        Expected { iterations, is_chosen: self.is_chosen, is_swapped: false, last: None }
+        ExpectedPassword { iterations, is_chosen: self.is_chosen, is_swapped: false, last: None }
     }
 }
 

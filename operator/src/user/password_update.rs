@@ -12,9 +12,9 @@ use super::apply::apply;
 use super::credentials::{PasswordUpdate, compute};
 use super::plan::{self, Requests};
 use super::secret::Credential;
-use super::secrets::{AllPrepared, Prepared, store};
-use super::step::{Step, gives};
-use crate::failure::Failure;
+use super::secrets::{PreparedSecret, PreparedSecrets, store};
+use super::step::{UserStep, applies_spec};
+use crate::failure::ReconcileError;
 use crate::kafka::Admin;
 
 /// Maximum number of concurrent Secret writes.
@@ -22,7 +22,7 @@ const WRITES: usize = 16;
 /// Time for a confirmed credential to reach all brokers.
 const PROPAGATION_DELAY: Duration = Duration::from_secs(1);
 
-type Steps = BTreeMap<String, Step>;
+type Steps = BTreeMap<String, UserStep>;
 
 /// Writes the Secrets. If the previous password stays valid, the new one is set in Kafka first, so
 /// that the new Secret works immediately. Otherwise the remaining steps set it afterwards, because
@@ -34,11 +34,11 @@ type Steps = BTreeMap<String, Step>;
 /// # Errors
 ///
 /// Fails if the API server or the cluster does not respond.
-pub(super) async fn hand_over(
+pub(super) async fn publish_secrets(
     (client, admin): (&Client, &Admin),
-    prepared: &AllPrepared,
+    prepared: &PreparedSecrets,
     steps: &mut Steps,
-) -> Result<(), Failure> {
+) -> Result<(), ReconcileError> {
     let mut added = due(prepared, steps);
     added.retain(|(name, it)| it.added().is_some() && pending_mechanism(steps.get(name)).is_some());
     if !added.is_empty() {
@@ -52,28 +52,28 @@ pub(super) async fn hand_over(
 }
 
 /// The Secrets of users that are not blocked.
-fn due<'a>(prepared: &'a AllPrepared, steps: &Steps) -> Vec<(String, &'a Prepared)> {
-    let due = prepared.iter().filter(|(name, _)| gives(steps.get(*name)));
+fn due<'a>(prepared: &'a PreparedSecrets, steps: &Steps) -> Vec<(String, &'a PreparedSecret)> {
+    let due = prepared.iter().filter(|(name, _)| applies_spec(steps.get(*name)));
     due.filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?))).collect()
 }
 
 /// The passwords to set in Kafka after their Secrets are written.
-pub(super) fn password_updates(prepared: &AllPrepared, steps: &Steps) -> Vec<PasswordUpdate> {
+pub(super) fn password_updates(prepared: &PreparedSecrets, steps: &Steps) -> Vec<PasswordUpdate> {
     let others = prepared.iter().filter_map(|(name, it)| Some((name, it.as_ref().ok()?)));
     let others = others.filter(|(_, prepared)| prepared.added().is_none());
     others.filter_map(|(name, prepared)| password_update(name, prepared, steps)).collect()
 }
 
 /// The user's current password, if it must be set in Kafka.
-fn password_update(name: &str, prepared: &Prepared, steps: &Steps) -> Option<PasswordUpdate> {
+fn password_update(name: &str, prepared: &PreparedSecret, steps: &Steps) -> Option<PasswordUpdate> {
     let Credential::Password(_, password) = &prepared.credential else { return None };
     Some((name.to_owned(), pending_mechanism(steps.get(name))?, password.clone()))
 }
 
 /// The mechanism whose password must be set in Kafka.
-fn pending_mechanism(step: Option<&Step>) -> Option<ScramMechanism> {
+fn pending_mechanism(step: Option<&UserStep>) -> Option<ScramMechanism> {
     match step {
-        Some(Step::Change(change)) => change.password,
+        Some(UserStep::Change(change)) => change.password,
         _ => None,
     }
 }
@@ -81,7 +81,7 @@ fn pending_mechanism(step: Option<&Step>) -> Option<ScramMechanism> {
 /// Writes Secrets, optionally as a dry run, and records failures in `steps`.
 async fn write(
     client: &Client,
-    secrets: Vec<(String, &Prepared)>,
+    secrets: Vec<(String, &PreparedSecret)>,
     dry_run: bool,
     steps: &mut Steps,
 ) -> kube::Result<()> {
@@ -101,9 +101,9 @@ async fn write(
 /// Sets passwords in Kafka and updates each user's remaining step.
 async fn set_in_kafka(
     admin: &Admin,
-    added: &[(String, &Prepared)],
+    added: &[(String, &PreparedSecret)],
     steps: &mut Steps,
-) -> Result<(), Failure> {
+) -> Result<(), ReconcileError> {
     let password_updates: Vec<PasswordUpdate> = added
         .iter()
         .filter_map(|(name, prepared)| password_update(name, prepared, steps))
@@ -117,7 +117,7 @@ async fn set_in_kafka(
     let rejections = apply(admin, requests, compute(password_updates).await).await?;
     for (name, _) in &passwords {
         match (steps.get_mut(name), rejections.get(name)) {
-            (Some(step), Some(rejection)) => *step = plan::refused(rejection),
+            (Some(step), Some(rejection)) => *step = plan::rejected(rejection),
             (Some(step), None) => step.mark_password_set(),
             (None, _) => {}
         }

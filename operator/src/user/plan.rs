@@ -6,15 +6,15 @@ use barnabas_security::sasl::ScramMechanism;
 use barnabas_wire::ErrorCode;
 
 use super::groups;
-use super::step::{Change, Step, TRYING_AGAIN, difference};
+use super::step::{TRYING_AGAIN, UserChange, UserStep, difference};
 use super::validate::User;
 use crate::kafka::{
-    AclEntry, Answers, ConfigChange, Configs, QuotaChange, Quotas, Refusal, UserAcls,
+    AclEntry, ApiError, ConfigChange, Configs, QuotaChange, Quotas, ResultsByName, UserAcls,
 };
 
 /// The state of users in Kafka.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Observed {
+pub(super) struct ObservedUsers {
     /// ACLs by user; `None` if the cluster has no authorizer.
     pub acls: Option<BTreeMap<String, BTreeSet<AclEntry>>>,
     /// The credentials of users, with their iterations.
@@ -22,12 +22,12 @@ pub(super) struct Observed {
     /// Quotas by user.
     pub quotas: BTreeMap<String, Quotas>,
     /// The configs that are set on their groups.
-    pub groups: Answers<Configs>,
+    pub groups: ResultsByName<Configs>,
 }
 
 /// The non-secret properties of a user's desired password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Expected {
+pub(super) struct ExpectedPassword {
     /// The iteration count, which differs per password and so shows whether Kafka has this one.
     pub iterations: i32,
     /// Whether the password came from `passwordFrom`, and so may overwrite an existing user's.
@@ -40,7 +40,7 @@ pub(super) struct Expected {
 
 /// The SCRAM mechanism of the desired password.
 #[must_use]
-pub(super) fn mechanism(user: &User, password: Option<Expected>) -> Option<ScramMechanism> {
+pub(super) fn mechanism(user: &User, password: Option<ExpectedPassword>) -> Option<ScramMechanism> {
     let is_swapped = password.is_some_and(|password| password.is_swapped);
     user.mechanism.map(|mechanism| if is_swapped { other(mechanism) } else { mechanism })
 }
@@ -56,49 +56,53 @@ pub(super) fn other(mechanism: ScramMechanism) -> ScramMechanism {
 
 /// The next step of a user. `password` is set for SCRAM users.
 #[must_use]
-pub(super) fn plan(user: &User, observed: &Observed, password: Option<Expected>) -> Step {
+pub(super) fn plan(
+    user: &User,
+    observed: &ObservedUsers,
+    password: Option<ExpectedPassword>,
+) -> UserStep {
     let change = change(user, observed, password);
     if user.is_leaving {
         // A resource that has not adopted the user gave it nothing.
-        return if user.is_adopted && change != Change::default() {
-            Step::Change(change)
+        return if user.is_adopted && change != UserChange::default() {
+            UserStep::Change(change)
         } else {
-            Step::Release
+            UserStep::Release
         };
     }
     if observed.acls.is_none() && !user.acls.is_empty() {
         // The cluster has an authenticated listener, so it will get an authorizer.
         let message = "waiting for the brokers to restart with authorization enabled".to_owned();
-        return Step::Wait { reason: "WaitingForCluster", message };
+        return UserStep::Wait { reason: "WaitingForCluster", message };
     }
     if !user.is_adopted
         && let Some(step) = adoption_conflict(user, &change, observed, password)
     {
         return step;
     }
-    if change == Change::default() { Step::Nothing } else { Step::Change(change) }
+    if change == UserChange::default() { UserStep::Nothing } else { UserStep::Change(change) }
 }
 
 /// A problem, such as a group config conflict, that is reported but does not block other changes.
 #[must_use]
-pub(super) fn obstacle(user: &User, observed: &Observed) -> Option<Step> {
-    let rejection = |id: &String| observed.groups.get(id)?.as_ref().err().map(refused);
+pub(super) fn obstacle(user: &User, observed: &ObservedUsers) -> Option<UserStep> {
+    let rejection = |id: &String| observed.groups.get(id)?.as_ref().err().map(rejected);
     let rejection = || user.groups.keys().find_map(rejection);
     let obstacle = user.obstacle.clone().or_else(rejection);
-    obstacle.or_else(|| groups::in_the_way(&user.groups, &observed.groups))
+    obstacle.or_else(|| groups::adoption_conflict(&user.groups, &observed.groups))
 }
 
 /// Blocks adoption of an existing user if that would remove or replace anything, which could lock
 /// out its clients.
 fn adoption_conflict(
     user: &User,
-    change: &Change,
-    observed: &Observed,
-    password: Option<Expected>,
-) -> Option<Step> {
+    change: &UserChange,
+    observed: &ObservedUsers,
+    password: Option<ExpectedPassword>,
+) -> Option<UserStep> {
     let mut conflicts = Vec::new();
-    if !change.taken.is_empty() {
-        conflicts.push(format!("{} ACLs that are not in spec.acls", change.taken.len()));
+    if !change.delete_acls.is_empty() {
+        conflicts.push(format!("{} ACLs that are not in spec.acls", change.delete_acls.len()));
     }
     let limits: Vec<&str> = change
         .quotas
@@ -125,10 +129,10 @@ fn adoption_conflict(
         user.name,
         conflicts.join(", ")
     );
-    Some(Step::stall("UserExists", message))
+    Some(UserStep::stall("UserExists", message))
 }
 
-fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Change {
+fn change(user: &User, observed: &ObservedUsers, password: Option<ExpectedPassword>) -> UserChange {
     let none = BTreeSet::new();
     let acls = observed.acls.as_ref().and_then(|acls| acls.get(&user.name)).unwrap_or(&none);
     let credentials = observed.credentials.get(&user.name);
@@ -142,9 +146,9 @@ fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Chang
         Some(**mechanism) != own && !(own.is_some() && is_last(**iterations))
     });
     let quotas = observed.quotas.get(&user.name);
-    Change {
-        given: user.acls.difference(acls).cloned().collect(),
-        taken: acls.difference(&user.acls).cloned().collect(),
+    UserChange {
+        create_acls: user.acls.difference(acls).cloned().collect(),
+        delete_acls: acls.difference(&user.acls).cloned().collect(),
         password: own.filter(|mechanism| {
             password.is_some_and(|password| iterations(*mechanism) != Some(password.iterations))
         }),
@@ -156,7 +160,7 @@ fn change(user: &User, observed: &Observed, password: Option<Expected>) -> Chang
 
 /// Maps a Kafka rejection to `Wait` if it may be transient, and otherwise to `Stall`.
 #[must_use]
-pub(super) fn refused(rejection: &Refusal) -> Step {
+pub(super) fn rejected(rejection: &ApiError) -> UserStep {
     let is_transient = match rejection.code {
         // The credential was already removed, or a controller has not restarted with an authorizer
         // yet. The next reconciliation plans again.
@@ -164,18 +168,18 @@ pub(super) fn refused(rejection: &Refusal) -> Step {
         code => code.is_retriable(),
     };
     if is_transient {
-        return Step::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
+        return UserStep::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
     }
-    Step::stall("Refused", rejection.to_string())
+    UserStep::stall("Refused", rejection.to_string())
 }
 
 /// The changes of many users, gathered into one request of each kind.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Requests {
     /// ACLs to create.
-    pub given: UserAcls,
+    pub create_acls: UserAcls,
     /// ACLs to delete.
-    pub taken: UserAcls,
+    pub delete_acls: UserAcls,
     /// Users whose password has to be set in Kafka, and for which mechanism.
     pub passwords: Vec<(String, ScramMechanism)>,
     /// Credentials to remove, by mechanism.
@@ -188,13 +192,13 @@ pub(super) struct Requests {
 
 /// Gathers steps into requests.
 #[must_use]
-pub(super) fn gather(steps: &BTreeMap<String, Step>) -> Requests {
+pub(super) fn gather(steps: &BTreeMap<String, UserStep>) -> Requests {
     let mut requests = Requests::default();
     for (name, step) in steps {
-        let Step::Change(change) = step else { continue };
+        let UserStep::Change(change) = step else { continue };
         let of_user = |acl: &AclEntry| (name.clone(), acl.clone());
-        requests.given.extend(change.given.iter().map(of_user));
-        requests.taken.extend(change.taken.iter().map(of_user));
+        requests.create_acls.extend(change.create_acls.iter().map(of_user));
+        requests.delete_acls.extend(change.delete_acls.iter().map(of_user));
         requests.passwords.extend(change.password.map(|mechanism| (name.clone(), mechanism)));
         for mechanism in &change.dropped {
             requests.dropped.entry(*mechanism).or_default().push(name.clone());

@@ -17,26 +17,26 @@ use prometheus::{Histogram, IntGauge};
 use tokio::time::Instant;
 
 use self::records::has_finalizer;
-use self::report::{Report, same};
+use self::report::{UserReport, same};
 use super::ledger::Ledger;
 use super::ownership::{self, Claimant, Entity};
 use super::secrets::Secrets;
 use super::validate::{User, users};
 use super::{FINALIZER, status, tenancy};
-use crate::condition::{Health, UNSEEN_MAX};
-use crate::failure::Failure;
+use crate::condition::{Health, UNOBSERVED_MAX};
+use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::Admin;
-use crate::key::Key;
-use crate::managed::{Context, Name};
+use crate::key::ClusterKey;
+use crate::managed::{Name, WorkerContext};
 use crate::metrics::Metrics;
-use crate::tenant::{Amounts, Grant, Kind, Rulings, rule};
+use crate::tenant::{Admissions, Amounts, Grant, UsageKind, admit};
 use crate::worker::{REPORTED_MAX, Reconciler, ResyncPolicy, WRITES};
 
 /// Reconciles the KafkaUsers of one cluster.
 pub(crate) struct UserReconciler {
-    key: Key,
-    context: Arc<Context<KafkaUser>>,
+    key: ClusterKey,
+    context: Arc<WorkerContext<KafkaUser>>,
     admin: Admin,
     secrets: Secrets,
     /// The last written statuses by UID, because the watch cache lags.
@@ -53,30 +53,30 @@ impl Reconciler for UserReconciler {
 
     const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 20, retry_in_batches: false };
 
-    fn new(key: Key, context: Arc<Context<KafkaUser>>) -> Self {
-        let admin = context.reach.admin(&key);
+    fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaUser>>) -> Self {
+        let admin = context.connections.admin(&key);
         let ledger = Ledger::new(context.client.clone(), key.clone());
         let (secrets, written, gone, unconfirmed) = Default::default();
         Self { key, context, admin, secrets, written, ledger, gone, unconfirmed }
     }
 
     fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
-        (&metrics.users, &metrics.user_pass)
+        (&metrics.users, &metrics.user_duration)
     }
 
-    fn scope(&self) -> (&Key, &Context<KafkaUser>) {
+    fn scope(&self) -> (&ClusterKey, &WorkerContext<KafkaUser>) {
         (&self.key, &self.context)
     }
 
     fn invalidate(&mut self, resource: &KafkaUser) {
-        self.secrets.forget(&resource.uid().unwrap_or_default());
+        self.secrets.invalidate(&resource.uid().unwrap_or_default());
     }
 
     async fn reconcile(
         &mut self,
         resources: &[Arc<KafkaUser>],
         full: bool,
-    ) -> Result<Vec<Name>, Failure> {
+    ) -> Result<Vec<Name>, ReconcileError> {
         Box::pin(self.reconcile_users(resources, full)).await.map(|()| Vec::new())
     }
 }
@@ -87,7 +87,7 @@ impl UserReconciler {
         &mut self,
         batch: &[Arc<KafkaUser>],
         gone: Vec<Claimant>,
-        admissions: &Rulings,
+        admissions: &Admissions,
     ) -> Vec<User> {
         let mut claimants: Vec<Claimant> =
             batch.iter().map(|it| self.claimant(it, admissions)).collect();
@@ -106,7 +106,7 @@ impl UserReconciler {
         claimants.extend(others);
         let competing =
             || claimants.iter().filter(|claimant| tenancy::competes(claimant, admissions));
-        let lost = ownership::lost(competing());
+        let lost = ownership::lost_claims(competing());
         let successors = ownership::successors(competing(), &lost);
         claimants.truncate(own);
         for claimant in &mut claimants {
@@ -118,7 +118,7 @@ impl UserReconciler {
         claimants.iter().flat_map(|own| users(&own.resource, &own.claims, &lost)).collect()
     }
 
-    fn claimant(&self, resource: &Arc<KafkaUser>, admissions: &Rulings) -> Claimant {
+    fn claimant(&self, resource: &Arc<KafkaUser>, admissions: &Admissions) -> Claimant {
         let claims =
             ownership::claims(resource, self.last_status(resource), self.is_adopted(resource));
         let claims = tenancy::admitted(resource, claims, admissions);
@@ -126,14 +126,18 @@ impl UserReconciler {
     }
 
     /// Checks cross-namespace users against their grants.
-    async fn admissions(&self, batch: &[Arc<KafkaUser>]) -> Rulings {
-        let elsewhere = self.context.elsewhere(&self.key, batch.iter());
+    async fn admissions(&self, batch: &[Arc<KafkaUser>]) -> Admissions {
+        let elsewhere = self.context.cross_namespace(&self.key, batch.iter());
         let grants = self.context.grants(&self.key, &elsewhere).await;
         let state =
             |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
-        let mut admissions = rule(&elsewhere, grants, tenancy::grant_request, state, unclaimed);
-        self.context.tenants.note(&self.key, Kind::Users, std::mem::take(&mut admissions.used));
+        let mut admissions = admit(&elsewhere, grants, tenancy::grant_request, state, unclaimed);
+        self.context.tenants.record_usage(
+            &self.key,
+            UsageKind::Users,
+            std::mem::take(&mut admissions.used),
+        );
         let (client, all) = (&self.context.client, (batch, elsewhere.as_slice()));
         self.context.tenants.reserve_names(client, &self.key, all, &mut admissions).await;
         admissions
@@ -143,7 +147,7 @@ impl UserReconciler {
         &mut self,
         resources: &[Arc<KafkaUser>],
         full: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ReconcileError> {
         if full {
             let uids: BTreeSet<String> = resources.iter().filter_map(|it| it.uid()).collect();
             self.written.retain(|uid, _| uids.contains(uid));
@@ -159,20 +163,20 @@ impl UserReconciler {
         let users = users.as_slice();
         if users.is_empty() {
             loaded?;
-            return self.ledger.save().await.map_err(Failure::from);
+            return self.ledger.save().await.map_err(ReconcileError::from);
         }
-        if !self.context.cluster_lives(&self.key) {
+        if !self.context.cluster_exists(&self.key) {
             loaded?;
             return self.report_without_cluster(users, &admissions).await;
         }
         let now = Timestamp::now();
         if !self.context.cluster_serves(&self.key) {
             let waiting = self.waiting();
-            let report = |user: &User| Report::unasked(user, &admissions, &waiting, now);
+            let report = |user: &User| UserReport::without_kafka(user, &admissions, &waiting, now);
             return self.write_reports(users.iter().filter_map(report).collect()).await;
         }
         let converged = Box::pin(self.converge(users, &admissions, loaded, full)).await;
-        self.admin.note_answer(!matches!(converged, Err(Failure::Kafka(_))));
+        self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut reports) => {
                 for report in &mut reports {
@@ -180,14 +184,14 @@ impl UserReconciler {
                     self.warn_if_unrecorded(report, now);
                 }
                 // A broker partitioned from the controllers would reject requests indefinitely.
-                if full && reports.iter().any(Report::is_retrying) {
-                    self.admin.ask_another().await;
+                if full && reports.iter().any(UserReport::is_retrying) {
+                    self.admin.switch_broker().await;
                 }
                 self.write_reports(reports).await
             }
-            Err(Failure::Kafka(error)) => {
+            Err(ReconcileError::Kafka(error)) => {
                 // Switch brokers, in case this one accepts connections but never responds.
-                self.admin.ask_another().await;
+                self.admin.switch_broker().await;
                 self.report_unreachable(users, &admissions).await?;
                 Err(error.into())
             }
@@ -212,17 +216,18 @@ impl UserReconciler {
     async fn report_unreachable(
         &mut self,
         users: &[User],
-        admissions: &Rulings,
-    ) -> Result<(), Failure> {
-        let (now, silence) = (Timestamp::now(), self.admin.silence());
+        admissions: &Admissions,
+    ) -> Result<(), ReconcileError> {
+        let (now, silence) = (Timestamp::now(), self.admin.unresponsive_for());
         let waiting = self.waiting();
-        let unseen = waiting.clone().unseen_for(silence);
+        let unseen = waiting.clone().unobserved_for(silence);
         let (was_in_sync, others): (Vec<&User>, Vec<&User>) =
             users.iter().partition(|user| self.was_in_sync(user));
-        let report = |user: &User, health: &Health| Report::unasked(user, admissions, health, now);
-        let mut reports: Vec<Report> =
+        let report =
+            |user: &User, health: &Health| UserReport::without_kafka(user, admissions, health, now);
+        let mut reports: Vec<UserReport> =
             others.into_iter().filter_map(|user| report(user, &waiting)).collect();
-        if silence >= UNSEEN_MAX {
+        if silence >= UNOBSERVED_MAX {
             // Limit writes per reconciliation: thousands of users may be affected and recover soon.
             let changed = was_in_sync.into_iter().filter_map(|user| report(user, &unseen));
             let changed = changed.filter(|report| self.needs_write(report));
@@ -232,13 +237,13 @@ impl UserReconciler {
     }
 
     /// Removes the finalizers of released resources and writes changed statuses.
-    async fn write_reports(&mut self, reports: Vec<Report>) -> Result<(), Failure> {
+    async fn write_reports(&mut self, reports: Vec<UserReport>) -> Result<(), ReconcileError> {
         let saved = self.ledger.save().await;
-        let mut reports = Report::by_resource(reports);
+        let mut reports = UserReport::by_resource(reports);
         reports.retain(|it| it.user.resource.uid().is_none_or(|uid| !self.gone.contains(&uid)));
         for report in &mut reports {
             let resource = &report.user.resource;
-            ownership::carry(
+            ownership::carry_over(
                 &mut report.status,
                 resource,
                 self.last_status(resource),
@@ -286,7 +291,7 @@ impl UserReconciler {
         failed.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    fn needs_write(&self, report: &Report) -> bool {
+    fn needs_write(&self, report: &UserReport) -> bool {
         if report.release {
             return has_finalizer(&report.user.resource);
         }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::groups::{self, Groups};
-use super::plan::Observed;
-use super::step::Change;
+use super::plan::ObservedUsers;
+use super::step::UserChange;
 use super::validate::User;
 
 /// `AclPermissionType.DENY`.
@@ -15,14 +15,18 @@ pub(super) const DENY: i8 = 2;
 /// `valid` has the iterations of the valid passwords according to the user's Secret; `None` if
 /// they are unknown.
 #[must_use]
-pub(super) fn restriction(user: &User, observed: &Observed, valid: Option<&[i32]>) -> Change {
-    let mut change = Change::default();
+pub(super) fn restriction(
+    user: &User,
+    observed: &ObservedUsers,
+    valid: Option<&[i32]>,
+) -> UserChange {
+    let mut change = UserChange::default();
     if let Some(acls) = &observed.acls {
         let none = BTreeSet::new();
         let found = acls.get(&user.name).unwrap_or(&none);
-        change.taken.extend(found.difference(&user.acls).cloned());
+        change.delete_acls.extend(found.difference(&user.acls).cloned());
         let missing = user.acls.difference(found);
-        change.given.extend(missing.filter(|acl| acl.permission_type == DENY).cloned());
+        change.create_acls.extend(missing.filter(|acl| acl.permission_type == DENY).cloned());
     }
     for (mechanism, iterations) in observed.credentials.get(&user.name).into_iter().flatten() {
         if user.mechanism.is_none() || valid.is_some_and(|valid| !valid.contains(iterations)) {
@@ -58,13 +62,13 @@ mod tests {
     }
 
     /// Kafka's state with the user's spec applied and a password for each mechanism.
-    fn converged(user: &User) -> Observed {
+    fn converged(user: &User) -> ObservedUsers {
         let passwords = [(ScramMechanism::Sha512, 5000), (ScramMechanism::Sha256, 4500)];
-        Observed {
+        ObservedUsers {
             acls: Some(BTreeMap::from([(user.name.clone(), user.acls.clone())])),
             credentials: BTreeMap::from([(user.name.clone(), BTreeMap::from(passwords))]),
             quotas: BTreeMap::from([(user.name.clone(), user.quotas.clone())]),
-            ..Observed::default()
+            ..ObservedUsers::default()
         }
     }
 
@@ -81,13 +85,13 @@ mod tests {
             ],
             "quotas": {"producerByteRate": 1, "consumerByteRate": 99, "requestPercentage": 5},
         }));
-        assert_eq!(restriction(&before, &converged(&before), None), Change::default());
+        assert_eq!(restriction(&before, &converged(&before), None), UserChange::default());
         let change = restriction(&now, &converged(&before), None);
         let names = |acls: &BTreeSet<AclEntry>| -> Vec<String> {
             acls.iter().map(|acl| acl.resource_name.clone()).collect()
         };
-        assert_eq!(names(&change.taken), ["removed"]);
-        assert_eq!(names(&change.given), ["kept-secret"]);
+        assert_eq!(names(&change.delete_acls), ["removed"]);
+        assert_eq!(names(&change.create_acls), ["kept-secret"]);
         let lowered = [("producer_byte_rate", 1.0), ("request_percentage", 5.0)];
         let lowered = lowered.map(|(name, value)| (name.to_owned(), Some(value)));
         assert_eq!(change.quotas, QuotaChange::from(lowered));

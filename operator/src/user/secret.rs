@@ -10,9 +10,9 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
 
-use super::client_config::Access;
+use super::client_config::ClientConnection;
 use super::password::{self, Password};
-use super::step::{Step, TRYING_AGAIN};
+use super::step::{TRYING_AGAIN, UserStep};
 use crate::pki::Identity;
 
 /// Label on every object that the operator creates.
@@ -55,7 +55,11 @@ type Entries = BTreeMap<&'static str, String>;
 /// Builds the Secret: generic files, a Java properties file, and keys named after librdkafka
 /// configs.
 #[must_use]
-pub(super) fn secret(user: &KafkaUser, access: &Access, credential: &Credential) -> Secret {
+pub(super) fn secret(
+    user: &KafkaUser,
+    access: &ClientConnection,
+    credential: &Credential,
+) -> Secret {
     let labels = [MANAGED_BY, (CLUSTER, user.spec.cluster_ref.name.as_str())];
     let labels = labels.map(|(name, value)| (name.to_owned(), value.to_owned()));
     let data = entries(&user.user_name(), access, credential).into_iter();
@@ -80,8 +84,8 @@ pub(super) fn secret(user: &KafkaUser, access: &Access, credential: &Credential)
     }
 }
 
-fn entries(user: &str, access: &Access, credential: &Credential) -> Entries {
-    let Access { bootstrap, ca_bundle, is_public } = access;
+fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> Entries {
+    let ClientConnection { bootstrap, ca_bundle, is_public } = access;
     let protocol = match credential {
         Credential::Password(..) | Credential::Token => "SASL_SSL",
         Credential::Certificate(_) | Credential::Unknown => "SSL",
@@ -218,7 +222,7 @@ fn is_of_a_user(found: &Secret) -> bool {
 
 /// Waits or stalls if an existing Secret with the user's name has another owner.
 #[must_use]
-pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
+pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<UserStep> {
     let owners = found.metadata.owner_references.as_deref().unwrap_or_default();
     if owners.iter().any(|owner| Some(&owner.uid) == user.metadata.uid.as_ref()) {
         return None;
@@ -227,7 +231,7 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
     match owners.iter().find(|owner| owner.controller == Some(true)) {
         Some(owner) if owner.kind == KafkaUser::kind(&()) && owner.name == name => {
             let message = format!("Secret {name} of an earlier KafkaUser is being deleted");
-            Some(Step::Wait { reason: TRYING_AGAIN, message })
+            Some(UserStep::Wait { reason: TRYING_AGAIN, message })
         }
         // Restored from a backup without its owner reference.
         None if is_of_a_user(found) => None,
@@ -237,7 +241,7 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<Step> {
                  keep its name in Kafka",
                 ownership(found)
             );
-            Some(Step::stall("SecretTaken", message))
+            Some(UserStep::stall("SecretTaken", message))
         }
     }
 }
@@ -268,7 +272,7 @@ mod tests {
         let user = resource(&json!({}), &json!({}));
         let bootstrap = "events-bootstrap.kafka.svc:9093".to_owned();
         let ca_bundle = "BEGIN\nabc\nEND\n".to_owned();
-        secret(&user, &Access { bootstrap, ca_bundle, is_public: false }, credential)
+        secret(&user, &ClientConnection { bootstrap, ca_bundle, is_public: false }, credential)
     }
 
     fn password(text: &str) -> Credential {
@@ -306,7 +310,7 @@ mod tests {
     fn clients_of_a_publicly_trusted_listener_keep_their_own_trust_store() {
         let public = |ca_bundle: &str| {
             let (bootstrap, ca_bundle) = ("b:9093".to_owned(), ca_bundle.to_owned());
-            let access = Access { bootstrap, ca_bundle, is_public: true };
+            let access = ClientConnection { bootstrap, ca_bundle, is_public: true };
             secret(&resource(&json!({}), &json!({})), &access, &password("p"))
         };
         for ca_bundle in ["", "of another listener\n"] {
@@ -361,7 +365,9 @@ mod tests {
             (json!({}), "was not created by the operator"),
         ] {
             let found: Secret = serde_json::from_value(json!({"metadata": metadata})).unwrap();
-            let Some(Step::Stall { message, .. }) = taken(&user, &found) else { panic!("free") };
+            let Some(UserStep::Stall { message, .. }) = taken(&user, &found) else {
+                panic!("free")
+            };
             assert!(message.contains(expected) && !message.contains("delete"), "{message}");
         }
     }
@@ -373,8 +379,8 @@ mod tests {
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
         };
         let reason = |metadata: &Value| match taken(&user, &found(metadata)) {
-            Some(Step::Stall { reason, .. }) => reason,
-            Some(Step::Wait { reason, .. }) => reason.to_owned(),
+            Some(UserStep::Stall { reason, .. }) => reason,
+            Some(UserStep::Wait { reason, .. }) => reason.to_owned(),
             _ => String::new(),
         };
         let owner = |kind: &str, uid: &str| {

@@ -19,13 +19,13 @@ use tokio::time::Instant;
 use super::client_config::{NO_LISTENER, access, config_hashes};
 use super::keystores;
 use super::password::{self, Password};
-use super::plan::{self, Expected, Observed};
+use super::plan::{self, ExpectedPassword, ObservedUsers};
 use super::rotation::{RotationState, rotate};
 use super::secret::{self, Credential, secret};
-use super::step::{Step, TRYING_AGAIN};
+use super::step::{TRYING_AGAIN, UserStep};
 use super::validate::User;
 use crate::MANAGER;
-use crate::connections::Trust;
+use crate::connections::ClusterTrust;
 use crate::k8s::patch;
 use crate::pki::Identity;
 
@@ -35,21 +35,21 @@ const REQUESTS: usize = 16;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of other Secrets that a full resync rereads, least recently read first. This bounds
 /// how soon the password of a deleted Secret is replaced.
-pub(super) const CHECKED: usize = 32;
+pub(super) const RECHECK_MAX: usize = 32;
 /// HTTP status when the Secret was created concurrently.
 const CONFLICT: u16 = 409;
 
 /// Cached Secret metadata by resource UID.
 #[derive(Debug, Default)]
 pub(super) struct Secrets {
-    known: BTreeMap<String, Known>,
+    known: BTreeMap<String, CachedSecret>,
 }
 
 /// Metadata of an up-to-date Secret. Never contains the password.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Known {
+pub(super) struct CachedSecret {
     /// `None` for a user without a password.
-    expected: Option<Expected>,
+    expected: Option<ExpectedPassword>,
     /// The certificate's expiry, if there is one.
     expires: Option<Timestamp>,
     /// See [`config_hashes`].
@@ -59,7 +59,7 @@ pub(super) struct Known {
     rotates_at: Option<Instant>,
 }
 
-impl Known {
+impl CachedSecret {
     /// Whether the entry is fresh and matches Kafka's credential and the cluster's config.
     fn is_valid(&self, iterations: Option<i32>, config_hash: u64) -> bool {
         let is_chosen = self.expected.is_some_and(|expected| expected.is_chosen);
@@ -72,13 +72,13 @@ impl Known {
 
 /// The cluster state that user Secrets depend on.
 #[derive(Clone, Copy)]
-pub(super) struct Site<'a> {
+pub(super) struct ClusterInfo<'a> {
     pub cluster: &'a KafkaCluster,
-    pub trust: &'a Trust,
+    pub trust: &'a ClusterTrust,
 }
 
 /// The desired Secret of a user.
-pub(super) struct Prepared {
+pub(super) struct PreparedSecret {
     pub credential: Credential,
     wanted: Secret,
     /// See [`config_hashes`].
@@ -113,14 +113,14 @@ impl RotationSchedule {
 }
 
 /// The prepared Secret or the blocking step, by Kafka user name.
-pub(super) type AllPrepared = BTreeMap<String, Result<Prepared, Step>>;
+pub(super) type PreparedSecrets = BTreeMap<String, Result<PreparedSecret, UserStep>>;
 
-impl Prepared {
+impl PreparedSecret {
     /// The password properties that planning needs.
     #[must_use]
-    pub(super) fn expected(&self) -> Option<Expected> {
+    pub(super) fn expected(&self) -> Option<ExpectedPassword> {
         match &self.credential {
-            Credential::Password(_, password) => Some(Expected {
+            Credential::Password(_, password) => Some(ExpectedPassword {
                 is_swapped: self
                     .rotation_state
                     .is_some_and(|rotation_state| rotation_state.is_swapped),
@@ -142,12 +142,12 @@ impl Prepared {
 
     /// The cache entry to store once the Secret is written.
     #[must_use]
-    pub(super) fn known(&self) -> Known {
+    pub(super) fn cache_entry(&self) -> CachedSecret {
         let expires = match &self.credential {
             Credential::Certificate(own) => own.expires(),
             Credential::Password(..) | Credential::Token | Credential::Unknown => None,
         };
-        Known {
+        CachedSecret {
             expected: self.expected(),
             expires,
             config_hash: self.config_hash,
@@ -166,11 +166,11 @@ impl Secrets {
     /// Fails if the API server is unavailable.
     pub(super) async fn prepare(
         &self,
-        (client, site): (&Client, Site<'_>),
+        (client, site): (&Client, ClusterInfo<'_>),
         users: &[&User],
-        observed: &Observed,
+        observed: &ObservedUsers,
         full: bool,
-    ) -> kube::Result<AllPrepared> {
+    ) -> kube::Result<PreparedSecrets> {
         let config_hashes = config_hashes(site.cluster, site.trust);
         let config_hash = |user: &User| config_hashes(user.resource.spec.authentication.type_);
         let held = |user: &User| -> Vec<i32> {
@@ -189,12 +189,12 @@ impl Secrets {
     }
 
     /// Caches a Secret once it is written and Kafka has its password.
-    pub(super) fn remember(&mut self, user: &User, known: Known) {
+    pub(super) fn cache(&mut self, user: &User, known: CachedSecret) {
         self.known.insert(user.resource.uid().unwrap_or_default(), known);
     }
 
     /// Forces the next reconciliation to read the resource's Secret.
-    pub(super) fn forget(&mut self, uid: &str) {
+    pub(super) fn invalidate(&mut self, uid: &str) {
         self.known.remove(uid);
     }
 
@@ -202,7 +202,7 @@ impl Secrets {
     fn due<'a>(
         &self,
         users: &[&'a User],
-        observed: &Observed,
+        observed: &ObservedUsers,
         full: bool,
         config_hash: impl Fn(&User) -> u64,
     ) -> Vec<&'a User> {
@@ -220,13 +220,13 @@ impl Secrets {
             }
         }
         others.sort_by_key(|(read_at, _)| *read_at);
-        due.extend(others.into_iter().take(CHECKED).map(|(_, user)| user));
+        due.extend(others.into_iter().take(RECHECK_MAX).map(|(_, user)| user));
         due
     }
 
     /// The cached properties of a user's password.
     #[must_use]
-    pub(super) fn expected(&self, user: &User) -> Option<Expected> {
+    pub(super) fn expected(&self, user: &User) -> Option<ExpectedPassword> {
         self.known.get(&user.resource.uid()?)?.expected
     }
 
@@ -263,13 +263,13 @@ pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<
 /// Prepares a user's Secret. `held` lists the iteration counts of its credentials in Kafka.
 async fn prepare(
     client: &Client,
-    site: Site<'_>,
+    site: ClusterInfo<'_>,
     (user, config_hash, held): (&User, u64, Vec<i32>),
-) -> kube::Result<Result<Prepared, Step>> {
+) -> kube::Result<Result<PreparedSecret, UserStep>> {
     let resource = &*user.resource;
     let access = match access(site.cluster, site.trust, resource.spec.authentication.type_) {
         Ok(access) => access,
-        Err(message) => return Ok(Err(Step::stall(NO_LISTENER, message))),
+        Err(message) => return Ok(Err(UserStep::stall(NO_LISTENER, message))),
     };
     let name = resource.name_any();
     let api: Api<Secret> =
@@ -298,7 +298,7 @@ async fn prepare(
     }
     let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &wanted));
     let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
-    Ok(Ok(Prepared {
+    Ok(Ok(PreparedSecret {
         credential,
         wanted,
         config_hash,
@@ -312,10 +312,10 @@ async fn prepare(
 /// Reuses the credential in the Secret if it is still valid, or creates a new one.
 async fn resolve_credential(
     api: &Api<Secret>,
-    trust: &Trust,
+    trust: &ClusterTrust,
     (user, now): (&User, i64),
     found: Option<&Secret>,
-) -> kube::Result<Result<(Credential, Option<RotationState>), Step>> {
+) -> kube::Result<Result<(Credential, Option<RotationState>), UserStep>> {
     let authentication = &user.resource.spec.authentication;
     if let Some(mechanism) = user.mechanism {
         let chosen = match &authentication.password_from {
@@ -334,15 +334,18 @@ async fn resolve_credential(
         AuthenticationType::ServiceAccount => return Ok(Ok((Credential::Token, None))),
         _ => return Ok(Ok((Credential::Unknown, None))),
     }
-    let is_good = |kept: &Identity| trust.clients.vouch_for(kept, &user.name, &[], now);
+    let is_good = |kept: &Identity| trust.clients.is_current(kept, &user.name, &[], now);
     let kept = found.and_then(secret::kept_certificate).filter(is_good);
-    if kept.is_none() && !trust.clients.is_known(now) {
+    if kept.is_none() && !trust.clients.is_signer_trusted(now) {
         let message = "waiting two minutes for the brokers to trust the new CA";
-        return Ok(Err(Step::Wait { reason: "WaitingForCluster", message: message.to_owned() }));
+        return Ok(Err(UserStep::Wait {
+            reason: "WaitingForCluster",
+            message: message.to_owned(),
+        }));
     }
     let identity = kept.map_or_else(|| trust.clients.issue(&user.name, &[], now), Ok);
     let identity = identity.map_err(|error| certificate_failed(&error));
-    let complete = |identity| Credential::Certificate(trust.clients.complete(identity));
+    let complete = |identity| Credential::Certificate(trust.clients.append_chain(identity));
     Ok(identity.map(|identity| (complete(identity), None)))
 }
 
@@ -391,15 +394,15 @@ fn kept_or_new(
     (Credential::Password(mechanism, password), rotation_state)
 }
 
-fn certificate_failed(error: &impl Display) -> Step {
-    Step::stall("CertificateFailed", format!("failed to issue a certificate: {error}"))
+fn certificate_failed(error: &impl Display) -> UserStep {
+    UserStep::stall("CertificateFailed", format!("failed to issue a certificate: {error}"))
 }
 
 /// Reads the `passwordFrom` password.
 async fn chosen(
     api: &Api<Secret>,
     source: &PasswordSource,
-) -> kube::Result<Result<sasl::Secret, Step>> {
+) -> kube::Result<Result<sasl::Secret, UserStep>> {
     let PasswordSource { name, key } = source;
     let found = match api.get_opt(name).await {
         Err(error) => return rejected(name, error).map(Err),
@@ -407,12 +410,12 @@ async fn chosen(
     };
     let Some(found) = found else {
         let message = format!("there is no Secret {name}: create it, with the password as {key}");
-        return Ok(Err(Step::Wait { reason: "WaitingForPassword", message }));
+        return Ok(Err(UserStep::Wait { reason: "WaitingForPassword", message }));
     };
     let bytes = found.data.as_ref().and_then(|data| data.get(key));
     let password = bytes.map_or(Err("is missing"), |bytes| password::chosen(&bytes.0));
     Ok(password.map_err(|why| {
-        Step::stall("InvalidPassword", format!("key {key} of Secret {name} {why}: correct it"))
+        UserStep::stall("InvalidPassword", format!("key {key} of Secret {name} {why}: correct it"))
     }))
 }
 
@@ -424,9 +427,9 @@ async fn chosen(
 /// Fails if the API server is unavailable.
 pub(super) async fn store(
     client: &Client,
-    prepared: &Prepared,
+    prepared: &PreparedSecret,
     dry_run: bool,
-) -> kube::Result<Option<Step>> {
+) -> kube::Result<Option<UserStep>> {
     if prepared.is_written {
         return Ok(None);
     }
@@ -446,17 +449,17 @@ pub(super) async fn store(
 }
 
 /// Maps a rejected Secret request to a step.
-fn rejected(name: &str, error: Error) -> kube::Result<Step> {
+fn rejected(name: &str, error: Error) -> kube::Result<UserStep> {
     // A tenant that provokes conflicts must not block users in other namespaces.
     if matches!(&error, Error::Api(status) if status.code == CONFLICT) {
         let message = format!("Secret {name} was created concurrently by another client");
-        return Ok(Step::Wait { reason: TRYING_AGAIN, message });
+        return Ok(UserStep::Wait { reason: TRYING_AGAIN, message });
     }
-    let cause = patch::lasting(error)?;
+    let cause = patch::permanent_rejection(error)?;
     let message = format!(
         "the API server denied the operator access to Secret {name}: {cause}. Allow the access"
     );
-    Ok(Step::stall("SecretRefused", message))
+    Ok(UserStep::stall("SecretRefused", message))
 }
 
 #[cfg(test)]
@@ -466,10 +469,10 @@ mod tests {
 
     use super::super::FINALIZER;
     use super::super::plan::tests::resource;
-    use super::super::step::Change;
+    use super::super::step::UserChange;
     use super::super::validate::validate;
     use super::*;
-    use crate::user::client_config::Access;
+    use crate::user::client_config::ClientConnection;
 
     #[test]
     fn secret_conflict_blocks_only_one_user() {
@@ -477,8 +480,8 @@ mod tests {
             let status = json!({"status": "Failure", "code": code, "message": "no"});
             rejected("app", Error::Api(serde_json::from_value(status).unwrap()))
         };
-        assert!(matches!(rejection(409), Ok(Step::Wait { reason: TRYING_AGAIN, .. })));
-        assert!(matches!(rejection(403), Ok(Step::Stall { .. })));
+        assert!(matches!(rejection(409), Ok(UserStep::Wait { reason: TRYING_AGAIN, .. })));
+        assert!(matches!(rejection(403), Ok(UserStep::Stall { .. })));
         assert!(rejection(500).is_err(), "this is not about the Secret");
     }
 
@@ -508,7 +511,7 @@ mod tests {
     fn removing_password_from_replaces_the_chosen_password_once() {
         let user = resource(&json!({}), &json!({}));
         let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = Access { bootstrap, ca_bundle, is_public: false };
+        let access = ClientConnection { bootstrap, ca_bundle, is_public: false };
         let next = |found: Option<&Secret>, chosen: Option<&str>| {
             let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
             let (credential, _) = kept_or_new(None, ScramMechanism::Sha512, (found, new), 0);
@@ -533,7 +536,7 @@ mod tests {
         let rotation = user.resource.spec.authentication.rotation.as_ref();
         let old = Password::new(None, &[[7; 32], [8; 32]]);
         let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = Access { bootstrap, ca_bundle, is_public: false };
+        let access = ClientConnection { bootstrap, ca_bundle, is_public: false };
         let last = old.expected().iterations;
         let found =
             secret(&user.resource, &access, &Credential::Password(ScramMechanism::Sha512, old));
@@ -550,16 +553,17 @@ mod tests {
                 panic!("no password")
             };
             let rotation_state = rotation_state.unwrap();
-            let expected = Expected {
+            let expected = ExpectedPassword {
                 is_swapped: rotation_state.is_swapped,
                 last: rotation_state.last(rotation, NOW),
                 ..password.expected()
             };
             let credentials = BTreeMap::from([(user.name.clone(), held.clone())]);
-            let observed = Observed { credentials, ..Observed::default() };
+            let observed = ObservedUsers { credentials, ..ObservedUsers::default() };
             // Nothing else: the password that clients have stays valid.
-            let change = Change { password: Some(ScramMechanism::Sha256), ..Change::default() };
-            assert_eq!(plan::plan(&user, &observed, Some(expected)), Step::Change(change));
+            let change =
+                UserChange { password: Some(ScramMechanism::Sha256), ..UserChange::default() };
+            assert_eq!(plan::plan(&user, &observed, Some(expected)), UserStep::Change(change));
             held.insert(mechanism, expected.iterations);
         }
         assert_eq!(held[&ScramMechanism::Sha512], last);
@@ -575,22 +579,23 @@ mod tests {
             .collect();
         let users: Vec<&User> = users.iter().collect();
         let expected =
-            Expected { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
+            ExpectedPassword { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
         let credential = BTreeMap::from([(ScramMechanism::Sha512, 5000)]);
         let credentials = users.iter().map(|user| (user.name.clone(), credential.clone()));
-        let mut observed = Observed { credentials: credentials.collect(), ..Observed::default() };
+        let mut observed =
+            ObservedUsers { credentials: credentials.collect(), ..ObservedUsers::default() };
         let mut secrets = Secrets::default();
-        let due = |secrets: &Secrets, observed: &Observed, config_hash: u64| {
+        let due = |secrets: &Secrets, observed: &ObservedUsers, config_hash: u64| {
             secrets.due(&users, observed, true, |_| config_hash).len()
         };
         assert_eq!(due(&secrets, &observed, 7), 50);
         for user in &users {
             let (expected, read_at) = (Some(expected), Instant::now());
             let known =
-                Known { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
-            secrets.remember(user, known);
+                CachedSecret { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
+            secrets.cache(user, known);
         }
-        assert_eq!(due(&secrets, &observed, 7), CHECKED, "one may have been deleted");
+        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX, "one may have been deleted");
         assert_eq!(due(&secrets, &observed, 8), 50, "the listener or its CA changed");
         assert_eq!(
             secrets.due(&users[..2], &observed, false, |_| 7).len(),
@@ -599,16 +604,21 @@ mod tests {
         );
         observed.credentials.remove("7");
         assert_eq!(secrets.due(&users, &observed, true, |_| 7)[0].name, "7");
-        assert_eq!(due(&secrets, &observed, 7), 1 + CHECKED);
+        assert_eq!(due(&secrets, &observed, 7), 1 + RECHECK_MAX);
         for user in &users {
             let read_at = Instant::now();
-            let known =
-                Known { expected: None, expires: None, config_hash: 7, read_at, rotates_at: None };
-            secrets.remember(user, known);
+            let known = CachedSecret {
+                expected: None,
+                expires: None,
+                config_hash: 7,
+                read_at,
+                rotates_at: None,
+            };
+            secrets.cache(user, known);
         }
         observed.credentials.clear();
         assert_eq!(due(&secrets, &observed, 7), 0, "these have no password to revoke");
         tokio::time::advance(REFRESH_INTERVAL).await;
-        assert_eq!(due(&secrets, &observed, 7), CHECKED);
+        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX);
     }
 }

@@ -4,22 +4,22 @@ use barnabas_crds::KafkaUserStatus;
 use jiff::Timestamp;
 use kube::ResourceExt;
 
-use super::step::Step;
+use super::step::UserStep;
 use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
-use crate::tenant::{Rulings, Warning, warn};
+use crate::tenant::{Admissions, Warning, warn};
 
 /// The status of a user. `step` is the remaining work, `open` a listener without authentication,
 /// and `expires` the expiry of the user's certificate.
 #[must_use]
 pub(super) fn status(
     user: &User,
-    step: &Step,
+    step: &UserStep,
     (open, expires): (Option<&str>, Option<Timestamp>),
     now: Timestamp,
 ) -> KafkaUserStatus {
     let health = match step {
-        Step::Nothing => match open.filter(|_| !user.acls.is_empty()) {
+        UserStep::Nothing => match open.filter(|_| !user.acls.is_empty()) {
             None => Health::ready("InSync", "the user matches the spec"),
             Some(listener) => {
                 let message = format!(
@@ -29,13 +29,13 @@ pub(super) fn status(
                 Health::ready("OpenListener", message)
             }
         },
-        Step::Change(_) => Health::reconciling("Changing", "the user is being changed"),
-        Step::Wait { reason, message } => Health::reconciling(reason, message.clone()),
-        Step::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
-        Step::Release => Health::reconciling("Deleting", "the resource is being deleted"),
+        UserStep::Change(_) => Health::reconciling("Changing", "the user is being changed"),
+        UserStep::Wait { reason, message } => Health::reconciling(reason, message.clone()),
+        UserStep::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
+        UserStep::Release => Health::reconciling("Deleting", "the resource is being deleted"),
     };
     let mut status = with_health(user, &health, now);
-    if !user.is_leaving && matches!(step, Step::Nothing | Step::Change(_)) {
+    if !user.is_leaving && matches!(step, UserStep::Nothing | UserStep::Change(_)) {
         status.secret_name = Some(user.resource.name_any());
         status.certificate_expires = expires.map(|expires| expires.to_string());
     }
@@ -64,7 +64,7 @@ pub(super) fn with_health(user: &User, health: &Health, now: Timestamp) -> Kafka
 pub(super) fn add_warnings(
     status: &mut KafkaUserStatus,
     user: &User,
-    admissions: &Rulings,
+    admissions: &Admissions,
     now: Timestamp,
 ) {
     let resource = &user.resource;
@@ -101,7 +101,7 @@ mod tests {
                 .map(|topic| json!({"topics": [topic], "operations": ["Read"]}))
                 .collect();
             let user = validate(&resource(&json!({}), &json!({"acls": acls})));
-            let status = status(&user, &Step::Nothing, (open, None), Timestamp::UNIX_EPOCH);
+            let status = status(&user, &UserStep::Nothing, (open, None), Timestamp::UNIX_EPOCH);
             let ready = &status.conditions[0];
             assert_eq!(ready.status, "True");
             assert_eq!(status.secret_name.as_deref(), Some("app"));

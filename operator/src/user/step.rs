@@ -11,11 +11,11 @@ pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
 /// The next action for a user.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Step {
+pub(super) enum UserStep {
     /// The user matches its spec.
     Nothing,
     /// Update the user to match its spec.
-    Change(Change),
+    Change(UserChange),
     /// Wait for a transient state to clear.
     Wait {
         /// The condition reason.
@@ -36,11 +36,11 @@ pub(super) enum Step {
 
 /// The difference between a user's observed and desired state.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Change {
+pub(super) struct UserChange {
     /// ACLs to create.
-    pub given: BTreeSet<AclEntry>,
+    pub create_acls: BTreeSet<AclEntry>,
     /// ACLs to delete.
-    pub taken: BTreeSet<AclEntry>,
+    pub delete_acls: BTreeSet<AclEntry>,
     /// The mechanism for which its password has to be set in Kafka.
     pub password: Option<ScramMechanism>,
     /// Mechanisms whose credentials must be deleted.
@@ -63,7 +63,7 @@ pub(super) fn difference<V: Clone + PartialEq>(
     set.chain(unnamed.map(|name| (name.clone(), None))).collect()
 }
 
-impl Step {
+impl UserStep {
     pub(super) fn stall(reason: &str, message: impl Into<String>) -> Self {
         Self::Stall { reason: reason.to_owned(), message: message.into() }
     }
@@ -72,7 +72,7 @@ impl Step {
     pub(super) fn mark_password_set(&mut self) {
         if let Self::Change(change) = self {
             change.password = None;
-            if *change == Change::default() {
+            if *change == UserChange::default() {
                 *self = Self::Nothing;
             }
         }
@@ -81,6 +81,6 @@ impl Step {
 
 /// Whether the user's spec is applied or about to be.
 #[must_use]
-pub(super) fn gives(step: Option<&Step>) -> bool {
-    matches!(step, Some(Step::Nothing | Step::Change(_)))
+pub(super) fn applies_spec(step: Option<&UserStep>) -> bool {
+    matches!(step, Some(UserStep::Nothing | UserStep::Change(_)))
 }

@@ -6,16 +6,18 @@ use barnabas_crds::user::AuthenticationType;
 use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use kube::ResourceExt;
 
-use super::ownership::{Claim, Claimant, Entity};
+use super::ownership::{Claimant, Entity, OwnershipClaim};
 use super::password::is_marked;
-use super::plan::Observed;
+use super::plan::ObservedUsers;
 use super::restriction::DENY;
-use super::step::{Change, Step};
+use super::step::{UserChange, UserStep};
 use super::validate::{User, entries};
 use crate::condition::Health;
 use crate::kafka::AclEntry;
-use crate::managed::Member;
-use crate::tenant::{Amounts, Asked, Broken, ClaimState, Grant, Rulings, is_name_rejected};
+use crate::managed::ManagedResource;
+use crate::tenant::{
+    Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation, is_name_rejected,
+};
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
@@ -29,7 +31,7 @@ const COMMON_NAME_MAX: usize = 64;
 /// The user's request against its grant. Its name is never foreign. Quotas are charged once per
 /// ServiceAccount.
 #[must_use]
-pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> Asked {
+pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> GrantRequest {
     let quotas = user.spec.quotas.clone().unwrap_or_default();
     let users = i64::try_from(user.user_names().len()).unwrap_or(i64::MAX);
     let request_percentage = quotas.request_percentage.map(i64::from);
@@ -49,16 +51,16 @@ pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> Asked {
     let lacking = limited.iter().find(|(_, limit, quota)| limit.is_some() && quota.is_none());
     let lacking = lacking.map(|(quota, ..)| {
         let message = format!("this namespace has a {quota} limit: set quotas.{quota}");
-        Broken { rule: "QuotaRequired", message }
+        Violation { rule: "QuotaRequired", message }
     });
-    let of_acl = user.spec.acls.iter().flat_map(entries).find_map(|acl| beyond(grant, &acl));
+    let of_acl = user.spec.acls.iter().flat_map(entries).find_map(|acl| acl_violation(grant, &acl));
     let of_group = || foreign_group(user, grant);
-    Asked::Own(amounts, too_long(user).or(of_acl).or_else(of_group).or(lacking))
+    GrantRequest::Own(amounts, too_long(user).or(of_acl).or_else(of_group).or(lacking))
 }
 
 /// Checks the length of the namespace-prefixed name. CRD validation rules cannot, because they have
 /// no access to the namespace.
-fn too_long(user: &KafkaUser) -> Option<Broken> {
+fn too_long(user: &KafkaUser) -> Option<Violation> {
     let name = user.user_name();
     let fits = name.len() <= COMMON_NAME_MAX;
     if fits || user.spec.authentication.type_ != AuthenticationType::Tls {
@@ -68,27 +70,27 @@ fn too_long(user: &KafkaUser) -> Option<Broken> {
         "{name} exceeds the {COMMON_NAME_MAX}-character limit of a certificate's common name: \
          create a KafkaUser with a shorter userName"
     );
-    Some(Broken { rule: "NameTooLong", message })
+    Some(Violation { rule: "NameTooLong", message })
 }
 
 /// Checks that all groups in `groupConfigs` are within the grant.
-fn foreign_group(user: &KafkaUser, grant: &Grant) -> Option<Broken> {
-    let id = user.spec.group_configs.keys().find(|id| !grant.has_groups(id))?;
+fn foreign_group(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
+    let id = user.spec.group_configs.keys().find(|id| !grant.allows_group(id))?;
     let message = format!(
         "users in this namespace may only configure groups that start with {}: correct or remove \
          {id} in groupConfigs",
         grant.group_prefixes()
     );
-    Some(Broken { rule: "GroupPrefix", message })
+    Some(Violation { rule: "GroupPrefix", message })
 }
 
 /// Checks that an ACL is within the grant.
-fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
+fn acl_violation(grant: &Grant, acl: &AclEntry) -> Option<Violation> {
     let name = &acl.resource_name;
     let is_own = match acl.resource_type {
-        TOPIC => grant.has_topics(name),
+        TOPIC => grant.allows_topic(name),
         // Groups and transactional ids.
-        3 | 5 => grant.has_groups(name),
+        3 | 5 => grant.allows_group(name),
         _ => false,
     };
     if !is_own {
@@ -99,7 +101,7 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
             grant.topic_prefixes(),
             grant.group_prefixes()
         );
-        return Some(Broken { rule: "AclPrefix", message });
+        return Some(Violation { rule: "AclPrefix", message });
     }
     let is_topic_admin = acl.resource_type == TOPIC
         && acl.permission_type == ALLOW
@@ -110,7 +112,7 @@ fn beyond(grant: &Grant, acl: &AclEntry) -> Option<Broken> {
              All, Create, Alter and AlterConfigs from the ACL for {name}, and list only those \
              that the clients need"
         );
-        Broken { rule: "AclOperation", message }
+        Violation { rule: "AclOperation", message }
     })
 }
 
@@ -132,7 +134,7 @@ pub(super) fn state(
 pub(super) fn never_admitted(
     user: &User,
     had_access: bool,
-    admissions: &Rulings,
+    admissions: &Admissions,
 ) -> Option<Health> {
     admissions.foreign(&user.resource.uid()?).filter(|_| !had_access)
 }
@@ -147,20 +149,20 @@ pub(super) fn never_admitted(
 pub(super) fn prevent_takeover(
     user: &User,
     had_access: bool,
-    observed: &Observed,
-    admissions: &Rulings,
-) -> Option<Step> {
+    observed: &ObservedUsers,
+    admissions: &Admissions,
+) -> Option<UserStep> {
     if had_access {
         return None;
     }
     let credentials = observed.credentials.get(&user.name);
     let has_foreign_password =
         credentials.is_some_and(|all| all.values().any(|it| !is_marked(*it)));
-    if !user.resource.is_elsewhere() {
-        return (user.is_leaving && has_foreign_password).then_some(Step::Release);
+    if !user.resource.is_cross_namespace() {
+        return (user.is_leaving && has_foreign_password).then_some(UserStep::Release);
     }
     if user.is_leaving {
-        return Some(Step::Release);
+        return Some(UserStep::Release);
     }
     if has_foreign_password {
         let message = format!(
@@ -168,11 +170,11 @@ pub(super) fn prevent_takeover(
              another userName, or ask the owner of the KafkaCluster to delete the password",
             user.name
         );
-        return Some(Step::stall("UserExists", message));
+        return Some(UserStep::stall("UserExists", message));
     }
     if user.is_adopted && observed.acls.is_none() {
         let message = "ACLs cannot be read until the cluster has authorization enabled".to_owned();
-        return Some(Step::Wait { reason: "WaitingForCluster", message });
+        return Some(UserStep::Wait { reason: "WaitingForCluster", message });
     }
     if not_granted(user, observed, admissions).is_empty() {
         return None;
@@ -182,26 +184,31 @@ pub(super) fn prevent_takeover(
          userName, or ask the owner of the KafkaCluster to delete them",
         user.name
     );
-    Some(Step::stall("UserExists", message))
+    Some(UserStep::stall("UserExists", message))
 }
 
-fn grant_of<'a>(user: &User, admissions: &'a Rulings) -> Option<&'a Grant> {
+fn grant_of<'a>(user: &User, admissions: &'a Admissions) -> Option<&'a Grant> {
     admissions.grants.get(&user.resource.namespace().unwrap_or_default())?.as_ref()
 }
 
 /// The user's ACLs in Kafka that exceed its namespace's grant.
-fn not_granted(user: &User, observed: &Observed, admissions: &Rulings) -> BTreeSet<AclEntry> {
+fn not_granted(
+    user: &User,
+    observed: &ObservedUsers,
+    admissions: &Admissions,
+) -> BTreeSet<AclEntry> {
     let grant = grant_of(user, admissions);
     let found = observed.acls.as_ref().and_then(|acls| acls.get(&user.name));
-    let is_granted = |acl: &AclEntry| grant.is_some_and(|grant| beyond(grant, acl).is_none());
+    let is_granted =
+        |acl: &AclEntry| grant.is_some_and(|grant| acl_violation(grant, acl).is_none());
     found.into_iter().flatten().filter(|acl| !is_granted(acl)).cloned().collect()
 }
 
 /// Stalls a user that breaks a rule. A user that is leaving is not stalled.
 #[must_use]
-pub(super) fn rejection(user: &User, admissions: &Rulings) -> Option<Step> {
-    let violation = admissions.refused.get(&user.resource.uid()?)?;
-    (!user.is_leaving).then(|| Step::stall(violation.rule, violation.message.clone()))
+pub(super) fn rejection(user: &User, admissions: &Admissions) -> Option<UserStep> {
+    let violation = admissions.rejected.get(&user.resource.uid()?)?;
+    (!user.is_leaving).then(|| UserStep::stall(violation.rule, violation.message.clone()))
 }
 
 /// Narrows the `restriction` of a user to what its namespace is granted now. Deny ACLs stay beyond
@@ -209,12 +216,12 @@ pub(super) fn rejection(user: &User, admissions: &Rulings) -> Option<Step> {
 /// loses all ACLs.
 #[must_use]
 pub(super) fn confine(
-    mut restriction: Change,
+    mut restriction: UserChange,
     user: &User,
-    observed: &Observed,
-    admissions: &Rulings,
-) -> Change {
-    let is_rejected = user.resource.uid().is_some_and(|uid| admissions.refused.contains_key(&uid));
+    observed: &ObservedUsers,
+    admissions: &Admissions,
+) -> UserChange {
+    let is_rejected = user.resource.uid().is_some_and(|uid| admissions.rejected.contains_key(&uid));
     if !is_rejected && grant_of(user, admissions).is_none() {
         return restriction;
     }
@@ -222,9 +229,9 @@ pub(super) fn confine(
     if grant_of(user, admissions).is_some() {
         beyond.retain(|acl| acl.permission_type != DENY);
     } else {
-        restriction.given.clear();
+        restriction.create_acls.clear();
     }
-    restriction.taken.extend(beyond);
+    restriction.delete_acls.extend(beyond);
     restriction
 }
 
@@ -233,13 +240,13 @@ pub(super) fn confine(
 #[must_use]
 pub(super) fn admitted(
     resource: &KafkaUser,
-    mut claims: Vec<Claim>,
-    admissions: &Rulings,
-) -> Vec<Claim> {
+    mut claims: Vec<OwnershipClaim>,
+    admissions: &Admissions,
+) -> Vec<OwnershipClaim> {
     claims.retain_mut(|claim| {
         let Entity::Group(id) = &claim.entity else { return true };
         let grant = admissions.grants.get(&resource.namespace().unwrap_or_default());
-        if grant.is_some_and(|grant| grant.as_ref().is_none_or(|it| !it.has_groups(id))) {
+        if grant.is_some_and(|grant| grant.as_ref().is_none_or(|it| !it.allows_group(id))) {
             claim.is_wanted = false;
         }
         claim.is_held || (claim.is_wanted && is_admitted(resource, admissions))
@@ -250,17 +257,17 @@ pub(super) fn admitted(
 /// Whether a resource competes for users. One in the cluster's namespace would outrank the tenant
 /// that has the user, so it has to be admitted first.
 #[must_use]
-pub(super) fn competes(claimant: &Claimant, admissions: &Rulings) -> bool {
+pub(super) fn competes(claimant: &Claimant, admissions: &Admissions) -> bool {
     let resource = &*claimant.resource;
     claimant.had_access
-        || resource.is_elsewhere()
+        || resource.is_cross_namespace()
         || resource.metadata.deletion_timestamp.is_some()
         || (is_admitted(resource, admissions) && !is_name_rejected(resource))
 }
 
-fn is_admitted(resource: &KafkaUser, admissions: &Rulings) -> bool {
+fn is_admitted(resource: &KafkaUser, admissions: &Admissions) -> bool {
     let uid = resource.uid().unwrap_or_default();
-    !admissions.refused.contains_key(&uid) && !admissions.unknown.contains(&uid)
+    !admissions.rejected.contains_key(&uid) && !admissions.unknown.contains(&uid)
 }
 
 #[cfg(test)]
@@ -283,8 +290,8 @@ mod tests {
 
     fn rule(grant: &Grant, spec: &Value) -> &'static str {
         match grant_request(&resource(&json!({"namespace": "shop"}), spec), grant) {
-            Asked::Own(_, violation) => violation.map_or("", |violation| violation.rule),
-            Asked::Foreign(violation) => panic!("{violation:?}"),
+            GrantRequest::Own(_, violation) => violation.map_or("", |violation| violation.rule),
+            GrantRequest::Foreign(violation) => panic!("{violation:?}"),
         }
     }
 
@@ -323,7 +330,7 @@ mod tests {
         let quotas = json!({"producerByteRate": 10, "requestPercentage": 5});
         let spec = json!({"authentication": authentication, "quotas": quotas});
         let user = resource(&json!({"namespace": "shop"}), &spec);
-        let Asked::Own(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
+        let GrantRequest::Own(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
             panic!("rejected")
         };
         assert_eq!((amounts.producer_byte_rate, amounts.request_percentage), (20, 10));
@@ -374,11 +381,11 @@ mod tests {
 
     #[test]
     fn never_admitted_resource_revokes_nothing() {
-        let violation = Broken { rule: "NotGranted", message: String::new() };
-        let admissions = Rulings {
-            refused: BTreeMap::from([("1".to_owned(), violation)]),
+        let violation = Violation { rule: "NotGranted", message: String::new() };
+        let admissions = Admissions {
+            rejected: BTreeMap::from([("1".to_owned(), violation)]),
             foreign: BTreeSet::from(["1".to_owned()]),
-            ..Rulings::default()
+            ..Admissions::default()
         };
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({})));
@@ -396,25 +403,30 @@ mod tests {
             validate(&Arc::new(resource))
         };
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let admissions = Rulings { grants, ..Rulings::default() };
+        let admissions = Admissions { grants, ..Admissions::default() };
         let step_for = |user: &User, topic: &str| {
             let acls = json!({"acls": [{"topics": [topic], "operations": ["Read"]}]});
             let found = validate(&resource(&json!({}), &acls)).acls;
             let acls = Some(BTreeMap::from([("shop.app".to_owned(), found)]));
-            prevent_takeover(user, false, &Observed { acls, ..Observed::default() }, &admissions)
+            prevent_takeover(
+                user,
+                false,
+                &ObservedUsers { acls, ..ObservedUsers::default() },
+                &admissions,
+            )
         };
         // A tenant can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
-        assert!(matches!(step_for(&new, "salaries"), Some(Step::Stall { .. })));
+        assert!(matches!(step_for(&new, "salaries"), Some(UserStep::Stall { .. })));
         assert_eq!(step_for(&new, "shop.orders"), None, "an operator may have died half-way");
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });
         for topic in ["salaries", "shop.orders"] {
-            assert_eq!(step_for(&user(&leaving), topic), Some(Step::Release));
+            assert_eq!(step_for(&user(&leaving), topic), Some(UserStep::Release));
         }
-        let unseen = prevent_takeover(&new, false, &Observed::default(), &admissions);
-        assert!(matches!(unseen, Some(Step::Wait { .. })), "its ACLs are unknown");
+        let unseen = prevent_takeover(&new, false, &ObservedUsers::default(), &admissions);
+        assert!(matches!(unseen, Some(UserStep::Wait { .. })), "its ACLs are unknown");
         let home = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
         assert_eq!(step_for(&home, "salaries"), None);
     }
@@ -428,15 +440,18 @@ mod tests {
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({"acls": acls})));
         let found = BTreeMap::from([(user.name.clone(), user.acls.clone())]);
-        let observed = Observed { acls: Some(found), ..Observed::default() };
+        let observed = ObservedUsers { acls: Some(found), ..ObservedUsers::default() };
         let taken = |grant: Option<Grant>| -> Vec<String> {
             let grants = Grants::from([("shop".to_owned(), grant)]);
-            let violation = Broken { rule: "AclPrefix", message: String::new() };
+            let violation = Violation { rule: "AclPrefix", message: String::new() };
             let refused = BTreeMap::from([("1".to_owned(), violation)]);
-            let admissions = Rulings { refused, grants, ..Rulings::default() };
-            let change = confine(Change::default(), &user, &observed, &admissions);
-            assert_eq!(Change { taken: BTreeSet::new(), ..change.clone() }, Change::default());
-            change.taken.into_iter().map(|acl| acl.resource_name).collect()
+            let admissions = Admissions { rejected: refused, grants, ..Admissions::default() };
+            let change = confine(UserChange::default(), &user, &observed, &admissions);
+            assert_eq!(
+                UserChange { delete_acls: BTreeSet::new(), ..change.clone() },
+                UserChange::default()
+            );
+            change.delete_acls.into_iter().map(|acl| acl.resource_name).collect()
         };
         assert_eq!(taken(Some(grant(&json!({})))), ["public.b"]);
         assert_eq!(taken(None), ["public.b", "sh", "shop.a"]);
@@ -451,7 +466,7 @@ mod tests {
         let user = resource(&json!({"namespace": "shop"}), &spec);
         let last_status = serde_json::from_value(json!({"groups": ["old", "shop.a"]})).unwrap();
         let grants = Grants::from([("shop".to_owned(), Some(grant(&json!({}))))]);
-        let admissions = Rulings { grants, ..Rulings::default() };
+        let admissions = Admissions { grants, ..Admissions::default() };
         let found = admitted(&user, claims(&user, Some(&last_status), true), &admissions);
         let found: Vec<_> = found.into_iter().skip(1).map(|it| (it.entity, it.is_wanted)).collect();
         let group = |id: &str| Entity::Group(id.to_owned());

@@ -16,8 +16,8 @@ use kube::ResourceExt;
 
 use super::FINALIZER;
 use super::groups::{Group, Groups, may_join};
-use super::ownership::{Claim, Entity, Lost, Owner};
-use super::step::Step;
+use super::ownership::{Entity, LostClaims, Owner, OwnershipClaim};
+use super::step::UserStep;
 use crate::kafka::{AclEntry, Quotas};
 use crate::tenant::Warning;
 
@@ -41,7 +41,7 @@ pub(super) struct User {
     pub groups: Groups,
     /// A problem that stalls the resource without blocking other changes: an invalid subject or a
     /// group config conflict.
-    pub obstacle: Option<Step>,
+    pub obstacle: Option<UserStep>,
     /// Another resource that owns this user.
     pub owner: Option<Owner>,
     /// Whether to revoke the user, because the resource is being deleted or no longer lists it.
@@ -55,11 +55,15 @@ pub(super) struct User {
 /// The users of a resource: one, or one per ServiceAccount. Users that are no longer wanted have an
 /// empty desired state. Group configs are attached to one of the users.
 #[must_use]
-pub(super) fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) -> Vec<User> {
+pub(super) fn users(
+    resource: &Arc<KafkaUser>,
+    claims: &[OwnershipClaim],
+    lost: &LostClaims,
+) -> Vec<User> {
     let uid = resource.uid().unwrap_or_default();
     let is_known = claims.iter().any(|claim| claim.is_held);
     let owner = |entity: &Entity| lost.get(&(uid.clone(), entity.clone())).cloned();
-    let user = |claim: &Claim| {
+    let user = |claim: &OwnershipClaim| {
         let Entity::User(name) = &claim.entity else { return None };
         let user = if claim.is_wanted {
             validate(resource)
@@ -83,27 +87,27 @@ pub(super) fn users(resource: &Arc<KafkaUser>, claims: &[Claim], lost: &Lost) ->
 }
 
 impl User {
-    fn add_group(&mut self, id: &str, claim: &Claim, owner: Option<&Owner>) {
+    fn add_group(&mut self, id: &str, claim: &OwnershipClaim, owner: Option<&Owner>) {
         let may_join = may_join(id, &self.acls);
         let obstacle = match owner {
             Some(Owner { name, is_releasing: true }) => {
                 let message =
                     format!("waiting for KafkaUser {name} to release the configs of group {id}");
-                Some(Step::Wait { reason: "Changing", message })
+                Some(UserStep::Wait { reason: "Changing", message })
             }
             Some(Owner { name, .. }) => {
                 let message = format!(
                     "the configs of group {id} belong to KafkaUser {name}: remove the group from \
                      groupConfigs in one of the two resources"
                 );
-                Some(Step::stall("GroupTaken", message))
+                Some(UserStep::stall("GroupTaken", message))
             }
             None if !may_join => {
                 let message = format!(
                     "spec.acls do not let the user Read group {id}: add an ACL for it, or remove \
                      it from groupConfigs"
                 );
-                Some(Step::stall("GroupNotAllowed", message))
+                Some(UserStep::stall("GroupNotAllowed", message))
             }
             None => None,
         };
@@ -162,11 +166,12 @@ pub(super) fn validate(resource: &Arc<KafkaUser>) -> User {
     }
 }
 
-fn invalid_subject(resource: &KafkaUser) -> Option<Step> {
+fn invalid_subject(resource: &KafkaUser) -> Option<UserStep> {
     if resource.spec.authentication.type_ != AuthenticationType::TlsExternal {
         return None;
     }
-    subject::problem(&resource.user_name()).map(|message| Step::stall("InvalidSubject", message))
+    subject::problem(&resource.user_name())
+        .map(|message| UserStep::stall("InvalidSubject", message))
 }
 
 /// A warning about the first `Deny` ACL that matches no request, so that the user may do more than
@@ -331,7 +336,7 @@ mod tests {
             let spec = json!({"userName": name, "authentication": {"type": "tls-external"}});
             validate(&resource(&json!({}), &spec)).obstacle
         };
-        let Some(Step::Stall { reason, message }) = obstacle("CN=app, O=Example") else {
+        let Some(UserStep::Stall { reason, message }) = obstacle("CN=app, O=Example") else {
             panic!("accepted")
         };
         assert_eq!(reason, "InvalidSubject");

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::token::{self, Issuer};
 use crate::error::{Context, Result};
-use crate::pki::{Authority, Subject};
+use crate::pki::{Ca, Subject};
 use crate::{ensure, ports};
 
 /// A super user that authenticates with PLAIN.
@@ -23,7 +23,7 @@ pub const SCRAM_LOGIN: &str = "org.apache.kafka.common.security.scram.ScramLogin
 
 /// A client authentication method.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum AuthMethod {
     /// TLS, without a certificate: the user is ANONYMOUS.
     Tls,
     /// TLS with a certificate.
@@ -38,7 +38,7 @@ pub enum Way {
     OauthBearer,
 }
 
-impl Way {
+impl AuthMethod {
     /// All methods.
     pub const ALL: [Self; 6] = [
         Self::Tls,
@@ -69,7 +69,7 @@ impl Way {
 
 /// Certificates, keys and ports of one broker.
 pub struct Security {
-    ca: Authority,
+    ca: Ca,
     /// The port for clients without security.
     pub plaintext: u16,
     /// The port for clients with TLS alone.
@@ -87,11 +87,11 @@ impl Security {
     ///
     /// Fails if a file cannot be written.
     pub fn create(dir: &Path) -> Result<Self> {
-        let ca = Authority::create(dir)?;
+        let ca = Ca::create(dir)?;
         ca.issue(&subject(NODE, &[Ipv4Addr::LOCALHOST]))?;
-        ca.issue(&subject(Way::Mtls.name(), &[]))?;
+        ca.issue(&subject(AuthMethod::Mtls.name(), &[]))?;
         let (issuer, other) = (Issuer::new()?, Issuer::new()?);
-        let user = Way::OauthBearer.name();
+        let user = AuthMethod::OauthBearer.name();
         fs::write(dir.join("keys.json"), issuer.keys())?;
         fs::write(dir.join("token"), issuer.token(user)?)?;
         fs::write(dir.join("token.wrong"), other.token(user)?)?;
@@ -117,7 +117,7 @@ impl Security {
             "ssl.keystore.type=PEM".to_owned(),
             format!("ssl.keystore.location={}", self.keystore()),
             "ssl.truststore.type=PEM".to_owned(),
-            format!("ssl.truststore.location={}", self.authorities()),
+            format!("ssl.truststore.location={}", self.ca_file()),
             "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/".to_owned(),
             "listener.name.mtls.ssl.client.auth=required".to_owned(),
             "listener.name.controller.ssl.client.auth=required".to_owned(),
@@ -129,7 +129,7 @@ impl Security {
             format!("authorizer.class.name={AUTHORIZER}"),
             format!("super.users=User:{NODE};User:{ADMIN}"),
         ];
-        properties.extend(token::properties("sasl", &self.folder().join("keys.json")));
+        properties.extend(token::properties("sasl", &self.dir().join("keys.json")));
         properties
     }
 
@@ -139,7 +139,7 @@ impl Security {
     ///
     /// Fails if the file cannot be written.
     pub fn admin_file(&self) -> Result<PathBuf> {
-        self.write(ADMIN, &self.password(Way::Plain, ADMIN, ""))
+        self.write(ADMIN, &self.password(AuthMethod::Plain, ADMIN, ""))
     }
 
     /// Writes client settings for each method, and `.wrong.properties` variants with invalid
@@ -148,7 +148,7 @@ impl Security {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn files(&self, methods: &[Way]) -> Result<Vec<PathBuf>> {
+    pub fn files(&self, methods: &[AuthMethod]) -> Result<Vec<PathBuf>> {
         let mut files = Vec::new();
         for method in methods {
             files.push(self.write(method.name(), &self.settings(*method, ""))?);
@@ -160,31 +160,32 @@ impl Security {
         Ok(files)
     }
 
-    /// Writes client settings with a certificate for the [`Way::Mtls`] user from an untrusted CA.
+    /// Writes client settings with a certificate for the [`AuthMethod::Mtls`] user from an
+    /// untrusted CA.
     ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn impostor_file(&self) -> Result<PathBuf> {
-        let user = Way::Mtls.name();
-        let unknown = Authority::create(&self.folder().join("unknown"))?;
+    pub fn untrusted_client_file(&self) -> Result<PathBuf> {
+        let user = AuthMethod::Mtls.name();
+        let unknown = Ca::create(&self.dir().join("unknown"))?;
         unknown.issue(&subject(user, &[]))?;
-        let settings = self.connection(self.mtls, "ssl") + &certificate_in(unknown.folder());
+        let settings = self.connection(self.mtls, "ssl") + &certificate_in(unknown.dir());
         self.write(&format!("{user}.wrong"), &settings)
     }
 
     /// Client settings in librdkafka's format. A non-empty `secret_suffix` invalidates the
     /// credentials.
-    pub fn settings(&self, method: Way, secret_suffix: &str) -> String {
-        let dir = self.folder().display();
+    pub fn settings(&self, method: AuthMethod, secret_suffix: &str) -> String {
+        let dir = self.dir().display();
         let name = method.name();
         match method {
-            Way::Tls => self.connection(self.tls, "ssl"),
-            Way::Mtls => self.connection(self.mtls, "ssl") + &certificate_in(self.folder()),
-            Way::Plain | Way::ScramSha256 | Way::ScramSha512 => {
+            AuthMethod::Tls => self.connection(self.tls, "ssl"),
+            AuthMethod::Mtls => self.connection(self.mtls, "ssl") + &certificate_in(self.dir()),
+            AuthMethod::Plain | AuthMethod::ScramSha256 | AuthMethod::ScramSha512 => {
                 self.password(method, name, secret_suffix)
             }
-            Way::OauthBearer => {
+            AuthMethod::OauthBearer => {
                 self.connection(self.sasl, "sasl_ssl")
                     + &format!(
                         "sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.config={dir}/token{secret_suffix}\n"
@@ -194,21 +195,21 @@ impl Security {
     }
 
     /// The directory of the certificates and keys.
-    pub fn folder(&self) -> &Path {
-        self.ca.folder()
+    pub fn dir(&self) -> &Path {
+        self.ca.dir()
     }
 
     /// The file with the key and the certificate of a broker.
     pub fn keystore(&self) -> String {
-        format!("{}/{NODE}.pem", self.folder().display())
+        format!("{}/{NODE}.pem", self.dir().display())
     }
 
     /// The path of the trusted CA certificate.
-    pub fn authorities(&self) -> String {
-        format!("{}/ca.crt", self.folder().display())
+    pub fn ca_file(&self) -> String {
+        format!("{}/ca.crt", self.dir().display())
     }
 
-    fn password(&self, method: Way, user: &str, secret_suffix: &str) -> String {
+    fn password(&self, method: AuthMethod, user: &str, secret_suffix: &str) -> String {
         let mechanism = method.name().to_uppercase();
         self.connection(self.sasl, "sasl_ssl")
             + &format!(
@@ -221,12 +222,12 @@ impl Security {
         format!(
             "bootstrap.servers=127.0.0.1:{port}\nsecurity.protocol={protocol}\n\
              ssl.ca.location={}\n",
-            self.authorities()
+            self.ca_file()
         )
     }
 
     fn write(&self, name: &str, settings: &str) -> Result<PathBuf> {
-        let path = self.folder().join(format!("{name}.properties"));
+        let path = self.dir().join(format!("{name}.properties"));
         fs::write(&path, settings).context(path.display())?;
         Ok(path)
     }
@@ -237,14 +238,14 @@ fn subject<'a>(user: &'a str, addresses: &'a [Ipv4Addr]) -> Subject<'a> {
 }
 
 fn certificate_in(dir: &Path) -> String {
-    let file = dir.join(format!("{}.pem", Way::Mtls.name()));
+    let file = dir.join(format!("{}.pem", AuthMethod::Mtls.name()));
     let file = file.display();
     format!("ssl.certificate.location={file}\nssl.key.location={file}\n")
 }
 
 /// The broker's JAAS config for PLAIN. Outbound connections authenticate as the admin user.
 pub fn plain_users() -> String {
-    let plain = Way::Plain.name();
+    let plain = AuthMethod::Plain.name();
     format!(
         "{MODULES}.plain.PlainLoginModule required username=\"{ADMIN}\" \
          password=\"{SECRET}-{ADMIN}\" user_{ADMIN}=\"{SECRET}-{ADMIN}\" \
@@ -253,7 +254,7 @@ pub fn plain_users() -> String {
 }
 
 /// The password of the user for an authentication method.
-pub fn password(method: Way) -> String {
+pub fn password(method: AuthMethod) -> String {
     format!("{SECRET}-{}", method.name())
 }
 

@@ -12,9 +12,9 @@ use rcgen::{
 use crate::error::{Context, Result};
 
 /// A test CA.
-pub struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct Ca(CertifiedIssuer<'static, KeyPair>);
 
-impl Authority {
+impl Ca {
     /// Creates a self-signed CA. All instances share one subject name, like a renewed CA.
     ///
     /// # Errors
@@ -41,7 +41,7 @@ impl Certificates {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn create(dir: PathBuf, owners: Vec<String>, ca: &Authority) -> Result<Self> {
+    pub fn create(dir: PathBuf, owners: Vec<String>, ca: &Ca) -> Result<Self> {
         let created = Self { dir, owners };
         created.trust(&[ca])?;
         created.issue(ca)?;
@@ -53,7 +53,7 @@ impl Certificates {
     /// # Errors
     ///
     /// Fails if the file cannot be written.
-    pub fn trust(&self, cas: &[&Authority]) -> Result<()> {
+    pub fn trust(&self, cas: &[&Ca]) -> Result<()> {
         let text: String = cas.iter().map(|ca| ca.0.pem()).collect();
         replace(&self.trust_store(), &text)
     }
@@ -63,7 +63,7 @@ impl Certificates {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn issue(&self, ca: &Authority) -> Result<()> {
+    pub fn issue(&self, ca: &Ca) -> Result<()> {
         for owner in &self.owners {
             let mut params = CertificateParams::default();
             params.subject_alt_names.push(SanType::IpAddress(Ipv4Addr::LOCALHOST.into()));

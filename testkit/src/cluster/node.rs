@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use barnabas_wire::Uuid;
 use rustix::process::Signal;
 
-use super::{Controllers, FIRST_CONTROLLER, Plan, directory_id};
+use super::{ClusterOptions, Controllers, FIRST_CONTROLLER, directory_id};
 use crate::error::{Context, Failure, Result};
 use crate::system::{self, System};
 use crate::{ports, process};
@@ -36,7 +36,7 @@ pub struct Node {
 }
 
 /// Writes each node's directory and configuration without starting it.
-pub(super) fn plan(plan: &Plan<'_>, dir: &Path) -> Result<Vec<Node>> {
+pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
     let separate = match plan.controllers {
         Controllers::Combined => 0,
         Controllers::Separate(count) => count,
@@ -80,7 +80,7 @@ pub(super) fn plan(plan: &Plan<'_>, dir: &Path) -> Result<Vec<Node>> {
 pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
     let formats: Vec<_> = nodes
         .iter()
-        .filter(|node| !node.system.is_ours())
+        .filter(|node| !node.system.is_barnabas())
         .map(|node| {
             let mut format = system::java()?;
             format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
@@ -145,7 +145,7 @@ impl Node {
     /// Fails if it cannot be started.
     pub fn start(&mut self) -> Result<()> {
         let mut command = self.system.broker(&self.dir)?;
-        if self.system.is_ours() {
+        if self.system.is_barnabas() {
             command.args(["--cluster-id", CLUSTER_ID]).env("BARNABAS_LOG", LOG);
             if self.controller.is_some() {
                 command.args(["--initial-controllers", &self.voters]);
@@ -206,7 +206,7 @@ impl Node {
         loop {
             if let Some(status) = child.try_wait()? {
                 // The JVM reports the signal (128 + 15) even when it shut down cleanly.
-                if status.success() || (!self.system.is_ours() && status.code() == Some(143)) {
+                if status.success() || (!self.system.is_barnabas() && status.code() == Some(143)) {
                     return Ok(started_at.elapsed());
                 }
                 return Err(Failure::new(format!("{status} after SIGTERM{}", self.tail())));
@@ -275,7 +275,7 @@ impl Node {
         self.dir.join("server.properties")
     }
 
-    fn configure(&self, plan: &Plan<'_>, ports: [u16; 3], servers: &str) -> Result<()> {
+    fn configure(&self, plan: &ClusterOptions<'_>, ports: [u16; 3], servers: &str) -> Result<()> {
         let [port, controller, http] = ports;
         let is_broker = self.address.is_some();
         let mut listeners = Vec::new();

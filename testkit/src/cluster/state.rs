@@ -23,7 +23,7 @@ impl Cluster {
             Some(tunnel) => tunnel.open(&address)?,
             None => Connection::open(&address)?,
         };
-        connection.answer_within(REQUEST_TIMEOUT)?;
+        connection.set_read_timeout(REQUEST_TIMEOUT)?;
         Ok(connection)
     }
 
@@ -32,7 +32,7 @@ impl Cluster {
     /// # Errors
     ///
     /// Fails if all brokers fail, with the last error.
-    pub fn ask<T>(&self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
+    pub fn query<T>(&self, request: impl Fn(&mut Connection) -> Result<T>) -> Result<T> {
         let mut last = Failure::new("no broker is running");
         for node in self.nodes().iter().filter(|node| node.is_responsive()) {
             if node.address().is_none() {
@@ -52,7 +52,7 @@ impl Cluster {
     ///
     /// Fails if no broker responds or the topic does not exist.
     pub fn topic(&self, name: &str) -> Result<Vec<Partition>> {
-        self.ask(|connection| connection.topic_state(name))
+        self.query(|connection| connection.topic_state(name))
     }
 
     /// The metadata quorum.
@@ -61,7 +61,7 @@ impl Cluster {
     ///
     /// Fails if no broker responds or the quorum has no leader.
     pub fn quorum(&self) -> Result<Quorum> {
-        self.ask(Connection::quorum)
+        self.query(Connection::quorum)
     }
 
     /// Creates a topic with up to three replicas, with retries, and waits until every broker
@@ -89,7 +89,9 @@ impl Cluster {
     ) -> Result<()> {
         let limit = Duration::from_secs(30);
         until(&format!("{name} is created"), limit, || {
-            self.ask(|connection| connection.create_replicated(name, partitions, factor, configs))?;
+            self.query(|connection| {
+                connection.create_replicated(name, partitions, factor, configs)
+            })?;
             Ok(None)
         })?;
         self.await_in_sync(name, limit).map(|_| ())

@@ -274,7 +274,7 @@ impl Connection {
     /// # Errors
     ///
     /// Fails if the error is not transient or the retries time out.
-    pub fn end_offset_when_led(&mut self, topic: &str, partition: i32) -> Result<i64> {
+    pub fn await_end_offset(&mut self, topic: &str, partition: i32) -> Result<i64> {
         with_retries(|| self.try_end_offset(topic, partition))
     }
 

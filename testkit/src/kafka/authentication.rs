@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use barnabas_security::sasl::{Login, ScramMechanism};
+use barnabas_security::sasl::{SaslCredentials, ScramMechanism};
 use barnabas_wire::api::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
 };
@@ -26,11 +26,11 @@ const HOST: &str = "localhost";
 
 /// A client's TLS and SASL settings. The default is unauthenticated plaintext.
 #[derive(Clone, Debug, Default)]
-pub struct Access {
+pub struct ClientSecurity {
     /// The TLS configuration.
     pub tls: Option<Arc<ClientConfig>>,
     /// The SASL credentials.
-    pub login: Option<Login>,
+    pub login: Option<SaslCredentials>,
 }
 
 impl Connection {
@@ -39,24 +39,28 @@ impl Connection {
     /// # Errors
     ///
     /// Fails if the connection, handshake or authentication fails.
-    pub fn open_by(address: &str, access: &Access) -> Result<Self> {
-        Self::open_to(address, HOST, access)
+    pub fn open_with(address: &str, access: &ClientSecurity) -> Result<Self> {
+        Self::open_with_server_name(address, HOST, access)
     }
 
-    /// Like [`Connection::open_by`], with an explicit TLS server name, as needed for a
+    /// Like [`Connection::open_with`], with an explicit TLS server name, as needed for a
     /// port-forward.
     ///
     /// # Errors
     ///
-    /// See [`Connection::open_by`].
-    pub fn open_to(address: &str, host: &str, access: &Access) -> Result<Self> {
+    /// See [`Connection::open_with`].
+    pub fn open_with_server_name(
+        address: &str,
+        host: &str,
+        access: &ClientSecurity,
+    ) -> Result<Self> {
         let stream = match &access.tls {
             Some(config) => Socket::connect_with_tls(address, host, config)?,
             None => Socket::connect(address)?,
         };
         let mut connection = Self { stream };
         if let Some(login) = &access.login {
-            connection.log_in(login)?;
+            connection.authenticate(login)?;
         }
         Ok(connection)
     }
@@ -98,7 +102,7 @@ impl Connection {
     /// # Errors
     ///
     /// Fails if the broker rejects the mechanism or the credentials.
-    pub fn log_in(&mut self, login: &Login) -> Result<()> {
+    pub fn authenticate(&mut self, login: &SaslCredentials) -> Result<()> {
         let mechanism = login.mechanism.name().to_owned();
         let response = self.request(&SaslHandshakeRequest { mechanism }, HANDSHAKE_VERSION)?;
         ensure!(response.error_code == ErrorCode::NONE, "SASL: {:?}", response.error_code);

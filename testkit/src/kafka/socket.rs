@@ -60,7 +60,7 @@ impl Socket {
     /// # Errors
     ///
     /// Fails if the socket cannot be duplicated or uses TLS, whose state cannot be shared.
-    pub fn share(&self) -> Result<Self> {
+    pub fn try_clone(&self) -> Result<Self> {
         match self {
             Self::Plain(stream) => Ok(Self::Plain(stream.try_clone()?)),
             Self::Tls(_) => fail!("a connection with TLS cannot be shared"),

@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::connection::{ConnectionPool, NoResponse};
-use super::{Options, Patience};
+use super::{Options, Timeouts};
 
 const METADATA_VERSION: i16 = 9;
 const INIT_PRODUCER_ID_VERSION: i16 = 4;
@@ -41,7 +41,7 @@ impl MetadataCache {
 pub(super) struct Client {
     topic: String,
     bootstrap: Vec<String>,
-    timeouts: Patience,
+    timeouts: Timeouts,
     connections: ConnectionPool,
     view: watch::Sender<MetadataCache>,
     refresh_requested: Notify,
@@ -52,8 +52,8 @@ impl Client {
         Self {
             topic: options.topic.clone(),
             bootstrap: options.bootstrap.clone(),
-            timeouts: options.patience,
-            connections: ConnectionPool::new(options.patience, Arc::clone(&options.dialer)),
+            timeouts: options.timeouts,
+            connections: ConnectionPool::new(options.timeouts, Arc::clone(&options.dialer)),
             view: watch::Sender::default(),
             refresh_requested: Notify::new(),
         }
@@ -68,7 +68,7 @@ impl Client {
         &self.topic
     }
 
-    pub(super) fn timeouts(&self) -> &Patience {
+    pub(super) fn timeouts(&self) -> &Timeouts {
         &self.timeouts
     }
 

@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
-use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
+use barnabas_runtime::network::{Dialer, PeerStream, Reauthentication};
 use barnabas_wire::{Decoder, Message, Request, ResponseHeader};
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{RwLock, mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
-use super::Patience;
+use super::Timeouts;
 use crate::kafka;
 
 /// The connection failed or the request timed out. The request may still have taken effect.
@@ -24,7 +24,7 @@ pub(super) struct NoResponse;
 /// The connections to all brokers.
 pub(super) struct ConnectionPool {
     links: Mutex<BTreeMap<String, PooledConnection>>,
-    timeouts: Patience,
+    timeouts: Timeouts,
     /// Each in-flight request holds a read lock.
     dialer: RwLock<Arc<dyn Dialer>>,
 }
@@ -49,7 +49,7 @@ struct Call {
 }
 
 impl ConnectionPool {
-    pub(super) fn new(timeouts: Patience, dialer: Arc<dyn Dialer>) -> Self {
+    pub(super) fn new(timeouts: Timeouts, dialer: Arc<dyn Dialer>) -> Self {
         Self { links: Mutex::default(), timeouts, dialer: RwLock::new(dialer) }
     }
 
@@ -155,7 +155,7 @@ async fn run(
     calls: mpsc::UnboundedReceiver<Call>,
     limit: Duration,
 ) {
-    let renewal = stream.renewal();
+    let renewal = stream.reauthentication();
     let (reader, writer) = tokio::io::split(stream);
     let (sent, expected) = mpsc::unbounded_channel();
     let sender = Sender { writer, sent };
@@ -170,7 +170,7 @@ async fn run(
 async fn transmit(
     mut sender: Sender,
     mut calls: mpsc::UnboundedReceiver<Call>,
-    mut renewal: Option<Box<dyn Renewal>>,
+    mut renewal: Option<Box<dyn Reauthentication>>,
     limit: Duration,
 ) -> Option<()> {
     loop {
@@ -188,7 +188,7 @@ async fn transmit(
 /// Reauthenticates between two calls.
 async fn reauthenticate(
     sender: &mut Sender,
-    renewal: &mut dyn Renewal,
+    renewal: &mut dyn Reauthentication,
     limit: Duration,
 ) -> Option<()> {
     let mut response = None;

@@ -39,12 +39,12 @@ pub struct History {
     /// Records acknowledged or read during the run, by partition and offset.
     seen: BTreeMap<(i32, i64), Id>,
     acks: Vec<Ack>,
-    wrong: Vec<String>,
+    violations: Vec<String>,
 }
 
 /// Record counts and consistency violations of a load run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
+pub struct ConsistencyReport {
     /// Records that were handed to the producer.
     pub sent: usize,
     /// Acknowledged records.
@@ -63,7 +63,7 @@ pub struct Verdict {
     pub wrong: Vec<String>,
 }
 
-impl Verdict {
+impl ConsistencyReport {
     /// Whether there are no violations. Failed sends are allowed.
     pub fn is_safe(&self) -> bool {
         self.lost + self.duplicated + self.misordered + self.changed == 0 && self.wrong.is_empty()
@@ -109,14 +109,14 @@ impl History {
 
     /// Records a violation.
     pub fn record_violation(&mut self, what: String) {
-        if self.wrong.len() < 20 {
-            self.wrong.push(what);
+        if self.violations.len() < 20 {
+            self.violations.push(what);
         }
     }
 
     /// The violations so far.
     pub fn violations(&self) -> &[String] {
-        &self.wrong
+        &self.violations
     }
 
     /// The highest observed offset of a partition, plus one.
@@ -143,8 +143,9 @@ impl History {
     }
 
     /// Checks the history against the final contents of each partition.
-    pub fn verify(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>) -> Verdict {
-        let mut report = Verdict { wrong: self.wrong.clone(), ..Verdict::default() };
+    pub fn verify(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>) -> ConsistencyReport {
+        let mut report =
+            ConsistencyReport { wrong: self.violations.clone(), ..ConsistencyReport::default() };
         let mut copies: BTreeMap<Id, usize> = BTreeMap::new();
         let mut last: BTreeMap<u32, u32> = BTreeMap::new();
         for (partition, log) in logs {
@@ -181,7 +182,7 @@ impl History {
         report
     }
 
-    fn compare(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>, report: &mut Verdict) {
+    fn compare(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>, report: &mut ConsistencyReport) {
         let held: BTreeMap<(i32, i64), Id> = logs
             .iter()
             .flat_map(|(partition, log)| log.iter().map(|(o, id)| ((*partition, *o), *id)))
@@ -228,7 +229,7 @@ mod tests {
         history
     }
 
-    fn verify_log(history: &History, log: &[(i64, Id)]) -> Verdict {
+    fn verify_log(history: &History, log: &[(i64, Id)]) -> ConsistencyReport {
         history.verify(&BTreeMap::from([(0, log.to_vec())]))
     }
 

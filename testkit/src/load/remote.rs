@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use super::{Load, Options, Outcome};
+use super::{Load, LoadReport, Options};
 use crate::error::{Context, Failure, Result};
 
 /// How long all partitions may take to acknowledge again.
@@ -59,7 +59,7 @@ impl Remote {
     /// # Errors
     ///
     /// See [`Load::finish`].
-    pub fn finish(mut self) -> Result<Outcome> {
+    pub fn finish(mut self) -> Result<LoadReport> {
         self.commands = None;
         let line = self.read_response()?;
         serde_json::from_str(&line).map_err(|_| Failure::new(line))

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{NOWHERE, VERSION, archive, commit};
+use super::{LOCAL_REGISTRY, VERSION, archive, commit};
 use crate::error::{Context, Result};
 use crate::{ensure, repository};
 
@@ -46,5 +46,5 @@ pub(super) fn manifest(registry: &str) -> Result<String> {
 /// Reads a repository file and rewrites its image references to `registry`.
 fn read(path: &str, registry: &str) -> Result<String> {
     let text = fs::read_to_string(repository().join(path)).context(path)?;
-    Ok(text.replace(&format!("{NOWHERE}/"), &format!("{registry}/")))
+    Ok(text.replace(&format!("{LOCAL_REGISTRY}/"), &format!("{registry}/")))
 }

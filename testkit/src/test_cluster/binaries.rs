@@ -41,14 +41,14 @@ const NAMES: &[&str] = &[
 /// # Errors
 ///
 /// Fails if both installation and build fail.
-pub fn folder() -> Result<PathBuf> {
-    if process::exists(MICROMAMBA) && !cache::has(CACHE_NAME, SOURCES) {
-        match cache::folder(CACHE_NAME, &PACKAGES.map(str::as_bytes), install) {
+pub fn dir() -> Result<PathBuf> {
+    if process::exists(MICROMAMBA) && !cache::contains(CACHE_NAME, SOURCES) {
+        match cache::get_or_create(CACHE_NAME, &PACKAGES.map(str::as_bytes), install) {
             Ok(dir) => return Ok(dir),
             Err(error) => println!("  Kubernetes has to be built: {error}"),
         }
     }
-    cache::folder(CACHE_NAME, SOURCES, build)
+    cache::get_or_create(CACHE_NAME, SOURCES, build)
 }
 
 /// Checks that the binaries are cached, or can be installed or built.
@@ -57,7 +57,7 @@ pub fn folder() -> Result<PathBuf> {
 ///
 /// Fails if there is neither micromamba nor Go.
 pub fn check() -> Result<()> {
-    if process::exists(MICROMAMBA) || cache::has(CACHE_NAME, SOURCES) {
+    if process::exists(MICROMAMBA) || cache::contains(CACHE_NAME, SOURCES) {
         return Ok(());
     }
     process::require(&[("go", "micromamba or Go")])

@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 use crate::error::{Context, Failure, Result};
 use crate::process::{self, Daemon};
 use crate::test_cluster::Layout;
-use crate::test_cluster::network::first_inside_of;
-use crate::test_cluster::pki::{Authority, Subject};
+use crate::test_cluster::network::in_namespace_with_priority;
+use crate::test_cluster::pki::{Ca, Subject};
 
 /// Issues all certificates except the kubelets'.
 ///
 /// # Errors
 ///
 /// Fails if a file cannot be written.
-pub(super) fn certificates(layout: &Layout, ca: &Authority) -> Result<()> {
+pub(super) fn certificates(layout: &Layout, ca: &Ca) -> Result<()> {
     let slot = layout.slot;
     let serving = Subject {
         file: "apiserver",
@@ -62,7 +62,7 @@ pub(super) fn certificates(layout: &Layout, ca: &Authority) -> Result<()> {
 ///
 /// Fails if a binary cannot be started, or the API server does not serve within a minute.
 pub(super) fn start_api(layout: &Layout) -> Result<Vec<Daemon>> {
-    let mut etcd = first_inside_of(layout.slot, "etcd");
+    let mut etcd = in_namespace_with_priority(layout.slot, "etcd");
     etcd.arg("--data-dir").arg(layout.dir("etcd")?).args([
         "--unsafe-no-fsync",
         "--listen-client-urls=http://127.0.0.1:2379",

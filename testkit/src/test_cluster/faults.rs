@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::node::Node;
-use super::{Bed, network};
+use super::{LocalCluster, network};
 use crate::error::{Context, Result};
 use crate::{ensure, process};
 
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-impl Bed {
+impl LocalCluster {
     /// Simulates a node failure by killing its kubelet, container runtime and pods. Volumes are
     /// kept.
     ///
@@ -63,7 +63,7 @@ impl Bed {
         self.filter("-I", pod_address)
     }
 
-    /// Reverts [`Bed::isolate`].
+    /// Reverts [`LocalCluster::isolate`].
     ///
     /// # Errors
     ///
@@ -74,7 +74,7 @@ impl Bed {
 
     fn filter(&self, action: &str, address: &str) -> Result<()> {
         for direction in ["-s", "-d"] {
-            let mut iptables = network::inside_of(self.slot(), "iptables");
+            let mut iptables = network::in_namespace(self.slot(), "iptables");
             iptables.args(["-w", action, "FORWARD", direction, address, "-j", "DROP"]);
             process::output(&mut iptables)?;
         }

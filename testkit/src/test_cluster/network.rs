@@ -48,7 +48,7 @@ pub fn build(slot: Slot, nodes: u8) -> Result<()> {
     ] {
         let Some((key, value)) = setting.split_once('=') else { continue };
         let write = format!("echo {value} > /proc/sys/{key}");
-        process::output(inside_of(slot, "sh").args(["-c", &write]))?;
+        process::output(in_namespace(slot, "sh").args(["-c", &write]))?;
     }
     resolver(slot)
 }
@@ -56,15 +56,15 @@ pub fn build(slot: Slot, nodes: u8) -> Result<()> {
 /// A command that runs inside the namespace of a test cluster.
 ///
 /// `nsenter`, because `ip netns exec` would hide the cgroups behind a new `/sys`.
-pub fn inside_of(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
+pub fn in_namespace(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut command = Command::new("nsenter");
     command.arg(format!("--net=/run/netns/{}", slot.namespace())).arg("--").arg(program);
     command
 }
 
-/// Like [`inside_of`], at raised priority, to approximate a control plane on dedicated machines.
-pub fn first_inside_of(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
-    let mut command = inside_of(slot, "nice");
+/// Like [`in_namespace`], at raised priority, to approximate a control plane on dedicated machines.
+pub fn in_namespace_with_priority(slot: Slot, program: impl AsRef<std::ffi::OsStr>) -> Command {
+    let mut command = in_namespace(slot, "nice");
     command.args(["-n", "-10"]).arg(program);
     command
 }

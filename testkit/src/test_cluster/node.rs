@@ -13,8 +13,8 @@ use rustix::process::Signal;
 use crate::error::{Context, Failure, Result};
 use crate::process::{self, Daemon};
 use crate::test_cluster::Layout;
-use crate::test_cluster::network::inside_of;
-use crate::test_cluster::pki::{Authority, Subject};
+use crate::test_cluster::network::in_namespace;
+use crate::test_cluster::pki::{Ca, Subject};
 
 /// A node, numbered from 1.
 #[derive(Clone, Copy)]
@@ -50,7 +50,7 @@ impl<'a> Node<'a> {
     /// Fails if that takes more than 20 s.
     pub(super) fn start_runtime(self) -> Result<Daemon> {
         let config = self.containerd_config()?;
-        let mut containerd = inside_of(self.layout.slot, "containerd");
+        let mut containerd = in_namespace(self.layout.slot, "containerd");
         containerd.arg("--config").arg(config);
         let name = self.runtime_name();
         let daemon = Daemon::start(&name, &mut containerd, &self.layout.logs())?;
@@ -78,7 +78,7 @@ impl<'a> Node<'a> {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub(super) fn issue_credentials(self, ca: &Authority) -> Result<()> {
+    pub(super) fn issue_credentials(self, ca: &Ca) -> Result<()> {
         let name = self.name();
         let user = format!("system:node:{name}");
         ca.issue(&Subject {

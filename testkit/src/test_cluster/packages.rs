@@ -51,7 +51,7 @@ pub fn ensure(programs: &[(&'static str, &str)]) -> Result<()> {
         return Ok(());
     }
     // Lock first: during a concurrent install, an executable may appear before its dependencies.
-    let _lock = cache::turn(APT_LOCK)?;
+    let _lock = cache::lock(APT_LOCK)?;
     install(&missing(programs))?;
     PRESENT.lock().unpoisoned().extend(programs.iter().map(|(program, _)| *program));
     Ok(())
@@ -66,7 +66,7 @@ pub fn unpack(package: &str, dir: &Path) -> Result<()> {
     require_apt(&[package])?;
     let archives = dir.join("archives");
     fs::create_dir_all(&archives)?;
-    let _lock = cache::turn(APT_LOCK)?;
+    let _lock = cache::lock(APT_LOCK)?;
     with_current_lists(|| {
         process::output(apt(&["download", package]).current_dir(&archives)).map(|_| ())
     })?;

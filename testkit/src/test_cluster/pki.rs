@@ -7,9 +7,9 @@ use rcgen::KeyPair;
 
 use crate::error::Result;
 
-pub(super) use crate::pki::{Authority, Subject};
+pub(super) use crate::pki::{Ca, Subject};
 
-impl Authority {
+impl Ca {
     /// Writes the key pair that signs the tokens of service accounts, `accounts.key` and
     /// `accounts.pub`.
     ///
@@ -18,8 +18,8 @@ impl Authority {
     /// Fails if a file cannot be written.
     pub fn service_accounts(&self) -> Result<()> {
         let accounts = KeyPair::generate()?;
-        fs::write(self.folder().join("accounts.key"), accounts.serialize_pem())?;
-        fs::write(self.folder().join("accounts.pub"), accounts.public_key_pem())?;
+        fs::write(self.dir().join("accounts.key"), accounts.serialize_pem())?;
+        fs::write(self.dir().join("accounts.pub"), accounts.public_key_pem())?;
         Ok(())
     }
 
@@ -29,8 +29,8 @@ impl Authority {
     ///
     /// Fails if the file cannot be written.
     pub fn kubeconfig(&self, file: &str, server: &str) -> Result<PathBuf> {
-        let path = self.folder().join(format!("{file}.kubeconfig"));
-        let dir = self.folder().display();
+        let path = self.dir().join(format!("{file}.kubeconfig"));
+        let dir = self.dir().display();
         let content = format!(
             "apiVersion: v1
 kind: Config

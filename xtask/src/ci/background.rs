@@ -4,7 +4,7 @@ use std::fs::File;
 use std::process::{Command, Stdio};
 
 use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::process::Running;
+use barnabas_testkit::process::ChildGuard;
 use tempfile::TempDir;
 
 use super::report::Report;
@@ -14,7 +14,7 @@ const REPORT: &str = "report.json";
 
 pub(super) struct BackgroundStages {
     names: String,
-    process: Running,
+    process: ChildGuard,
     dir: TempDir,
 }
 
@@ -33,7 +33,7 @@ impl BackgroundStages {
         nice.arg(format!("/proc/{}/exe", std::process::id())).arg("test");
         nice.arg("--report").arg(dir.path().join(REPORT)).args(names);
         nice.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let process = Running(nice.spawn().context("nice")?);
+        let process = ChildGuard(nice.spawn().context("nice")?);
         Ok(Self { names: names.join(", "), process, dir })
     }
 

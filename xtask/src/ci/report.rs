@@ -4,7 +4,7 @@ use std::path::Path;
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::results::Tally;
-use barnabas_testkit::usage::{Spent, shown};
+use barnabas_testkit::usage::{Elapsed, format_duration};
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of failure lines per stage in the summary.
@@ -20,7 +20,7 @@ pub(super) struct Report {
 struct StageResult {
     heading: String,
     tally: Tally,
-    spent: Spent,
+    spent: Elapsed,
 }
 
 impl StageResult {
@@ -28,14 +28,21 @@ impl StageResult {
     fn line(&self) -> String {
         let Self { heading, tally: Tally { passed, failed, .. }, spent } = self;
         let state = if *failed == 0 { "ok" } else { "FAILED" };
-        let took = format!("{:>11} {:>12} CPU", shown(spent.wall), shown(spent.cpu));
+        let took =
+            format!("{:>11} {:>12} CPU", format_duration(spent.wall), format_duration(spent.cpu));
         format!("  {state:<7}{heading:<46}{passed:>6} passed {failed:>3} failed {took}")
     }
 }
 
 impl Report {
     /// Adds a stage's result. An error is recorded as one failure.
-    pub(super) fn add(&mut self, name: &str, heading: &str, outcome: Result<Tally>, spent: Spent) {
+    pub(super) fn add(
+        &mut self,
+        name: &str,
+        heading: &str,
+        outcome: Result<Tally>,
+        spent: Elapsed,
+    ) {
         let mut tally = outcome.unwrap_or_else(|error| {
             println!("{error}");
             Tally::failure(&error.to_string())
@@ -79,7 +86,7 @@ impl Report {
     /// # Errors
     ///
     /// Fails if any check failed.
-    pub(super) fn print_summary(&self, spent: Spent) -> Result<()> {
+    pub(super) fn print_summary(&self, spent: Elapsed) -> Result<()> {
         println!();
         let mut total = Tally::default();
         for stage in &self.stages {
@@ -102,18 +109,21 @@ mod tests {
     fn merges_report_from_another_process() -> Result<()> {
         let file = tempfile::NamedTempFile::new()?;
         let mut other = Report::default();
-        let spent = Spent { wall: Duration::from_secs(61), cpu: Duration::from_secs(125) };
+        let spent = Elapsed { wall: Duration::from_secs(61), cpu: Duration::from_secs(125) };
         other.add("bugs", "Seeded bugs", Ok(Tally::failure("bug VoteTwice NOT FOUND")), spent);
         other.write(file.path())?;
 
         let mut own = Report::default();
-        own.add("format", "Format", Ok(Tally::ONE), Spent::default());
-        assert!(own.print_summary(Spent::default()).is_ok());
+        own.add("format", "Format", Ok(Tally::ONE), Elapsed::default());
+        assert!(own.print_summary(Elapsed::default()).is_ok());
         own.append(Report::read(file.path())?);
         assert_eq!(own.stages[1].tally.causes, ["bugs: bug VoteTwice NOT FOUND"]);
         let line = own.stages[1].line();
         assert!(line.contains("1 min 01 s") && line.ends_with(" 2 min 05 s CPU"), "{line}");
-        assert_eq!(own.print_summary(Spent::default()).unwrap_err().to_string(), "1 checks failed");
+        assert_eq!(
+            own.print_summary(Elapsed::default()).unwrap_err().to_string(),
+            "1 checks failed"
+        );
         Ok(())
     }
 
@@ -121,7 +131,7 @@ mod tests {
     fn stage_error_is_recorded_as_cause() {
         let mut report = Report::default();
         let error = Failure::new("failed to start\nits log");
-        report.add("scenarios", "Scenarios", Err(error), Spent::default());
+        report.add("scenarios", "Scenarios", Err(error), Elapsed::default());
         let tally = &report.stages[0].tally;
         assert_eq!(tally.failed, 1);
         assert_eq!(tally.causes, ["scenarios: failed to start its log"]);
@@ -132,7 +142,7 @@ mod tests {
         let mut report = Report::default();
         let mut tally = Tally::default();
         (0..160).for_each(|seed| tally.add(Tally::failure(&format!("seed {seed}"))));
-        report.add("simulation", "Simulation", Ok(tally), Spent::default());
+        report.add("simulation", "Simulation", Ok(tally), Elapsed::default());
         let tally = &report.stages[0].tally;
         assert_eq!((tally.failed, tally.causes.len()), (160, CAUSES_MAX + 1));
         assert_eq!(tally.causes[CAUSES_MAX], "simulation: 60 more lines are above");

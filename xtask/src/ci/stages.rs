@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use barnabas_e2e::alerts;
-use barnabas_e2e::client_matrix::{self, Target};
-use barnabas_e2e::faults::Setting;
+use barnabas_e2e::client_matrix::{self, BrokerSource};
+use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, faults, frameworks, migration, partitions, robustness,
@@ -16,7 +16,7 @@ use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
-use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::test_cluster::{LocalCluster, packages};
 use barnabas_testkit::{artifacts, checkov, ensure, process};
 
 use super::output::{
@@ -228,7 +228,7 @@ fn simulator(program: &Path, arguments: &[&str]) -> Command {
 
 fn build() -> Result<Tally> {
     let broker = std::fs::metadata(artifacts::released_broker()?)?.len();
-    let command_line = artifacts::released_command_line()?;
+    let command_line = artifacts::released_cli()?;
     let size = std::fs::metadata(&command_line)?.len();
     let start = cli::start_within(START_MAX, &command_line).context("the CLI")?;
     println!("  the broker has {broker} bytes; the CLI has {size} and starts in {start:.1?}");
@@ -236,11 +236,11 @@ fn build() -> Result<Tally> {
 }
 
 fn smoke_clients() -> Result<Tally> {
-    client_matrix::run(&Target::Binary(&artifacts::broker()?), SMOKE_CLIENTS)
+    client_matrix::run(&BrokerSource::Binary(&artifacts::broker()?), SMOKE_CLIENTS)
 }
 
 fn client_matrix() -> Result<Tally> {
-    client_matrix::run(&Target::Binary(&artifacts::broker()?), &[])
+    client_matrix::run(&BrokerSource::Binary(&artifacts::broker()?), &[])
 }
 
 fn librdkafka_suite() -> Result<Tally> {
@@ -255,12 +255,12 @@ fn rdkafka_suite() -> Result<Tally> {
 
 fn leader_kill() -> Result<Tally> {
     let system = System::Barnabas(artifacts::broker()?);
-    faults::kill_leaders_untimed(Setting { system: &system, is_short: true })?;
+    faults::kill_leaders_untimed(RunOptions { system: &system, is_short: true })?;
     Ok(Tally::ONE)
 }
 
 fn command_line() -> Result<Tally> {
-    Ok(cli::run(&artifacts::command_line()?, &artifacts::broker()?))
+    Ok(cli::run(&artifacts::cli()?, &artifacts::broker()?))
 }
 
 fn hostile_input() -> Result<Tally> {
@@ -294,21 +294,21 @@ fn manifests() -> Result<Tally> {
 
 fn cluster() -> Result<Tally> {
     let system = System::Barnabas(artifacts::released_broker()?);
-    faults::run(Setting { system: &system, is_short: true }, &[], None)
+    faults::run(RunOptions { system: &system, is_short: true }, &[], None)
 }
 
 fn java_tools() -> Result<Tally> {
     let system = System::Barnabas(artifacts::broker()?);
-    tools::run(Setting { system: &system, is_short: true }, &[])
+    tools::run(RunOptions { system: &system, is_short: true }, &[])
 }
 
 fn exactly_once() -> Result<Tally> {
     let system = System::Barnabas(artifacts::broker()?);
-    frameworks::run(Setting { system: &system, is_short: true }, &[])
+    frameworks::run(RunOptions { system: &system, is_short: true }, &[])
 }
 
 fn scalability() -> Result<Tally> {
-    scalability::run_beside_others(&artifacts::released_broker()?)?;
+    scalability::run_on_shared_machine(&artifacts::released_broker()?)?;
     Ok(Tally::ONE)
 }
 
@@ -320,29 +320,29 @@ fn dev_page() -> Result<Tally> {
 
 fn smoke_scenarios() -> Result<Tally> {
     let names: Vec<String> = SMOKE_SCENARIOS.iter().map(|&name| name.to_owned()).collect();
-    on_new_cluster(&scenario::bed_name(), &names)
+    on_new_cluster(&scenario::test_cluster_name(), &names)
 }
 
 fn scenarios() -> Result<Tally> {
     let [names, _] = scenario::parts();
-    on_new_cluster(&scenario::bed_name(), &names)
+    on_new_cluster(&scenario::test_cluster_name(), &names)
 }
 
 fn installations() -> Result<Tally> {
     let [_, names] = scenario::parts();
-    let mut tally = on_new_cluster(&format!("install-{}", scenario::bed_name()), &names)?;
+    let mut tally = on_new_cluster(&format!("install-{}", scenario::test_cluster_name()), &names)?;
     tally.add(up()?);
     Ok(tally)
 }
 
 fn up() -> Result<Tally> {
-    up::smoke_test(&format!("up-{}", scenario::bed_name()))?;
+    up::smoke_test(&format!("up-{}", scenario::test_cluster_name()))?;
     Ok(Tally::ONE)
 }
 
 /// Runs scenarios on a test cluster of their own.
 fn on_new_cluster(name: &str, scenarios: &[String]) -> Result<Tally> {
-    let local = Bed::up(name)?;
+    let local = LocalCluster::up(name)?;
     let outcome = scenario::run(&local, scenarios);
     local.down();
     outcome

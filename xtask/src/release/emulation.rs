@@ -7,7 +7,7 @@ use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::progress::step;
-use barnabas_testkit::release::{command_line_file, image_file, layout};
+use barnabas_testkit::release::{cli_file, image_file, layout};
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{ensure, process};
 
@@ -17,7 +17,7 @@ const LINE: &str = "hello from arm64\n";
 
 /// Sends a record through the image's broker with the CLI, if the release includes arm64.
 pub(super) fn run(dir: &Path) -> Result<()> {
-    let cli = dir.join(command_line_file(Architecture::Arm64));
+    let cli = dir.join(cli_file(Architecture::Arm64));
     if !cli.exists() {
         return Ok(());
     }
@@ -37,7 +37,7 @@ fn round_trip(image: &Path, cli: &Path) -> Result<()> {
 
     let wrapper = temporary.path().join("broker");
     let program = root.join("barnabas-broker").display().to_string();
-    process::write_starter(&wrapper, "", [QEMU.to_owned(), program])?;
+    process::write_wrapper(&wrapper, "", [QEMU.to_owned(), program])?;
     let mut broker = Broker::start(&wrapper, &temporary.path().join("node"), &[])?;
     let address = broker.bootstrap();
     let barnabas = |line: &str| {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use barnabas_client::{Credentials, PeerAddress, Probe, SaslDialer};
 use barnabas_runtime::network::{Dialer, TcpDialer};
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_testkit::cluster::{Certificates, Node};
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
@@ -40,7 +40,7 @@ impl Access {
         let connector = Arc::new(TlsConnector::new(settings?)?);
         let to_controllers: Arc<dyn Dialer> =
             Arc::new(TlsDialer::new(Arc::new(TcpDialer), Arc::clone(&connector)));
-        let login = Login {
+        let login = SaslCredentials {
             mechanism: Mechanism::Scram(MECHANISM),
             user: user.name.to_owned(),
             password: Secret::new(user.password),

@@ -8,7 +8,7 @@ use barnabas_testkit::clients::token::{self, Issuer};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
-use barnabas_testkit::security_config::Secured;
+use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_wire::api::create_delegation_token::CreateDelegationTokenRequest;
 use barnabas_wire::api::renew_delegation_token::RenewDelegationTokenRequest;
 use barnabas_wire::{ErrorCode, SecretBytes};
@@ -42,7 +42,7 @@ impl Tokens {
         Ok(Self { keys, valid: issuer.token("bob")?, foreign: other.token("bob")? })
     }
 
-    /// Broker properties needed in addition to those of [`Secured`].
+    /// Broker properties needed in addition to those of [`SecurityConfig`].
     pub(super) fn lines(&self) -> Vec<String> {
         let mechanisms = "PLAIN,SCRAM-SHA-512,OAUTHBEARER";
         let mut lines = vec![
@@ -56,11 +56,11 @@ impl Tokens {
 
     /// Authenticates with each token, then creates and renews a delegation token. Returns the
     /// authentication errors and the HMAC.
-    pub(super) fn show(&self, secured: &Secured, address: &str) -> Result<(String, Bytes)> {
+    pub(super) fn show(&self, secured: &SecurityConfig, address: &str) -> Result<(String, Bytes)> {
         let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
-        Connection::open_by(address, &by(&self.valid))?.brokers()?;
+        Connection::open_with(address, &by(&self.valid))?.brokers()?;
         let mut errors = rejection(address, &by(&self.foreign))?;
-        let mut admin = Connection::open_by(address, &secured.admin(PROTOCOL))?;
+        let mut admin = Connection::open_with(address, &secured.admin(PROTOCOL))?;
         let request = CreateDelegationTokenRequest {
             owner_principal_type: None,
             owner_principal_name: None,

@@ -86,12 +86,12 @@ mod tests {
     use rustls::server::WebPkiClientVerifier;
 
     use super::*;
-    use barnabas_testkit::pki::{Authority, Subject};
+    use barnabas_testkit::pki::{Ca, Subject};
 
     #[test]
     fn backdated_certificate_verifies_and_expires_earlier() {
         let dir = tempfile::tempdir().unwrap();
-        let ca = Authority::create(dir.path()).unwrap();
+        let ca = Ca::create(dir.path()).unwrap();
         let subject = Subject {
             file: "app",
             common_name: "app",

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use super::CA_SECRET;
 use super::backdate::older;
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// For the node CA and the client CA: the Secret keys of the certificates and private keys, then
 /// the Secret and key of a certificate issued by the oldest CA.
@@ -17,8 +17,8 @@ const PURPOSES: [[&str; 4]; 2] = [
 ];
 
 /// Ages the CAs by `days`. With `with_signed`, also ages certificates issued by the oldest CAs.
-pub(super) fn age_by(stage: &Stage<'_>, days: u32, with_signed: bool) -> Result<()> {
-    let ca_secret = read(stage, CA_SECRET)?;
+pub(super) fn age_by(fixture: &Fixture<'_>, days: u32, with_signed: bool) -> Result<()> {
+    let ca_secret = read(fixture, CA_SECRET)?;
     let mut texts = Map::new();
     for [certificates, keys, ..] in PURPOSES {
         let keys = text(&ca_secret, keys)?;
@@ -27,17 +27,17 @@ pub(super) fn age_by(stage: &Stage<'_>, days: u32, with_signed: bool) -> Result<
     }
     // Write the CAs first: the operator must not see expiring certificates before it sees the CA
     // that should renew them.
-    write(stage, CA_SECRET, &Value::Object(texts))?;
+    write(fixture, CA_SECRET, &Value::Object(texts))?;
     for [_, keys, secret, key] in PURPOSES.into_iter().filter(|_| with_signed) {
-        let signed = text(&read(stage, secret)?, key)?;
+        let signed = text(&read(fixture, secret)?, key)?;
         let aged = older(&signed, &text(&ca_secret, keys)?, days)?;
-        write(stage, secret, &json!({ key: aged }))?;
+        write(fixture, secret, &json!({ key: aged }))?;
     }
     Ok(())
 }
 
-fn read(stage: &Stage<'_>, secret: &str) -> Result<Value> {
-    stage.get(&format!("secret/{secret}"))
+fn read(fixture: &Fixture<'_>, secret: &str) -> Result<Value> {
+    fixture.get(&format!("secret/{secret}"))
 }
 
 fn text(secret: &Value, key: &str) -> Result<String> {
@@ -46,7 +46,7 @@ fn text(secret: &Value, key: &str) -> Result<String> {
 }
 
 /// Patches entries of a Secret.
-fn write(stage: &Stage<'_>, secret: &str, texts: &Value) -> Result<()> {
+fn write(fixture: &Fixture<'_>, secret: &str, texts: &Value) -> Result<()> {
     let patch = json!({ "stringData": texts }).to_string();
-    stage.kubectl(&["patch", "secret", secret, "--type=merge", "-p", &patch]).map(|_| ())
+    fixture.kubectl(&["patch", "secret", secret, "--type=merge", "-p", &patch]).map(|_| ())
 }

@@ -10,7 +10,7 @@ use barnabas_testkit::{artifacts, process, repository};
 use serde_json::{Value, json};
 
 use super::{BROKERS, TOPIC};
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 use crate::scenario::user::User;
 
 const IMAGE: &str = "localhost/barnabas:1";
@@ -36,8 +36,8 @@ pub(super) struct Outside<'a> {
 
 impl<'a> Outside<'a> {
     /// A client that connects as this user.
-    pub(super) fn new(stage: &Stage<'_>, user: &'a User<'a>) -> Result<Self> {
-        let (router, names) = (stage.bed.slot().host(), names().join(" "));
+    pub(super) fn new(fixture: &Fixture<'_>, user: &'a User<'a>) -> Result<Self> {
+        let (router, names) = (fixture.bed.slot().host(), names().join(" "));
         let hosts = user.files.path("hosts");
         fs::write(&hosts, format!("127.0.0.1 localhost\n{router} {names}\n"))?;
         Ok(Self { user, hosts })
@@ -69,34 +69,34 @@ impl Client for Outside<'_> {
 }
 
 /// The CLI in the pod of `manifests/client.yaml`.
-pub(super) struct Pod<'a>(&'a Stage<'a>);
+pub(super) struct Pod<'a>(&'a Fixture<'a>);
 
 impl<'a> Pod<'a> {
     /// Loads an image with the CLI and a shell in place of the Kafka tools image, which needs
     /// internet access.
-    pub(super) fn load_image(stage: &Stage<'_>) -> Result<()> {
-        let mut image = Image::of_binary(IMAGE, &artifacts::command_line()?, "bin/barnabas");
+    pub(super) fn load_image(fixture: &Fixture<'_>) -> Result<()> {
+        let mut image = Image::of_binary(IMAGE, &artifacts::cli()?, "bin/barnabas");
         for path in ["bin/sh", "bin/sleep"] {
             image.entries.push(Entry { path: path.to_owned(), from: "/bin/busybox".into() });
         }
         // The pod's working directory.
-        image.folders.push("opt/kafka/bin".to_owned());
+        image.dirs.push("opt/kafka/bin".to_owned());
         let dir = tempfile::tempdir()?;
         let archive = dir.path().join("image.tar");
         image.write(&archive)?;
-        stage.bed.load_archive(&archive)
+        fixture.bed.load_archive(&archive)
     }
 
     /// Starts the pod with the Secret of this user.
-    pub(super) fn start(stage: &'a Stage<'a>, user: &str) -> Result<Self> {
+    pub(super) fn start(fixture: &'a Fixture<'a>, user: &str) -> Result<Self> {
         let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
         let mut pod: Value = serde_yaml::from_str(&manifest.replace(SAMPLE, user))?;
-        let router = stage.bed.slot().host();
+        let router = fixture.bed.slot().host();
         pod["spec"]["hostAliases"] = json!([{"ip": router, "hostnames": names()}]);
         pod["spec"]["containers"][0]["image"] = json!(IMAGE);
-        stage.apply(&pod.to_string())?;
-        stage.ready("pod/client")?;
-        Ok(Self(stage))
+        fixture.apply(&pod.to_string())?;
+        fixture.ready("pod/client")?;
+        Ok(Self(fixture))
     }
 
     fn run(&self, script: &str) -> Result<String> {

@@ -7,20 +7,20 @@ use barnabas_testkit::error::{Context, Result};
 use serde_json::Value;
 
 use super::{BROKERS, CLUSTER};
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 use crate::scenario::sni_router::Router;
 
 /// Timeout for the previous router to release its port.
 const FREE_MAX: Duration = Duration::from_secs(5);
 
 /// Starts a router from the TLSRoutes.
-pub(super) fn gateway(stage: &Stage<'_>) -> Result<Router> {
-    start(stage, "tlsroute", of_tls_route)
+pub(super) fn gateway(fixture: &Fixture<'_>) -> Result<Router> {
+    start(fixture, "tlsroute", of_tls_route)
 }
 
 /// An Ingress controller that passes TLS through.
-pub(super) fn ingress_controller(stage: &Stage<'_>) -> Result<Router> {
-    start(stage, "ingress", of_ingress)
+pub(super) fn ingress_controller(fixture: &Fixture<'_>) -> Result<Router> {
+    start(fixture, "ingress", of_ingress)
 }
 
 /// Returns a TLSRoute's host name, backend Service and port.
@@ -36,21 +36,21 @@ fn of_ingress(spec: &Value) -> [&Value; 3] {
     [&rule["host"], &service["name"], &service["port"]["number"]]
 }
 
-fn start(stage: &Stage<'_>, kind: &str, parts: fn(&Value) -> [&Value; 3]) -> Result<Router> {
+fn start(fixture: &Fixture<'_>, kind: &str, parts: fn(&Value) -> [&Value; 3]) -> Result<Router> {
     let mut routes = BTreeMap::new();
     for id in BROKERS {
         let object = format!("{kind}/{CLUSTER}-{id}-world");
-        let route = stage.get(&object)?;
+        let route = fixture.get(&object)?;
         let [name, service, port] = parts(&route["spec"]);
         let name = name.as_str().context(format!("{object} has no host name"))?;
         let service = service.as_str().context(format!("{object} has no backend"))?;
-        let service = stage.get(&format!("service/{service}"))?;
+        let service = fixture.get(&format!("service/{service}"))?;
         let address = service["spec"]["clusterIP"].as_str().context("no address")?;
         routes.insert(name.to_owned(), format!("{address}:{port}"));
     }
     let mut router = None;
-    stage.kubernetes.until("a router listens", FREE_MAX, || {
-        router = Some(Router::start(stage.bed.slot().host(), routes.clone())?);
+    fixture.kubernetes.until("a router listens", FREE_MAX, || {
+        router = Some(Router::start(fixture.bed.slot().host(), routes.clone())?);
         Ok(true)
     })?;
     router.context("no router")

@@ -9,7 +9,7 @@ use barnabas_testkit::prometheus::Prometheus;
 use serde_json::Value;
 
 use super::{CLUSTER, VISIBLE_TIMEOUT, queries};
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// Environment variable with the dashboards directory.
 const DIR_VARIABLE: &str = "BARNABAS_DASHBOARDS";
@@ -21,7 +21,7 @@ const EXCEPTIONS: [(&str, &str); 3] = [
 ];
 
 /// Runs all queries of the dashboards in [`DIR_VARIABLE`], if it is set.
-pub(super) fn check_external(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+pub(super) fn check_external(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
     let Some(dir) = std::env::var_os(DIR_VARIABLE).map(PathBuf::from) else { return Ok(()) };
     let files = dashboards(&dir)?;
     ensure!(!files.is_empty(), "{} has no dashboards: correct {DIR_VARIABLE}", dir.display());
@@ -30,21 +30,21 @@ pub(super) fn check_external(stage: &Stage<'_>, prometheus: &Prometheus) -> Resu
         let dashboard: Value = serde_json::from_str(&text).context(file.display())?;
         let all = queries::of_dashboard(&dashboard);
         let count = all.len();
-        let filled = all.iter().map(|query| queries::fill(query, &stage.namespace, CLUSTER));
+        let filled = all.iter().map(|query| queries::fill(query, &fixture.namespace, CLUSTER));
         let (excepted, mut left): (Vec<_>, Vec<_>) =
             filled.partition(|query| exception(query).is_some());
         // Rates need two scrapes.
         let what = format!("{} has its data", file.display());
-        stage.kubernetes.until(&what, VISIBLE_TIMEOUT, || {
-            left.retain(|query| !prometheus.ask(query).is_ok_and(|result| !result.is_empty()));
+        fixture.kubernetes.until(&what, VISIBLE_TIMEOUT, || {
+            left.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
             ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
             Ok(true)
         })?;
         let with_data = count - excepted.len();
-        stage.say(&format!("{}: {with_data} of {count} queries return data", file.display()));
+        fixture.log(&format!("{}: {with_data} of {count} queries return data", file.display()));
         for query in excepted {
             let reason = exception(&query).unwrap_or_default();
-            stage.say(&format!("skipped, {reason}: {}", query.trim()));
+            fixture.log(&format!("skipped, {reason}: {}", query.trim()));
         }
     }
     Ok(())

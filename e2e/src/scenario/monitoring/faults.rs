@@ -8,7 +8,7 @@ use barnabas_testkit::group_members::{self, Member};
 use barnabas_testkit::kafka::{
     Connection, PRODUCE_VERSION, acknowledged, batch, now_ms, produce_request,
 };
-use barnabas_testkit::pki::Authority;
+use barnabas_testkit::pki::Ca;
 use barnabas_testkit::prometheus::Prometheus;
 use barnabas_testkit::{ensure, process};
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use super::alerts::{self, Cause};
 use super::{CLUSTER, VISIBLE_TIMEOUT};
 use crate::scenario::brokers::{Broker, Brokers};
 use crate::scenario::certificate;
-use crate::scenario::context::{READY_TIMEOUT, Stage, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
 
 /// The topic that takes records only while all brokers are in sync.
 const STRICT: &str = "strict";
@@ -27,14 +27,14 @@ const VALIDITY: Duration = Duration::from_secs(10 * 86_400);
 
 /// Creates a nearly expired listener certificate. It must exist before the cluster, because the
 /// operator does not watch the Secret.
-pub(super) fn create_expiring_certificate(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn create_expiring_certificate(fixture: &Fixture<'_>) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    certificate::bring(stage, CLUSTER, &Authority::create(dir.path())?, VALIDITY)
+    certificate::create_secret(fixture, CLUSTER, &Ca::create(dir.path())?, VALIDITY)
 }
 
 /// Produces once to each broker: Prometheus sees no rate where a series begins with the fault.
-pub(super) fn prepare(stage: &Stage<'_>) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER);
+pub(super) fn prepare(fixture: &Fixture<'_>) -> Result<()> {
+    let brokers = Brokers::new(fixture, CLUSTER);
     for partition in brokers.topic(STRICT)? {
         let mut leader = connect(brokers, partition.leader)?;
         leader.produce(STRICT, partition.index, record())?;
@@ -44,20 +44,25 @@ pub(super) fn prepare(stage: &Stage<'_>) -> Result<()> {
 
 /// Stalls a consumer, then sends SIGSTOP to a broker and to the active controller. A stopped
 /// process keeps its connections open but does not respond.
-pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
+pub(super) fn raise_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
     let all = [Cause::Broker, Cause::Producer, Cause::Quorum, Cause::Consumer];
-    none_is_raised(stage, prometheus, &all)?;
-    all_are_raised(stage, prometheus, &[Cause::Certificate], || Ok(()))?;
-    stall_consumer(stage, prometheus)?;
-    stage.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
-    stage.kubernetes.wait(&stage.namespace, "kafkatopic/impossible", "Stalled", READY_TIMEOUT)?;
+    none_is_raised(fixture, prometheus, &all)?;
+    all_are_raised(fixture, prometheus, &[Cause::Certificate], || Ok(()))?;
+    stall_consumer(fixture, prometheus)?;
+    fixture.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
+    fixture.kubernetes.wait(
+        &fixture.namespace,
+        "kafkatopic/impossible",
+        "Stalled",
+        READY_TIMEOUT,
+    )?;
 
-    let brokers = Brokers::new(stage, CLUSTER);
+    let brokers = Brokers::new(fixture, CLUSTER);
     let only = brokers.topic("single")?.first().context("no partition")?.leader;
     let strict = brokers.topic(STRICT)?.into_iter().find(|partition| partition.leader != only);
     let strict = strict.context("one broker leads everything")?;
     let mut leader = connect(brokers, strict.leader)?;
-    let broker = Stopped::new(stage, &brokers.of(only)?)?;
+    let broker = Stopped::new(fixture, &brokers.by_id(only)?)?;
     // The first record waits until the broker leaves the ISR; the second is rejected immediately.
     for which in ["first", "second"] {
         let request = produce_request(STRICT, strict.index, record());
@@ -67,24 +72,24 @@ pub(super) fn raise_alerts(stage: &Stage<'_>, prometheus: &Prometheus) -> Result
             "{STRICT} accepted a {which} record with a broker down"
         );
     }
-    all_are_raised(stage, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
-    let controller = Stopped::new(stage, &brokers.of(leader.quorum()?.leader)?)?;
-    all_are_raised(stage, prometheus, &[Cause::Quorum], || Ok(()))?;
+    all_are_raised(fixture, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
+    let controller = Stopped::new(fixture, &brokers.by_id(leader.quorum()?.leader)?)?;
+    all_are_raised(fixture, prometheus, &[Cause::Quorum], || Ok(()))?;
     drop((broker, controller));
-    stage.kubectl(&["delete", "kafkatopic", "impossible", "--timeout=60s"])?;
-    none_is_raised(stage, prometheus, &[Cause::Broker, Cause::Quorum])
+    fixture.kubectl(&["delete", "kafkatopic", "impossible", "--timeout=60s"])?;
+    none_is_raised(fixture, prometheus, &[Cause::Broker, Cause::Quorum])
 }
 
 /// Keeps a consumer in its group that reads and commits nothing.
-fn stall_consumer(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
-    let brokers = Brokers::new(stage, CLUSTER).list()?;
+fn stall_consumer(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
+    let brokers = Brokers::new(fixture, CLUSTER).list()?;
     let open = |broker: &Broker| Member::open(&format!("{}:9092", broker.address));
     let mut consumers: Vec<Member> = brokers.iter().map(open).collect::<Result<_>>()?;
     let join = |consumer: &mut Member| -> Result<()> {
         consumer.join(0)?;
         group_members::assign(slice::from_mut(consumer))
     };
-    all_are_raised(stage, prometheus, &[Cause::Consumer], || {
+    all_are_raised(fixture, prometheus, &[Cause::Consumer], || {
         // Rejoining replaces heartbeats, and succeeds only at the group's coordinator.
         let joined = consumers.iter_mut().filter_map(|consumer| join(consumer).ok()).count();
         ensure!(joined == 1, "{joined} brokers accepted the consumer");
@@ -94,34 +99,38 @@ fn stall_consumer(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
 
 /// Waits until all alerts for `causes` fire, calling `meanwhile` before each poll.
 fn all_are_raised(
-    stage: &Stage<'_>,
+    fixture: &Fixture<'_>,
     prometheus: &Prometheus,
     causes: &[Cause],
     mut meanwhile: impl FnMut() -> Result<()>,
 ) -> Result<()> {
     let expected = alerts::of(causes);
-    let taken = stage.kubernetes.until("the faults raise their alerts", VISIBLE_TIMEOUT, || {
-        meanwhile()?;
-        let raised = prometheus.raised(&expected)?;
-        ensure!(raised.lines().count() == expected.len(), "of {expected:?} only\n{raised}");
-        Ok(true)
-    })?;
+    let taken =
+        fixture.kubernetes.until("the faults raise their alerts", VISIBLE_TIMEOUT, || {
+            meanwhile()?;
+            let raised = prometheus.raised(&expected)?;
+            ensure!(raised.lines().count() == expected.len(), "of {expected:?} only\n{raised}");
+            Ok(true)
+        })?;
     let (alerts, seconds) = (expected.join(", "), taken.as_secs_f64());
-    stage.say(&format!("raised after {seconds:.1} s: {alerts}"));
+    fixture.log(&format!("raised after {seconds:.1} s: {alerts}"));
     Ok(())
 }
 
-fn none_is_raised(stage: &Stage<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
+fn none_is_raised(fixture: &Fixture<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
     let none = || {
         let raised = prometheus.raised(&alerts::of(causes))?;
         ensure!(raised.is_empty(), "{raised}");
         Ok(true)
     };
-    stage.kubernetes.until("no alert fires on a healthy cluster", VISIBLE_TIMEOUT, none).map(|_| ())
+    fixture
+        .kubernetes
+        .until("no alert fires on a healthy cluster", VISIBLE_TIMEOUT, none)
+        .map(|_| ())
 }
 
 fn connect(brokers: Brokers<'_>, id: i32) -> Result<Connection> {
-    Connection::open(&format!("{}:9092", brokers.of(id)?.address))
+    Connection::open(&format!("{}:9092", brokers.by_id(id)?.address))
 }
 
 fn record() -> Bytes {
@@ -132,9 +141,9 @@ fn record() -> Bytes {
 struct Stopped(Vec<u32>);
 
 impl Stopped {
-    fn new(stage: &Stage<'_>, broker: &Broker) -> Result<Self> {
+    fn new(fixture: &Fixture<'_>, broker: &Broker) -> Result<Self> {
         let uid = slice::from_ref(&broker.uid);
-        let stopped = Self(stage.bed.processes_in_pods("barnabas-broker", uid)?);
+        let stopped = Self(fixture.bed.processes_in_pods("barnabas-broker", uid)?);
         stopped.0.iter().copied().try_for_each(process::stop_process)?;
         Ok(stopped)
     }

@@ -1,27 +1,27 @@
 //! Converts the chart's PodMonitor to a scrape config, as the Prometheus Operator does.
 
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::prometheus::Target;
+use barnabas_testkit::prometheus::ScrapeTarget;
 use serde_json::{Map, Value, json};
 
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// Prefix of Kubernetes discovery labels, which Prometheus drops after relabeling.
 const META_PREFIX: &str = "__meta_kubernetes";
 
 /// The pods of this scenario that a monitor selects.
-pub(super) fn targets(stage: &Stage<'_>, monitor: &Value) -> Result<Vec<Target>> {
+pub(super) fn targets(fixture: &Fixture<'_>, monitor: &Value) -> Result<Vec<ScrapeTarget>> {
     let expression = &monitor["spec"]["selector"]["matchExpressions"][0];
     let label = expression["key"].as_str().context("the monitor selects no pods")?;
-    let listed = stage.kubectl(&["get", "pods", "-l", label, "-o", "json"])?;
+    let listed = fixture.kubectl(&["get", "pods", "-l", label, "-o", "json"])?;
     let listed: Value = serde_json::from_str(&listed)?;
     let relabelings = relabelings(&monitor["spec"]);
-    let target = |pod: &Value| -> Result<Target> {
-        Ok(Target {
+    let target = |pod: &Value| -> Result<ScrapeTarget> {
+        Ok(ScrapeTarget {
             address: address(pod, &monitor["spec"]["podMetricsEndpoints"][0]["port"])?,
             labels: discovery_labels(pod),
             relabelings: relabelings.clone(),
-            namespace: stage.namespace.clone(),
+            namespace: fixture.namespace.clone(),
         })
     };
     list(&listed["items"]).map(target).collect()

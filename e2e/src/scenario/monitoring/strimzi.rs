@@ -7,7 +7,7 @@ use barnabas_testkit::prometheus::Prometheus;
 
 use self::Needs::{Labels, LeftOut};
 use super::{CLUSTER, VISIBLE_TIMEOUT};
-use crate::scenario::context::Stage;
+use crate::scenario::context::Fixture;
 
 /// The expectation for a metric.
 #[derive(Clone, Copy, Debug)]
@@ -81,20 +81,20 @@ const METRICS: &[(&str, Needs)] = &[
 ];
 
 /// Waits until each metric has the expected series.
-pub(super) fn dashboards_have_series(stage: &Stage<'_>, prometheus: &Prometheus) -> Result<()> {
-    let all = METRICS.iter().map(|(metric, needs)| selector(metric, *needs, &stage.namespace));
+pub(super) fn dashboards_have_series(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
+    let all = METRICS.iter().map(|(metric, needs)| selector(metric, *needs, &fixture.namespace));
     // Without `on`, series with equal labels would count as one, whatever their names are.
     let all = all.collect::<Vec<_>>().join(" or on (__name__) ");
     let query = format!("count by (__name__) ({all})");
-    stage.kubernetes.until("Strimzi's dashboards have their series", VISIBLE_TIMEOUT, || {
-        let result = prometheus.ask(&query)?;
+    fixture.kubernetes.until("Strimzi's dashboards have their series", VISIBLE_TIMEOUT, || {
+        let result = prometheus.query(&query)?;
         let found: Vec<&str> = result.lines().filter_map(|line| line.split(' ').next()).collect();
-        let wrong = differences(&found, &stage.namespace);
+        let wrong = differences(&found, &fixture.namespace);
         ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
         Ok(true)
     })?;
     let shown = METRICS.iter().filter(|(_, needs)| matches!(needs, Labels(_))).count();
-    stage.say(&format!("{shown} of {} metrics in Strimzi's dashboards have data", METRICS.len()));
+    fixture.log(&format!("{shown} of {} metrics in Strimzi's dashboards have data", METRICS.len()));
     Ok(())
 }
 

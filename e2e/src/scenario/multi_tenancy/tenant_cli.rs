@@ -8,7 +8,7 @@ use barnabas_testkit::{artifacts, ensure, process};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::scenario::context::{READY_TIMEOUT, Stage};
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 /// The tenant's ServiceAccount, and the name of its Roles.
 const ACCOUNT: &str = "developer";
@@ -20,10 +20,10 @@ const IN_CLUSTER_NAMESPACE: &str = "\
 - {apiGroups: [''], resources: [pods/portforward], verbs: [get, create]}";
 
 /// Connects as the KafkaUser `app` in `shop`, whose only `topic` has the record `ours`.
-pub(super) fn run(stage: &Stage<'_>, shop: &Stage<'_>, topic: &str) -> Result<()> {
+pub(super) fn run(fixture: &Fixture<'_>, shop: &Fixture<'_>, topic: &str) -> Result<()> {
     shop.kubectl(&["create", "serviceaccount", ACCOUNT])?;
     let kubeconfig = kubeconfig(shop)?;
-    let cli = artifacts::command_line()?.display().to_string();
+    let cli = artifacts::cli()?.display().to_string();
     let as_tenant = |mut command: Command, line: &str| {
         command.arg("--kubeconfig").arg(kubeconfig.path());
         process::output(
@@ -33,21 +33,21 @@ pub(super) fn run(stage: &Stage<'_>, shop: &Stage<'_>, topic: &str) -> Result<()
 
     // Inside the pod network, the address in the Secret is enough.
     grant(shop, shop, IN_OWN_NAMESPACE, "secrets/app")?;
-    let listed = as_tenant(stage.bed.inside(&cli), "topic list --output name")?;
+    let listed = as_tenant(fixture.bed.inside(&cli), "topic list --output name")?;
     ensure!(listed.trim() == topic, "the tenant's CLI lists {listed:?}");
-    let mismatch = as_tenant(stage.bed.inside(&cli), "-c other topic list");
+    let mismatch = as_tenant(fixture.bed.inside(&cli), "-c other topic list");
     let error = mismatch.err().context("-c with another cluster was accepted")?.to_string();
     ensure!(error.contains("omit -c"), "with another cluster: {error}");
 
     // From outside, the CLI needs a port-forward in the cluster's namespace.
-    grant(stage, shop, IN_CLUSTER_NAMESPACE, "kafkaclusters")?;
+    grant(fixture, shop, IN_CLUSTER_NAMESPACE, "kafkaclusters")?;
     let read = as_tenant(Command::new(&cli), &format!("consume {topic} --exit -f %s"))?;
     ensure!(read == "ours", "the tenant's CLI reads {read:?}");
     Ok(())
 }
 
 /// The test cluster's kubeconfig, with a token of the ServiceAccount as its only credential.
-fn kubeconfig(shop: &Stage<'_>) -> Result<NamedTempFile> {
+fn kubeconfig(shop: &Fixture<'_>) -> Result<NamedTempFile> {
     let token = shop.kubectl(&["create", "token", ACCOUNT])?;
     let mut config: Value = serde_yaml::from_str(&fs::read_to_string(shop.bed.kubeconfig())?)?;
     config["users"][0]["user"] = json!({"token": token.trim()});
@@ -57,7 +57,7 @@ fn kubeconfig(shop: &Stage<'_>) -> Result<NamedTempFile> {
 }
 
 /// Grants `rules` in the namespace of `target`, and waits until `get` of `object` is authorized.
-fn grant(target: &Stage<'_>, shop: &Stage<'_>, rules: &str, object: &str) -> Result<()> {
+fn grant(target: &Fixture<'_>, shop: &Fixture<'_>, rules: &str, object: &str) -> Result<()> {
     let tenant = &shop.namespace;
     target.apply(&format!(
         "apiVersion: rbac.authorization.k8s.io/v1

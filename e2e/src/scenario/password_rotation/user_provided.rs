@@ -6,7 +6,7 @@ use barnabas_testkit::kafka::Connection;
 
 use super::{CLUSTER, TOPIC};
 use crate::scenario::brokers::Broker;
-use crate::scenario::context::{READY_TIMEOUT, Stage};
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 use crate::scenario::user::User;
 
 const USER: &str = "billing-app";
@@ -14,10 +14,10 @@ const USER: &str = "billing-app";
 const PASSWORD_SECRET: &str = "billing-password";
 
 /// Without `rotation`, the old password is rejected as soon as the new one takes effect.
-pub(super) fn replace(stage: &Stage<'_>, brokers: &[Broker]) -> Result<()> {
-    let old = set_password(stage, brokers, ("first-choice", 1_000_000))?;
+pub(super) fn replace(fixture: &Fixture<'_>, brokers: &[Broker]) -> Result<()> {
+    let old = set_password(fixture, brokers, ("first-choice", 1_000_000))?;
     old.send(TOPIC, "by the first choice\n")?;
-    let new = set_password(stage, brokers, ("second-choice", 2_000_000))?;
+    let new = set_password(fixture, brokers, ("second-choice", 2_000_000))?;
     for broker in brokers {
         let result = authenticate(&old, broker);
         let is_rejected =
@@ -33,13 +33,13 @@ pub(super) fn replace(stage: &Stage<'_>, brokers: &[Broker]) -> Result<()> {
 
 /// Applies the password and quota, and waits until the user can authenticate to all brokers.
 fn set_password<'a>(
-    stage: &'a Stage<'a>,
+    fixture: &'a Fixture<'a>,
     brokers: &[Broker],
     (password, rate): (&str, u32),
 ) -> Result<User<'a>> {
     // The operator rereads the Secret after a minute or when the KafkaUser changes. So apply the
     // Secret first, and change the quota with each password.
-    stage.apply(&format!(
+    fixture.apply(&format!(
         "apiVersion: v1
 kind: Secret
 metadata: {{name: {PASSWORD_SECRET}}}
@@ -55,12 +55,12 @@ spec:
   quotas: {{producerByteRate: {rate}}}
 "
     ))?;
-    let user = User::of(stage, USER)?;
+    let user = User::of(fixture, USER)?;
     let login = [user.files.text("sasl.mechanisms")?, user.files.text("sasl.password")?];
     ensure!(login == ["SCRAM-SHA-256", password], "the Secret has the login {login:?}");
     let all_accept =
         || brokers.iter().try_for_each(|broker| authenticate(&user, broker)).map(|()| true);
-    stage.kubernetes.until("all brokers accept the password", READY_TIMEOUT, all_accept)?;
+    fixture.kubernetes.until("all brokers accept the password", READY_TIMEOUT, all_accept)?;
     Ok(user)
 }
 
@@ -69,5 +69,5 @@ fn authenticate(user: &User<'_>, broker: &Broker) -> Result<()> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let address = format!("{}:{port}", broker.address);
-    Connection::open_to(&address, host, &user.files.access()?).map(|_| ())
+    Connection::open_with_server_name(&address, host, &user.files.access()?).map(|_| ())
 }

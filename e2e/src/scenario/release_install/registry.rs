@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::process::Running;
-use barnabas_testkit::test_cluster::{Bed, packages};
+use barnabas_testkit::process::ChildGuard;
+use barnabas_testkit::test_cluster::{LocalCluster, packages};
 use barnabas_testkit::{cache, ports, process};
 
 /// Name of both the Debian package and its binary.
@@ -26,13 +26,13 @@ pub(super) struct Registry {
     pub writers: String,
     /// Address for anonymous pulls.
     pub readers: String,
-    _servers: [Running; 2],
+    _servers: [ChildGuard; 2],
 }
 
 impl Registry {
     /// Starts the registry on the test cluster's loopback, where containerd pulls without TLS. Data
     /// is stored in `dir`.
-    pub(super) fn start(bed: &Bed, dir: &Path) -> Result<Self> {
+    pub(super) fn start(bed: &LocalCluster, dir: &Path) -> Result<Self> {
         let users = dir.join("users");
         fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
         let login = format!("auth: {{htpasswd: {{realm: all, path: '{}'}}}}\n", users.display());
@@ -49,7 +49,7 @@ impl Registry {
 }
 
 /// Starts a server at an address, with more lines of its configuration.
-fn serve(bed: &Bed, dir: &Path, address: &str, more: &str) -> Result<Running> {
+fn serve(bed: &LocalCluster, dir: &Path, address: &str, more: &str) -> Result<ChildGuard> {
     let file = dir.join(format!("{address}.yaml"));
     let storage = dir.join("storage");
     let configuration = format!(
@@ -65,7 +65,7 @@ http: {{addr: '{address}'}}
     let mut server = bed.inside(&find()?.display().to_string());
     server.arg("serve").arg(&file);
     server.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-    let server = Running(server.spawn().context(PACKAGE)?);
+    let server = ChildGuard(server.spawn().context(PACKAGE)?);
     until("the registry listens", START_MAX, || {
         let logged = fs::read_to_string(&log)?;
         Ok((!logged.contains("listening on")).then_some(logged))
@@ -80,6 +80,6 @@ fn find() -> Result<PathBuf> {
         return Ok(PACKAGE.into());
     }
     let unpack = |dir: &Path| packages::unpack(PACKAGE, dir);
-    let dir = cache::folder(PACKAGE, &[PACKAGE.as_bytes()], unpack)?;
+    let dir = cache::get_or_create(PACKAGE, &[PACKAGE.as_bytes()], unpack)?;
     Ok(dir.join("usr/bin").join(PACKAGE))
 }

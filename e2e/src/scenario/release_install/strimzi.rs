@@ -5,7 +5,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use serde_json::{Value, json};
 
-use crate::docs::{Page, Reader, Shell};
+use crate::docs::{DocTest, Page, Shell};
 use crate::scenario::context::READY_TIMEOUT;
 
 /// File with Strimzi's CRDs. [`LISTED`] has its resources.
@@ -23,7 +23,7 @@ const KEPT: &str = "kubectl get secret app -n events -o jsonpath='{.data.passwor
 /// Follows `docs/migration.md`, after the example of `docs/cli.md`.
 pub(super) fn import(shell: &Shell, examples: &mut Page) -> Result<()> {
     shell.run(&format!("{SECRET}{PASSWORD}"))?;
-    let mut page = Page::open("docs/migration.md", Reader::Release)?;
+    let mut page = Page::open("docs/migration.md", DocTest::Release)?;
     shell.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
     shell.run(&format!("kubectl create -f {DEFINED}"))?;
     let written = write_resources(shell, examples, &mut page);

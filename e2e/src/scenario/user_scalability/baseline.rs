@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{HANG_TIMEOUT, MANY, WRITES, name_of, spec_of};
-use crate::scenario::context::{READY_TIMEOUT, Stage};
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 /// API group of the copied CRD.
 const GROUP: &str = "bare.barnabas.dev";
@@ -45,29 +45,29 @@ pub(super) fn goal(alone: Option<f64>) -> (f64, &'static str) {
 }
 
 /// Returns the seconds needed to write [`MANY`] resources, then removes them.
-pub(super) fn measure(stage: &Stage<'_>) -> Result<f64> {
+pub(super) fn measure(fixture: &Fixture<'_>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let baseline = runtime.block_on(Baseline::new(stage))?;
-    let written = define(stage).and_then(|()| runtime.block_on(baseline.write_all()));
+    let baseline = runtime.block_on(Baseline::new(fixture))?;
+    let written = define(fixture).and_then(|()| runtime.block_on(baseline.write_all()));
     // Clean up even after a failure, because the CRD is cluster-scoped.
     let emptied = runtime.block_on(baseline.remove_all());
     let delete = ["delete", "crd", DEFINITION, "--ignore-not-found", "--timeout=120s"];
-    let removed = stage.kubectl(&delete);
+    let removed = fixture.kubectl(&delete);
     let seconds = written?;
     emptied?;
     removed?;
-    stage.say(&format!("the API server alone, for the same writes  {seconds:.1} s"));
+    fixture.log(&format!("the API server alone, for the same writes  {seconds:.1} s"));
     Ok(seconds)
 }
 
 /// Installs the CRD and waits until it is served. The first request is slow, because the API server
 /// compiles the validation rules.
-fn define(stage: &Stage<'_>) -> Result<()> {
+fn define(fixture: &Fixture<'_>) -> Result<()> {
     let manifest = fs::read_to_string(repository().join("manifests/crds/kafkausers.yaml"))?;
-    stage.apply(&manifest.replace("kafka.barnabas.dev", GROUP))?;
-    let is_served = || stage.kubectl(&["get", DEFINITION]).map(|_| true);
+    fixture.apply(&manifest.replace("kafka.barnabas.dev", GROUP))?;
+    let is_served = || fixture.kubectl(&["get", DEFINITION]).map(|_| true);
     let what = format!("{DEFINITION} is served");
-    stage.kubernetes.until(&what, READY_TIMEOUT, is_served).map(|_| ())
+    fixture.kubernetes.until(&what, READY_TIMEOUT, is_served).map(|_| ())
 }
 
 /// Resources of the copy, and their Secrets.
@@ -78,11 +78,11 @@ struct Baseline {
 }
 
 impl Baseline {
-    async fn new(stage: &Stage<'_>) -> Result<Self> {
-        let client = stage.kubernetes.client().await?;
+    async fn new(fixture: &Fixture<'_>) -> Result<Self> {
+        let client = fixture.kubernetes.client().await?;
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk(GROUP, "v1alpha1", "KafkaUser"));
-        let users = Api::namespaced_with(client.clone(), &stage.namespace, &kind);
-        Ok(Self { kind, users, secrets: Api::namespaced(client, &stage.namespace) })
+        let users = Api::namespaced_with(client.clone(), &fixture.namespace, &kind);
+        Ok(Self { kind, users, secrets: Api::namespaced(client, &fixture.namespace) })
     }
 
     /// Returns the elapsed seconds.

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use barnabas_testkit::clients::security::{Security, Way};
+use barnabas_testkit::clients::security::{AuthMethod, Security};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::process;
 use barnabas_testkit::test_cluster::packages;
@@ -16,16 +16,16 @@ const PASSWORD: &str = "a-password";
 /// Client certificates of the test that an unknown CA issued.
 const UNTRUSTED: [&str; 2] = ["client2.certificate.pem", "client2.certificate.intermediate.pem"];
 
-/// Broker properties. The [`Way::Tls`] listener requests a certificate, and clients with an unknown
-/// CA send none. The [`Way::Mtls`] listener requires one and also trusts [`UNTRUSTED`], so every
-/// client must present the certificate it loaded.
+/// Broker properties. The [`AuthMethod::Tls`] listener requests a certificate, and clients with an
+/// unknown CA send none. The [`AuthMethod::Mtls`] listener requires one and also trusts
+/// [`UNTRUSTED`], so every client must present the certificate it loaded.
 pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2]> {
-    let mut trusted = fs::read_to_string(security.authorities())?;
+    let mut trusted = fs::read_to_string(security.ca_file())?;
     for name in UNTRUSTED {
         let file = built.join("tests/fixtures/ssl").join(name);
         trusted += &fs::read_to_string(&file).context(file.display())?;
     }
-    let all = security.folder().join("all.crt");
+    let all = security.dir().join("all.crt");
     fs::write(&all, trusted)?;
     Ok([
         "listener.name.tls.ssl.client.auth=requested".to_owned(),
@@ -35,19 +35,19 @@ pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2
 
 /// Builds the test for a listener with `ssl.client.auth` set to `auth`.
 pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
-    let file = |name: &str| security.folder().join(name).display().to_string();
-    let own = |extension: &str| file(&format!("{}.{extension}", Way::Mtls.name()));
+    let file = |name: &str| security.dir().join(name).display().to_string();
+    let own = |extension: &str| file(&format!("{}.{extension}", AuthMethod::Mtls.name()));
     Test {
         name: format!("0097-{auth}"),
         number: "0097".to_owned(),
         // Later properties override earlier ones.
-        settings: security.settings(Way::Mtls, "")
+        settings: security.settings(AuthMethod::Mtls, "")
             + &format!("ssl.key.password={PASSWORD}\nbootstrap.servers={bootstrap}\n"),
         environment: vec![
             // Neither listener rejects a client as untrusted.
             ("SSL_client_auth", "requested".to_owned()),
             ("SSL_password", PASSWORD.to_owned()),
-            ("SSL_all_cas_pem", security.authorities()),
+            ("SSL_all_cas_pem", security.ca_file()),
             ("SSL_ca_der", file("ca.der")),
             ("SSL_pkcs", own("p12")),
             ("SSL_priv_pem", own("key")),
@@ -60,7 +60,7 @@ pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
 /// Converts the PEM files to DER and PKCS#12.
 pub(super) fn convert(dir: &Path) -> Result<()> {
     packages::ensure(&[("openssl", "openssl")])?;
-    let user = Way::Mtls.name();
+    let user = AuthMethod::Mtls.name();
     for name in ["ca", user] {
         let (from, to) = (format!("{name}.crt"), format!("{name}.der"));
         openssl(dir, &["x509", "-in", &from, "-outform", "DER", "-out", &to])?;

@@ -7,8 +7,8 @@ use std::thread;
 use std::time::Duration;
 
 use barnabas_testkit::broker::Broker;
-use barnabas_testkit::clients::security::{self, AUTHORIZER, SCRAM_LOGIN, Security, Way};
-use barnabas_testkit::cluster::{Cluster, Plan};
+use barnabas_testkit::clients::security::{self, AUTHORIZER, AuthMethod, SCRAM_LOGIN, Security};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::ports;
 use barnabas_testkit::proxy::Proxy;
@@ -37,7 +37,8 @@ const GROUPS: [&str; 46] = [
     "0113", "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
 ];
 /// The password-based SASL mechanisms.
-const PASSWORDS: [Way; 3] = [Way::Plain, Way::ScramSha256, Way::ScramSha512];
+const PASSWORDS: [AuthMethod; 3] =
+    [AuthMethod::Plain, AuthMethod::ScramSha256, AuthMethod::ScramSha512];
 /// Simulated network latency. Over loopback a broker can respond before the client starts to wait,
 /// and librdkafka then reports a rejected certificate as a broken connection.
 const LATENCY: Duration = Duration::from_millis(5);
@@ -73,7 +74,9 @@ pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Res
             rounds.push(scope.spawn(move || admin(runner, binary, way, |test| test)));
         }
         rounds.push(
-            scope.spawn(move || admin(runner, binary, Way::Plain, Test::with_consumer_protocol)),
+            scope.spawn(move || {
+                admin(runner, binary, AuthMethod::Plain, Test::with_consumer_protocol)
+            }),
         );
         rounds.push(scope.spawn(move || replicated(runner, binary)));
         rounds.push(scope.spawn(move || {
@@ -116,7 +119,7 @@ fn one_broker(runner: &Runner<'_>, binary: &Path, security: &Security) -> Result
     properties.extend(certificates::properties(security, runner.built)?);
     let properties: Vec<&str> =
         properties.iter().map(String::as_str).chain(PROPERTIES.iter().copied()).collect();
-    let dir = security.folder().join("broker");
+    let dir = security.dir().join("broker");
     let broker = Broker::start_on(security.plaintext, binary, &dir, &properties)?;
     users::add(&[broker.bootstrap()])?;
     Ok(broker)
@@ -140,7 +143,12 @@ fn plaintext(
 }
 
 /// Runs a variant of 0081 on its own broker, because it changes the cluster's ACLs and configs.
-fn admin(runner: &Runner<'_>, binary: &Path, way: Way, variant: fn(Test) -> Test) -> Result<()> {
+fn admin(
+    runner: &Runner<'_>,
+    binary: &Path,
+    way: AuthMethod,
+    variant: fn(Test) -> Test,
+) -> Result<()> {
     let dir = tempfile::tempdir_in(runner.dir)?;
     let security = Security::create(&dir.path().join("security"))?;
     let test = variant(sasl_test("0081", way, &security));
@@ -163,7 +171,7 @@ fn with_certificates(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     if !tests.iter().any(|test| runner.is_selected(test)) {
         return Ok(());
     }
-    certificates::convert(security.folder())?;
+    certificates::convert(security.dir())?;
     let mut broker = one_broker(runner, binary, &security)?;
     runner.run(tests, 1);
     broker.terminate()
@@ -219,7 +227,7 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let security = Security::create(&runner.dir.join("replicated"))?;
     let plain = security::plain_users();
     let scram = format!("{SCRAM_LOGIN};");
-    let (keystore, authorities) = (security.keystore(), security.authorities());
+    let (keystore, authorities) = (security.keystore(), security.ca_file());
     let properties = [
         ("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT"),
         ("barnabas.migration.protocol.map", "PLAINTEXT:PLAINTEXT"),
@@ -247,7 +255,7 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
             PASSWORDS.map(|way| vec![secured("0142", way), secured("0135", way)]).to_vec();
         let transactions = Test::plaintext("0103", bootstrap);
         lists.push(vec![
-            secured("0142", Way::Plain).with_consumer_protocol(),
+            secured("0142", AuthMethod::Plain).with_consumer_protocol(),
             transactions.clone(),
             transactions.with_consumer_protocol(),
         ]);
@@ -267,7 +275,7 @@ fn three_brokers(
         return Ok(());
     }
     let system = System::Barnabas(binary.to_owned());
-    let cluster = Cluster::start(&Plan::three(&system).with(properties))?;
+    let cluster = Cluster::start(&ClusterOptions::three(&system).with(properties))?;
     let bootstrap = cluster.bootstrap();
     prepare(&bootstrap)?;
     for list in tests(&bootstrap.join(",")) {
@@ -277,7 +285,7 @@ fn three_brokers(
 }
 
 /// A test whose clients authenticate with a password.
-fn sasl_test(number: &str, way: Way, security: &Security) -> Test {
+fn sasl_test(number: &str, way: AuthMethod, security: &Security) -> Test {
     Test {
         name: format!("{number}-{}", way.name()),
         number: number.to_owned(),

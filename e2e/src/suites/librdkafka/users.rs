@@ -1,7 +1,7 @@
 //! SCRAM users.
 
 use barnabas_security::sasl::ScramMechanism::{Sha256, Sha512};
-use barnabas_testkit::clients::security::{self, Way};
+use barnabas_testkit::clients::security::{self, AuthMethod};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 
@@ -10,7 +10,9 @@ use barnabas_testkit::kafka::Connection;
 pub(super) fn add(bootstrap: &[String]) -> Result<()> {
     for address in bootstrap {
         let mut connection = Connection::open(address)?;
-        for (way, mechanism) in [(Way::ScramSha256, Sha256), (Way::ScramSha512, Sha512)] {
+        for (way, mechanism) in
+            [(AuthMethod::ScramSha256, Sha256), (AuthMethod::ScramSha512, Sha512)]
+        {
             connection.add_user(mechanism, way.name(), &security::password(way))?;
         }
     }

@@ -7,7 +7,7 @@ use kube::api::{Api, DeleteParams, DynamicObject, Patch, PatchParams, Propagatio
 use kube::{Client, Error, ResourceExt};
 use serde_json::{Value, json};
 
-use crate::cluster::plan::step::{Action, RESTARTED};
+use crate::cluster::plan::step::{KubeAction, RESTARTED};
 use crate::cluster::resources::{ADVERTISED, LEAVING, NO_RACK, QUORUM_FORMED, RACK, VOTES_IN};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::apply::{
@@ -22,25 +22,25 @@ use crate::k8s::apply::{
 pub(crate) async fn apply(
     client: &Client,
     namespace: &str,
-    action: &Action,
+    action: &KubeAction,
     observed: &Observed,
 ) -> kube::Result<()> {
     match action {
-        Action::Apply(rendered) => apply_object(client, namespace, rendered).await?,
-        Action::ResizeClaim { name, .. }
-        | Action::MarkClaim { name, .. }
-        | Action::MarkLeaving { name, .. } => {
+        KubeAction::Apply(rendered) => apply_object(client, namespace, rendered).await?,
+        KubeAction::ResizeClaim { name, .. }
+        | KubeAction::MarkClaim { name, .. }
+        | KubeAction::MarkLeaving { name, .. } => {
             let claim = observed.claims.get(name);
             patch_claim(client, namespace, claim, claim_patch(action)).await?;
         }
-        Action::DropClaim { name, uid, version, pod } => {
+        KubeAction::DropClaim { name, uid, version, pod } => {
             let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
             delete(&api, name, (uid, Some(version)), PropagationPolicy::Background).await?;
             if let Some((pod, uid)) = pod {
                 restart_pod(client, namespace, pod, uid).await?;
             }
         }
-        Action::DropPool { name, uid } => {
+        KubeAction::DropPool { name, uid } => {
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
             delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
             let api: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
@@ -49,20 +49,20 @@ pub(crate) async fn apply(
                 other => other.map(|_| ())?,
             }
         }
-        Action::DropPolicy { name, uid } => {
+        KubeAction::DropPolicy { name, uid } => {
             let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
             delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
         }
-        Action::DeleteExternalObject { api, name, uid } => {
+        KubeAction::DeleteExternalObject { api, name, uid } => {
             let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, api);
             delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
         }
-        Action::Replace { name, uid, successor } => {
+        KubeAction::Replace { name, uid, successor } => {
             dry_run_replacement(client, namespace, successor).await?;
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
             delete(&api, name, (uid, None), PropagationPolicy::Orphan).await?;
         }
-        Action::KeepRestarted { name, at } => {
+        KubeAction::KeepRestarted { name, at } => {
             let annotations = json!({"metadata": {"annotations": {RESTARTED: at}}});
             let patch = Patch::Merge(json!({"spec": {"template": annotations}}));
             // Use kubectl's field manager, or the operator's next apply would remove the field.
@@ -71,12 +71,12 @@ pub(crate) async fn apply(
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
             api.patch(name, &manager, &patch).await?;
         }
-        Action::Restart { pod, uid, .. } => restart_pod(client, namespace, pod, uid).await?,
-        Action::SetRack { pod, uid, rack } => {
+        KubeAction::Restart { pod, uid, .. } => restart_pod(client, namespace, pod, uid).await?,
+        KubeAction::SetRack { pod, uid, rack } => {
             let rack = if rack.is_empty() { NO_RACK } else { rack };
             annotate_pod(client, namespace, (pod, uid), (RACK, rack)).await?;
         }
-        Action::SetAddresses { pod, uid, addresses } => {
+        KubeAction::SetAddresses { pod, uid, addresses } => {
             annotate_pod(client, namespace, (pod, uid), (ADVERTISED, addresses)).await?;
         }
     }
@@ -84,13 +84,15 @@ pub(crate) async fn apply(
 }
 
 /// Builds the PVC patch for an action.
-fn claim_patch(action: &Action) -> Value {
+fn claim_patch(action: &KubeAction) -> Value {
     let annotations = match action {
-        Action::ResizeClaim { size, .. } => {
+        KubeAction::ResizeClaim { size, .. } => {
             return json!({"spec": {"resources": {"requests": {"storage": size}}}});
         }
-        Action::MarkClaim { votes_in, .. } => json!({QUORUM_FORMED: "true", VOTES_IN: votes_in}),
-        Action::MarkLeaving { mark, .. } => json!({LEAVING: mark}),
+        KubeAction::MarkClaim { votes_in, .. } => {
+            json!({QUORUM_FORMED: "true", VOTES_IN: votes_in})
+        }
+        KubeAction::MarkLeaving { mark, .. } => json!({LEAVING: mark}),
         _ => Value::Null,
     };
     json!({"metadata": {"annotations": annotations}})

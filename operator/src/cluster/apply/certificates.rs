@@ -21,18 +21,20 @@ use crate::MANAGER;
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::ownership::check_owner;
-use crate::cluster::plan::tls_migration::Progress;
-use crate::cluster::resources::custom_certificates::{self, CustomTls, OperatorTls, Unusable};
+use crate::cluster::plan::tls_migration::MigrationState;
+use crate::cluster::resources::custom_certificates::{
+    self, CertificateError, CustomTls, OperatorTls,
+};
 use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, metadata};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Cluster;
-use crate::connections::{Reach, Trust};
-use crate::event::namespace_ends;
+use crate::connections::{ClusterTrust, Connections};
+use crate::event::is_namespace_terminating;
 use crate::kafka::Tls;
-use crate::key::Key;
-use crate::pki::{self, Authorities, DAY, Identity, Outline, Parent, Replacement};
+use crate::key::ClusterKey;
+use crate::pki::{self, CaRotation, CaSet, CertificateSummary, DAY, Identity, ParentCa};
 use crate::poison::Unpoisoned;
-use crate::resource_metrics::AuthorityEnds;
+use crate::resource_metrics::CaExpiries;
 
 /// How often the Secrets of a cluster are read again.
 const CHECK_EVERY: Duration = Duration::from_secs(60);
@@ -46,12 +48,12 @@ const CLIENTS_KEY: &str = "clients-ca.key";
 /// Secret keys of the chains from those CAs to a user-provided CA.
 const NODES_CHAIN: &str = "nodes-ca.chain";
 const CLIENTS_CHAIN: &str = "clients-ca.chain";
-/// Annotation on the CA Secret that requests a [`Replacement`] and then records its progress.
+/// Annotation on the CA Secret that requests a [`CaRotation`] and then records its progress.
 const REPLACE: &str = "kafka.barnabas.dev/replace";
 
 /// The result of the last certificate check of each cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Certificates(Mutex<BTreeMap<Key, CertificateCheck>>);
+pub(crate) struct Certificates(Mutex<BTreeMap<ClusterKey, CertificateCheck>>);
 
 /// Expiry times of a cluster's certificates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -61,9 +63,9 @@ pub(crate) struct Expiry {
     /// Expiry of the user-provided certificate or parent CA, by listener.
     pub listeners: BTreeMap<String, Timestamp>,
     /// Expiry of the operator's current signing CAs.
-    pub authorities: AuthorityEnds,
+    pub cas: CaExpiries,
     /// Notice that clients must trust a new CA before it starts signing broker certificates.
-    pub succession: Option<String>,
+    pub ca_rollover: Option<String>,
     /// Warning about certificates that are overdue for replacement.
     warning: Option<String>,
     /// The warning, if the `ca.crt` of a public certificate does not verify it.
@@ -78,7 +80,7 @@ type Notice = (&'static str, String);
 struct CertificateCheck {
     /// UID of the KafkaCluster. A recreated cluster does not inherit the Secrets.
     uid: String,
-    progress: Progress,
+    progress: MigrationState,
     listeners: Vec<Listener>,
     authority: Option<String>,
     /// Hosts that external clients connect to.
@@ -101,15 +103,15 @@ impl Certificates {
     /// # Errors
     ///
     /// Fails if an API request fails with a retriable error.
-    pub(crate) async fn settle(
+    pub(crate) async fn reconcile(
         &self,
         client: &Client,
-        reach: &Reach,
-        nodes: (&Cluster, Progress, BTreeSet<String>),
+        reach: &Connections,
+        nodes: (&Cluster, MigrationState, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         match self.renew(client, reach, nodes).await {
             // No nodes will start in a terminating namespace.
-            Err(Error::Kube(error)) if namespace_ends(&error) => Ok(Ok(None)),
+            Err(Error::Kube(error)) if is_namespace_terminating(&error) => Ok(Ok(None)),
             Err(Error::Kube(kube::Error::Api(response))) if is_final(response.code) => {
                 Ok(Err(Conflict::Refused { why: response.message.clone() }))
             }
@@ -120,12 +122,13 @@ impl Certificates {
     async fn renew(
         &self,
         client: &Client,
-        reach: &Reach,
-        (cluster, progress, external): (&Cluster, Progress, BTreeSet<String>),
+        reach: &Connections,
+        (cluster, progress, external): (&Cluster, MigrationState, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
-        let key = Key { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
-        if progress == Progress::OPEN {
-            self.forget(&key);
+        let key =
+            ClusterKey { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
+        if progress == MigrationState::OPEN {
+            self.remove(&key);
             reach.set_tls(&key, None);
             reach.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
@@ -134,17 +137,17 @@ impl Certificates {
             return Ok(Ok(checked.unusable));
         }
         let parent = parent(client, cluster).await?;
-        let mut trust = match authorities(client, cluster, &parent).await? {
+        let mut trust = match reconcile_cas(client, cluster, &parent).await? {
             Ok(trust) => trust,
             Err(conflict) => return Ok(Err(conflict)),
         };
         let (given, unusable) = load_user_provided(client, cluster).await?;
         let unusable = parent.err().or(unusable);
-        let (own, listener_data) = match nodes(client, cluster, (&trust, &given), &external).await?
-        {
-            Ok(issued) => issued,
-            Err(conflict) => return Ok(Err(conflict)),
-        };
+        let (own, listener_data) =
+            match reconcile_node_secret(client, cluster, (&trust, &given), &external).await? {
+                Ok(issued) => issued,
+                Err(conflict) => return Ok(Err(conflict)),
+            };
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let now = Timestamp::now().as_second();
         let mut expires = Expiry::new(cluster, (&own, &listener_data), &trust, now);
@@ -161,7 +164,7 @@ impl Certificates {
             uid: cluster.owner.uid.clone(),
             progress,
             listeners: cluster.listeners.clone(),
-            authority: cluster.authority.clone(),
+            authority: cluster.parent_ca_secret.clone(),
             external,
             at: Instant::now(),
             expires,
@@ -174,14 +177,14 @@ impl Certificates {
 
     /// Returns the expiry times of the cluster's certificates.
     #[must_use]
-    pub(crate) fn expires(&self, key: &Key) -> Expiry {
+    pub(crate) fn expires(&self, key: &ClusterKey) -> Expiry {
         let checked = self.0.lock().unpoisoned();
         checked.get(key).map(|checked| checked.expires.clone()).unwrap_or_default()
     }
 
     /// Returns the notices not yet published. The expiry warning includes the remaining days, so it
     /// repeats daily.
-    pub(crate) fn notices(&self, key: &Key) -> Vec<Notice> {
+    pub(crate) fn notices(&self, key: &ClusterKey) -> Vec<Notice> {
         let mut all = self.0.lock().unpoisoned();
         let Some(checked) = all.get_mut(key) else { return Vec::new() };
         let notices = checked.expires.notices();
@@ -190,16 +193,16 @@ impl Certificates {
     }
 
     /// Removes the state of a deleted cluster.
-    pub(crate) fn forget(&self, key: &Key) {
+    pub(crate) fn remove(&self, key: &ClusterKey) {
         self.0.lock().unpoisoned().remove(key);
     }
 
     /// Returns the last check if it is still valid.
     fn fresh(
         &self,
-        key: &Key,
+        key: &ClusterKey,
         cluster: &Cluster,
-        progress: Progress,
+        progress: MigrationState,
         external: &BTreeSet<String>,
     ) -> Option<CertificateCheck> {
         let checked = self.0.lock().unpoisoned();
@@ -207,7 +210,7 @@ impl Certificates {
             it.uid == cluster.owner.uid
                 && it.progress == progress
                 && it.listeners == cluster.listeners
-                && it.authority == cluster.authority
+                && it.authority == cluster.parent_ca_secret
                 && it.external == *external
         };
         let known = checked.get(key).filter(is_same);
@@ -220,7 +223,7 @@ impl Expiry {
     fn new(
         cluster: &Cluster,
         (own, listener_data): (&Identity, &SecretData),
-        trust: &Trust,
+        trust: &ClusterTrust,
         now: i64,
     ) -> Self {
         let mut served = custom_certificates::served(listener_data);
@@ -231,18 +234,18 @@ impl Expiry {
             }
         }
         let warning = warning(&served, now);
-        let ends = |(listener, outline): (String, Outline)| {
-            Some((listener, Timestamp::from_second(outline.ends).ok()?))
+        let ends = |(listener, outline): (String, CertificateSummary)| {
+            Some((listener, Timestamp::from_second(outline.not_after).ok()?))
         };
         let listeners = served.into_iter().filter_map(ends).collect();
         let authorities = [("nodes", &trust.nodes), ("clients", &trust.clients)];
         let authorities =
-            authorities.into_iter().filter_map(|(of, all)| Some((of, all.ends(now)?)));
+            authorities.into_iter().filter_map(|(of, all)| Some((of, all.expires(now)?)));
         Self {
             nodes: own.expires(),
             listeners,
-            authorities: authorities.collect(),
-            succession: succession(cluster, &trust.nodes, now),
+            cas: authorities.collect(),
+            ca_rollover: ca_rollover_notice(cluster, &trust.nodes, now),
             warning,
             unrelated_ca: None,
         }
@@ -250,7 +253,7 @@ impl Expiry {
 
     fn notices(&self) -> Vec<Notice> {
         let ends = self.warning.clone().map(|note| ("CertificateExpires", note));
-        let renewed = self.succession.clone().map(|note| ("AuthorityRenewed", note));
+        let renewed = self.ca_rollover.clone().map(|note| ("AuthorityRenewed", note));
         let unrelated = self.unrelated_ca.clone().map(|note| ("UnrelatedCaCertificate", note));
         ends.into_iter().chain(renewed).chain(unrelated).collect()
     }
@@ -258,13 +261,13 @@ impl Expiry {
 
 /// Returns the notice about an upcoming CA rollover, if a listener presents an operator-issued
 /// certificate.
-fn succession(cluster: &Cluster, nodes: &Authorities, now: i64) -> Option<String> {
+fn ca_rollover_notice(cluster: &Cluster, nodes: &CaSet, now: i64) -> Option<String> {
     let uses_operator_certificate =
         |listener: &Listener| listener.has_tls() && listener.certificate.is_none();
     if !cluster.listeners.iter().any(uses_operator_certificate) {
         return None;
     }
-    let date = nodes.succession(now)?.to_zoned(TimeZone::UTC).date();
+    let date = nodes.next_signer_at(now)?.to_zoned(TimeZone::UTC).date();
     Some(format!(
         "TLS clients need the new ca.crt before {date}, when a new CA starts signing broker \
          certificates"
@@ -272,9 +275,9 @@ fn succession(cluster: &Cluster, nodes: &Authorities, now: i64) -> Option<String
 }
 
 /// Returns a warning if user-provided listener certificates expire soon.
-fn warning(served: &BTreeMap<String, Outline>, now: i64) -> Option<String> {
-    let days = |outline: &Outline| (outline.ends - now) / DAY;
-    let late = served.iter().filter(|(_, outline)| outline.ends_soon(LISTENERS_NOTICE, now));
+fn warning(served: &BTreeMap<String, CertificateSummary>, now: i64) -> Option<String> {
+    let days = |outline: &CertificateSummary| (outline.not_after - now) / DAY;
+    let late = served.iter().filter(|(_, outline)| outline.expires_soon(LISTENERS_NOTICE, now));
     let late: Vec<String> =
         late.map(|(listener, outline)| format!("{listener} {}", days(outline))).collect();
     (!late.is_empty()).then(|| {
@@ -289,22 +292,22 @@ fn warning(served: &BTreeMap<String, Outline>, now: i64) -> Option<String> {
 async fn parent(
     client: &Client,
     cluster: &Cluster,
-) -> kube::Result<Result<Option<Parent>, Conflict>> {
-    let Some(secret) = &cluster.authority else { return Ok(Ok(None)) };
+) -> kube::Result<Result<Option<ParentCa>, Conflict>> {
+    let Some(secret) = &cluster.parent_ca_secret else { return Ok(Ok(None)) };
     let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
     let found = api.get_opt(secret).await?.map(secret_data);
     let parent = custom_certificates::parent(found.as_ref(), Timestamp::now().as_second());
-    Ok(parent.map(Some).map_err(|why| Conflict::Authority { secret: secret.clone(), why }))
+    Ok(parent.map(Some).map_err(|why| Conflict::ParentCa { secret: secret.clone(), why }))
 }
 
 /// Loads the cluster's CAs, creating or renewing them when due. If their Secret was deleted, new
 /// CAs are created and the old ones stay trusted for a grace period. While `parent` is unusable,
 /// the previous chain is kept.
-async fn authorities(
+async fn reconcile_cas(
     client: &Client,
     cluster: &Cluster,
-    parent: &Result<Option<Parent>, Conflict>,
-) -> Result<Result<Trust, Conflict>, Error> {
+    parent: &Result<Option<ParentCa>, Conflict>,
+) -> Result<Result<ClusterTrust, Conflict>, Error> {
     let name = cluster.ca_secret();
     let found = match read(client, cluster, &name).await? {
         Ok(found) => found,
@@ -322,8 +325,8 @@ async fn authorities(
         },
     };
     // A conflict on the node Secret is reported when that Secret is written.
-    let before = annotation.as_deref().and_then(Replacement::parse);
-    let node_data = if before.is_some_and(Replacement::goes_on) {
+    let before = annotation.as_deref().and_then(CaRotation::parse);
+    let node_data = if before.is_some_and(CaRotation::is_in_progress) {
         read(client, cluster, &cluster.tls_secret()).await?.ok().flatten().map(secret_data)
     } else {
         None
@@ -350,14 +353,14 @@ async fn authorities(
         let replacement = replacement.map(|it| it.to_string());
         tracing::info!(cluster = cluster.name, replacement, "updated the cluster CAs");
     }
-    Ok(Ok(Trust { nodes, clients, listeners: SecretData::new() }))
+    Ok(Ok(ClusterTrust { nodes, clients, listeners: SecretData::new() }))
 }
 
 /// The cluster's CAs after a renewal check.
 struct RenewedCas {
-    nodes: Authorities,
-    clients: Authorities,
-    replacement: Option<Replacement>,
+    nodes: CaSet,
+    clients: CaSet,
+    replacement: Option<CaRotation>,
     has_changed: bool,
 }
 
@@ -367,34 +370,34 @@ struct RenewedCas {
 fn renewed(
     cluster: &Cluster,
     (texts, annotation, node_data): (&SecretData, Option<&str>, &SecretData),
-    parent: &Result<Option<Parent>, Conflict>,
+    parent: &Result<Option<ParentCa>, Conflict>,
     now: i64,
 ) -> Result<RenewedCas, pki::Error> {
     let text = |key: &str| texts.get(key).map_or("", String::as_str);
     let mut has_changed = false;
     let mut renewed = |[certificates, key, chain]: [&str; 3], purpose: &str| {
-        let authorities = Authorities::parse(text(certificates), text(key))?;
+        let authorities = CaSet::parse(text(certificates), text(key))?;
         let mut authorities = authorities.with_chains(text(chain));
         let name = format!("{}-{purpose}", cluster.name);
-        if annotation.is_some_and(Replacement::is_asked) {
+        if annotation.is_some_and(CaRotation::is_requested) {
             authorities.add(&name, now)?;
         }
         has_changed |= authorities.renew(&name, now)?;
         if let Ok(parent) = parent {
-            has_changed |= authorities.follow(parent.as_ref(), now)?;
+            has_changed |= authorities.set_parent(parent.as_ref(), now)?;
         }
         Ok::<_, pki::Error>(authorities)
     };
     let mut nodes = renewed([NODES_CA, NODES_KEY, NODES_CHAIN], "nodes")?;
     let mut clients = renewed([CLIENTS_CA, CLIENTS_KEY, CLIENTS_CHAIN], "clients")?;
-    let has_cas = |key: &str, all: &Authorities| node_data.get(key) == Some(&all.certificates());
-    let before = annotation.and_then(Replacement::parse);
+    let has_cas = |key: &str, all: &CaSet| node_data.get(key) == Some(&all.certificates());
+    let before = annotation.and_then(CaRotation::parse);
     let own = node_data.get(NODE).and_then(|text| Identity::parse(text));
-    let is_certified = own.is_some_and(|own| nodes.is_of_newest(&own))
-        || !before.is_some_and(Replacement::signs_for_nodes);
+    let is_certified = own.is_some_and(|own| nodes.is_issued_by_newest(&own))
+        || !before.is_some_and(CaRotation::signs_for_nodes);
     let is_distributed = has_cas(NODES_CA, &nodes) && has_cas(CLIENTS_CA, &clients) && is_certified;
     let replacement =
-        Replacement::advance(annotation, is_distributed, [&mut nodes, &mut clients], now);
+        CaRotation::advance(annotation, is_distributed, [&mut nodes, &mut clients], now);
     has_changed |= replacement != before;
     Ok(RenewedCas { nodes, clients, replacement, has_changed })
 }
@@ -409,7 +412,7 @@ async fn load_user_provided(
     let (mut all, mut unusable) = (CustomTls::default(), None);
     for listener in &cluster.listeners {
         let name = &listener.name;
-        let conflict = |what: &'static str, secret: &str, why: Unusable| {
+        let conflict = |what: &'static str, secret: &str, why: CertificateError| {
             let (listener, secret) = (name.clone(), secret.to_owned());
             Conflict::Certificate { what, listener, secret, why }
         };
@@ -421,21 +424,21 @@ async fn load_user_provided(
                 now,
             );
             let given = given.map_err(|why| conflict("certificate", secret, why));
-            all.served.insert(name.clone(), kept(given, &mut unusable));
+            all.served.insert(name.clone(), ok_or_record(given, &mut unusable));
         }
         let authentication = listener.authentication.as_ref();
         if let Some(secret) = authentication.and_then(|it| it.authority.as_ref()) {
             let found = api.get_opt(secret).await?.map(lossy_secret_data);
             let given = custom_certificates::trust(found.as_ref());
             let given = given.map_err(|why| conflict("client CA", secret, why));
-            all.trusted.insert(name.clone(), kept(given, &mut unusable));
+            all.trusted.insert(name.clone(), ok_or_record(given, &mut unusable));
         }
     }
     Ok((all, unusable))
 }
 
 /// Converts a result to an option, recording the first conflict.
-fn kept<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
+fn ok_or_record<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
     match given {
         Ok(given) => Some(given),
         Err(conflict) => {
@@ -447,10 +450,10 @@ fn kept<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T
 
 /// Writes the node Secret with the certificates and trusted CAs, which nodes reload at runtime.
 /// Returns the node identity and the Secret's listener entries.
-async fn nodes(
+async fn reconcile_node_secret(
     client: &Client,
     cluster: &Cluster,
-    (trust, given): (&Trust, &CustomTls),
+    (trust, given): (&ClusterTrust, &CustomTls),
     external: &BTreeSet<String>,
 ) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
     let name = cluster.tls_secret();
@@ -462,7 +465,7 @@ async fn nodes(
     let own = found.as_ref().and_then(|texts| Identity::parse(texts.get(NODE)?));
     let before = own.as_ref().map(Identity::hosts).unwrap_or_default();
     let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, external, before));
-    let own = own.filter(|own| trust.nodes.vouch_for(own, &subject, &hosts, now));
+    let own = own.filter(|own| trust.nodes.is_current(own, &subject, &hosts, now));
     let own = match own {
         Some(own) => own,
         None => match trust.nodes.issue(&subject, &hosts, now) {
@@ -470,12 +473,13 @@ async fn nodes(
             Err(error) => return Ok(Err(corrupt(&cluster.ca_secret(), &error))),
         },
     };
-    let own = trust.nodes.complete(own);
+    let own = trust.nodes.append_chain(own);
     let served = format!("{}{}", own.key.reveal(), own.certificate);
     let trusted = trust.clients.certificates();
     let (none, found) = (SecretData::new(), found.as_ref());
     let defaults = OperatorTls { served: &served, trusted: &trusted };
-    let listener_data = custom_certificates::texts(found.unwrap_or(&none), defaults, given);
+    let listener_data =
+        custom_certificates::listener_entries(found.unwrap_or(&none), defaults, given);
     let texts = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
     let wanted: BTreeMap<&str, String> = texts.into_iter().chain(more).collect();
@@ -491,10 +495,10 @@ async fn nodes(
 
 /// Builds the operator's client TLS settings. Uses the node certificate until the nodes trust the
 /// current signing CA.
-fn identity(cluster: &Cluster, nodes: &Authorities, node_data: &Identity) -> Result<Tls, Conflict> {
+fn identity(cluster: &Cluster, nodes: &CaSet, node_data: &Identity) -> Result<Tls, Conflict> {
     let secret = cluster.ca_secret();
     let now = Timestamp::now().as_second();
-    let own = if nodes.is_known(now) {
+    let own = if nodes.is_signer_trusted(now) {
         nodes.issue(&cluster.operator_subject(), &[], now)
     } else {
         Ok(node_data.clone())
@@ -502,7 +506,7 @@ fn identity(cluster: &Cluster, nodes: &Authorities, node_data: &Identity) -> Res
     let own = own.map_err(|error| corrupt(&secret, &error))?;
     let server = format!("{}.{}.svc", cluster.headless_service(), cluster.namespace);
     let tls = Tls::new(&own, &nodes.certificates(), &server);
-    tls.map_err(|error| Conflict::Damaged { secret, why: error.to_string() })
+    tls.map_err(|error| Conflict::CorruptSecret { secret, why: error.to_string() })
 }
 
 /// Returns the in-cluster DNS names of the nodes. Never remove a name: running brokers reject a
@@ -523,7 +527,8 @@ fn hosts(cluster: &Cluster) -> Vec<String> {
 /// briefly has no address and may be the only node.
 fn all_hosts(cluster: &Cluster, external: &BTreeSet<String>, before: Vec<String>) -> Vec<String> {
     let mut all = hosts(cluster);
-    if cluster.listeners.iter().all(|listener| listener.reach() == ListenerType::Internal) {
+    if cluster.listeners.iter().all(|listener| listener.effective_type() == ListenerType::Internal)
+    {
         return all;
     }
     let is_more = |host: &String| !all.contains(host);
@@ -534,7 +539,7 @@ fn all_hosts(cluster: &Cluster, external: &BTreeSet<String>, before: Vec<String>
 }
 
 fn corrupt(secret: &str, error: &pki::Error) -> Conflict {
-    Conflict::Damaged { secret: secret.to_owned(), why: error.to_string() }
+    Conflict::CorruptSecret { secret: secret.to_owned(), why: error.to_string() }
 }
 
 /// Reads a Secret and checks that the cluster owns it.
@@ -568,10 +573,10 @@ async fn write(
     client: &Client,
     cluster: &Cluster,
     (name, is_new): (&str, bool),
-    (texts, replacement): (BTreeMap<&str, String>, Option<Replacement>),
+    (texts, replacement): (BTreeMap<&str, String>, Option<CaRotation>),
 ) -> kube::Result<()> {
     let data = texts.into_iter().map(|(key, text)| (key.to_owned(), ByteString(text.into_bytes())));
-    let annotation = |it: Replacement| BTreeMap::from([(REPLACE.to_owned(), it.to_string())]);
+    let annotation = |it: CaRotation| BTreeMap::from([(REPLACE.to_owned(), it.to_string())]);
     let secret = Secret {
         metadata: ObjectMeta {
             annotations: replacement.map(annotation),
@@ -645,16 +650,16 @@ mod tests {
         let secret =
             Secret { data: Some([("ca.crt".to_owned(), der)].into()), ..Secret::default() };
         let error = custom_certificates::accept(Some(&lossy_secret_data(secret)), &[], 0).err();
-        assert_eq!(error, Some(Unusable::Malformed("ca.crt")));
+        assert_eq!(error, Some(CertificateError::Malformed("ca.crt")));
     }
 
     #[test]
     fn builds_operator_tls_identity() {
-        let (mut nodes, now) = (Authorities::default(), Timestamp::now().as_second());
+        let (mut nodes, now) = (CaSet::default(), Timestamp::now().as_second());
         nodes.renew("events-nodes", now).unwrap();
         let own = nodes.issue("events-node", &[], now).unwrap();
         assert!(identity(&cluster(|_| {}), &nodes, &own).is_ok());
-        assert!(identity(&cluster(|_| {}), &Authorities::default(), &own).is_err());
+        assert!(identity(&cluster(|_| {}), &CaSet::default(), &own).is_err());
     }
 
     #[test]
@@ -684,18 +689,18 @@ mod tests {
         let last_step = "sign for clients and nodes since 2027-01-29T08:00:00Z";
         // Kubernetes has rejected the Secret with the new certificate since then.
         let waiting = check(&store(&requested, &old), last_step, 30);
-        assert_eq!(waiting.replacement, Replacement::parse(last_step));
+        assert_eq!(waiting.replacement, CaRotation::parse(last_step));
         assert_eq!(count(&waiting), 2);
         let new = waiting.nodes.issue("events-node", &[], START + 30 * DAY).unwrap();
         let done = check(&store(&waiting, &new), last_step, 30);
-        assert!(!done.replacement.unwrap().goes_on());
+        assert!(!done.replacement.unwrap().is_in_progress());
         assert_eq!(count(&done), 1);
     }
 
     #[test]
     fn announces_new_ca_only_if_a_listener_uses_it() {
         const START: i64 = 1_800_000_000;
-        let mut nodes = Authorities::default();
+        let mut nodes = CaSet::default();
         nodes.renew("events-nodes", START).unwrap();
         let with_tls = |certificate: Option<&str>| {
             cluster(|raw| {
@@ -703,21 +708,21 @@ mod tests {
                 raw.spec.listeners[0].certificate = certificate.map(str::to_owned);
             })
         };
-        assert_eq!(succession(&with_tls(None), &nodes, START), None, "there is no new CA");
+        assert_eq!(ca_rollover_notice(&with_tls(None), &nodes, START), None, "there is no new CA");
         let late = START + 4 * 365 * DAY + DAY;
         assert!(nodes.renew("events-nodes", late).unwrap());
-        let note = succession(&with_tls(None), &nodes, late).unwrap();
+        let note = ca_rollover_notice(&with_tls(None), &nodes, late).unwrap();
         // Half a year after midnight of the day before the CA was created.
         assert!(note.contains("need the new ca.crt before 2031-07-13,"), "{note}");
-        assert_eq!(succession(&with_tls(Some("web")), &nodes, late), None);
-        assert_eq!(succession(&cluster(|_| {}), &nodes, late), None);
+        assert_eq!(ca_rollover_notice(&with_tls(Some("web")), &nodes, late), None);
+        assert_eq!(ca_rollover_notice(&cluster(|_| {}), &nodes, late), None);
     }
 
     #[test]
     fn expiry_warning_changes_once_a_day() {
         let lasts = |begins: i64, ends: i64| {
             let (begins, ends) = (begins * DAY, ends * DAY);
-            Outline { hosts: Vec::new(), begins, ends }
+            CertificateSummary { hosts: Vec::new(), not_before: begins, not_after: ends }
         };
         let served = BTreeMap::from([
             ("office".to_owned(), lasts(270, 360)),

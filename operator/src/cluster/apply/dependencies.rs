@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::cluster::plan::step::{Action, Request, Step};
+use crate::cluster::plan::step::{AdminRequest, KubeAction, PlanStep};
 use crate::cluster::resources::{BUDGET, routes};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::observed::Observed;
@@ -14,21 +14,23 @@ use crate::k8s::rendered::Rendered;
 
 /// Whether no other step depends on this step.
 #[must_use]
-pub(crate) fn has_no_dependents(rejected: &Step) -> bool {
+pub(crate) fn has_no_dependents(rejected: &PlanStep) -> bool {
     match rejected {
-        Step::Kubernetes(Action::Apply(object)) => {
+        PlanStep::Kubernetes(KubeAction::Apply(object)) => {
             object.api.kind == BUDGET || routes().contains(&object.api)
         }
-        Step::Kubernetes(
-            Action::ResizeClaim { .. }
-            | Action::DropClaim { .. }
-            | Action::DropPool { .. }
-            | Action::DropPolicy { .. }
-            | Action::DeleteExternalObject { .. }
-            | Action::SetRack { .. }
-            | Action::SetAddresses { .. },
+        PlanStep::Kubernetes(
+            KubeAction::ResizeClaim { .. }
+            | KubeAction::DropClaim { .. }
+            | KubeAction::DropPool { .. }
+            | KubeAction::DropPolicy { .. }
+            | KubeAction::DeleteExternalObject { .. }
+            | KubeAction::SetRack { .. }
+            | KubeAction::SetAddresses { .. },
         )
-        | Step::Kafka(Request::SetDefaultQuotas { .. } | Request::ExemptFromQuotas(_)) => true,
+        | PlanStep::Kafka(
+            AdminRequest::SetDefaultQuotas { .. } | AdminRequest::ExemptFromQuotas(_),
+        ) => true,
         _ => false,
     }
 }
@@ -36,8 +38,8 @@ pub(crate) fn has_no_dependents(rejected: &Step) -> bool {
 /// Whether `step` is blocked by a rejected step.
 #[must_use]
 pub(crate) fn waits_for(
-    step: &Step,
-    rejected: &Step,
+    step: &PlanStep,
+    rejected: &PlanStep,
     cluster: &Cluster,
     observed: &Observed,
 ) -> bool {
@@ -46,25 +48,28 @@ pub(crate) fn waits_for(
     }
     match (step, rejected) {
         // Restarting an unready node costs no availability.
-        (Step::Kubernetes(Action::Restart { pod, .. }), _) => {
-            observed.pods.get(pod).is_some_and(pods::serves)
-        }
-        (Step::Kubernetes(Action::Apply(object)), Step::Kubernetes(Action::Apply(used))) => {
-            uses(object, used) && !can_apply_without(object, used, cluster, observed)
+        (PlanStep::Kubernetes(KubeAction::Restart { pod, .. }), _) => {
+            observed.pods.get(pod).is_some_and(pods::is_serving)
         }
         (
-            Step::Kubernetes(Action::Replace { .. })
-            | Step::Kafka(Request::Cordon { .. } | Request::RemoveVoter { .. }),
+            PlanStep::Kubernetes(KubeAction::Apply(object)),
+            PlanStep::Kubernetes(KubeAction::Apply(used)),
+        ) => uses(object, used) && !can_apply_without(object, used, cluster, observed),
+        (
+            PlanStep::Kubernetes(KubeAction::Replace { .. })
+            | PlanStep::Kafka(AdminRequest::Cordon { .. } | AdminRequest::RemoveVoter { .. }),
             _,
         ) => true,
         (
-            Step::Kubernetes(Action::KeepRestarted { name, .. }),
-            Step::Kubernetes(Action::Apply(set)),
+            PlanStep::Kubernetes(KubeAction::KeepRestarted { name, .. }),
+            PlanStep::Kubernetes(KubeAction::Apply(set)),
         ) => set.name == *name,
         // The mark stays until the broker is no longer cordoned.
-        (Step::Kubernetes(Action::MarkLeaving { mark, .. }), Step::Kafka(_)) => mark.is_none(),
-        (Step::Kubernetes(_), _) => false,
-        (Step::Kafka(_), rejected) => matches!(rejected, Step::Kafka(_)),
+        (PlanStep::Kubernetes(KubeAction::MarkLeaving { mark, .. }), PlanStep::Kafka(_)) => {
+            mark.is_none()
+        }
+        (PlanStep::Kubernetes(_), _) => false,
+        (PlanStep::Kafka(_), rejected) => matches!(rejected, PlanStep::Kafka(_)),
     }
 }
 
@@ -100,16 +105,16 @@ mod tests {
     /// Returns the objects still applied when the object with this kind and name is rejected.
     fn applied(cluster: &Cluster, observed: &Observed, rejected: &str) -> Vec<String> {
         let all = build(cluster).into_iter().map(|object| (object.title(), apply(object)));
-        let all: Vec<(String, Step)> = all.collect();
+        let all: Vec<(String, PlanStep)> = all.collect();
         let (_, rejected) = all.iter().find(|(title, _)| title == rejected).unwrap();
-        let proceeds = |(_, step): &&(String, Step)| {
+        let proceeds = |(_, step): &&(String, PlanStep)| {
             step != rejected && !waits_for(step, rejected, cluster, observed)
         };
         all.iter().filter(proceeds).map(|(title, _)| title.clone()).collect()
     }
 
-    fn apply(object: Rendered) -> Step {
-        Step::Kubernetes(Action::Apply(object))
+    fn apply(object: Rendered) -> PlanStep {
+        PlanStep::Kubernetes(KubeAction::Apply(object))
     }
 
     const USED: [&str; 4] = [
@@ -161,7 +166,8 @@ mod tests {
         let mut observed = running(&cluster);
         let name = "events-brokers-0".to_owned();
         let (uid, why, exposed) = ("pod".to_owned(), "its image changed", 0);
-        let restart = Step::Kubernetes(Action::Restart { pod: name.clone(), uid, why, exposed });
+        let restart =
+            PlanStep::Kubernetes(KubeAction::Restart { pod: name.clone(), uid, why, exposed });
         let waits = |observed: &Observed| -> Vec<bool> {
             let rejected = ["ConfigMap", BUDGET].map(|kind| {
                 build(&cluster).into_iter().find(|object| object.api.kind == kind).unwrap()
@@ -179,12 +185,13 @@ mod tests {
     #[test]
     fn pvc_stays_marked_while_broker_may_be_cordoned() {
         let (cluster, observed) = (cluster(|_| {}), Observed::default());
-        let cordon = |leaving| Step::Kafka(Request::Cordon { brokers: vec![0], leaving });
+        let cordon = |leaving| PlanStep::Kafka(AdminRequest::Cordon { brokers: vec![0], leaving });
         let mark = |leaving: bool| {
             let (name, mark) = ("data-events-brokers-0".to_owned(), leaving.then_some(REMOVING));
-            Step::Kubernetes(Action::MarkLeaving { name, mark })
+            PlanStep::Kubernetes(KubeAction::MarkLeaving { name, mark })
         };
-        let waits = |step: Step, rejected: Step| waits_for(&step, &rejected, &cluster, &observed);
+        let waits =
+            |step: PlanStep, rejected: PlanStep| waits_for(&step, &rejected, &cluster, &observed);
         assert!(waits(mark(false), cordon(false)));
         assert!(waits(cordon(true), mark(true)));
     }

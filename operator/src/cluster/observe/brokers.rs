@@ -9,8 +9,8 @@ use crate::cluster::plan::desired::pending_changes;
 use crate::cluster::plan::quotas;
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::defaults;
-use crate::cluster::state::Facts;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::ClusterState;
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::{Admin, Broker, Error, InheritedQuotas, Partition, Quorum};
 
 /// Timeout for querying the brokers.
@@ -23,8 +23,8 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const ATTEMPTS: usize = 3;
 
 /// Adds the Kafka state to `facts` if any broker is ready.
-pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, facts: &mut Facts) {
-    if !facts.observed.serves() {
+pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, facts: &mut ClusterState) {
+    if !facts.observed.is_queryable() {
         return;
     }
     let (restarts, leaving) = pending_changes(spec, facts);
@@ -41,7 +41,7 @@ pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, facts: &mut Facts)
 
 /// Finds the default quotas that apply to the nodes and the operator. The next reconciliation
 /// retries a failure.
-async fn query_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut Live) {
+async fn query_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut KafkaState) {
     let Some(defaults) = live.default_quotas.as_ref().filter(|it| !it.is_empty()) else { return };
     for user in quotas::exempt_users(spec.cluster()) {
         let Ok(Ok(found)) = timeout(QUERY_TIMEOUT, admin.quotas(Some(&user))).await else { return };
@@ -54,39 +54,43 @@ async fn query_inherited_quotas(admin: &Admin, spec: &Spec, live: &mut Live) {
 
 /// Queries the cluster. Returns `None` on failure or timeout. `restarts` is whether restarts are
 /// pending, and `leaving` lists the brokers being removed.
-async fn read(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Option<Live> {
+async fn read(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Option<KafkaState> {
     let live = try_to_read(admin, restarts, leaving).await;
-    admin.note_answer(live.is_some());
+    admin.record_observation(live.is_some());
     live
 }
 
-async fn try_to_read(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Option<Live> {
+async fn try_to_read(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Option<KafkaState> {
     for _ in 0..ATTEMPTS {
         let Ok(response) = timeout(QUERY_TIMEOUT, query(admin, restarts, leaving)).await else {
-            admin.ask_another().await;
+            admin.switch_broker().await;
             return None;
         };
         match response {
             Ok(live) => {
                 // A broker partitioned from the controllers keeps reporting stale problems.
                 if live.quorum.leader.is_none() || live.is_degraded() {
-                    admin.ask_another().await;
+                    admin.switch_broker().await;
                 }
                 return Some(live);
             }
             Err(error) => {
                 tracing::debug!(%error, "failed to query the cluster state from a broker");
-                admin.ask_another().await;
+                admin.switch_broker().await;
             }
         }
     }
     None
 }
 
-async fn query(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Result<Live, Error> {
+async fn query(
+    admin: &Admin,
+    restarts: bool,
+    leaving: &BTreeSet<i32>,
+) -> Result<KafkaState, Error> {
     let quorum = match timeout(QUORUM_TIMEOUT, admin.quorum()).await {
         // Without an active controller, the broker returns an error or blocks.
-        Ok(Err(Error::Refused(_))) | Err(_) => Quorum::default(),
+        Ok(Err(Error::Rejected(_))) | Err(_) => Quorum::default(),
         Ok(other) => other?,
     };
     let brokers = admin.registered().await?;
@@ -99,7 +103,7 @@ async fn query(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Result
     let cordoned = check_cordon && admin.places_on_at_most(remaining).await?;
     let mut partitions = admin.partitions().await?;
     if partitions.iter().any(Partition::under_replicated) {
-        admin.note_moves(&mut partitions).await?;
+        admin.load_adding_replicas(&mut partitions).await?;
     }
     let needs_min_isr = |p: &&Partition| restarts || p.under_replicated();
     let topics: BTreeSet<&str> =
@@ -108,8 +112,8 @@ async fn query(admin: &Admin, restarts: bool, leaving: &BTreeSet<i32>) -> Result
     let min_isr = admin.min_isr(&topics).await?;
     let defaults = admin.defaults(defaults::MANAGED).await?;
     let default_quotas = admin.default_quotas().await?;
-    let lacks_tls = !admin.knows_tls().await?;
-    Ok(Live {
+    let lacks_tls = !admin.supports_tls().await?;
+    Ok(KafkaState {
         brokers,
         partitions,
         min_isr,

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::cluster::plan::unbound_claims::never_bound;
 use crate::cluster::state::observed::Observed;
-use crate::key::Key;
+use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
 
 /// Maximum age of an entry, since a broken watch may have missed changes.
@@ -21,7 +21,7 @@ const AGE_MAX: Duration = Duration::from_secs(300);
 /// The cached state per cluster. Serves only no-op reconciliations: the state is reread before any
 /// change.
 #[derive(Debug, Default)]
-pub(crate) struct Views(Mutex<BTreeMap<Key, CacheEntry>>);
+pub(crate) struct ObservedCache(Mutex<BTreeMap<ClusterKey, CacheEntry>>);
 
 #[derive(Debug, Default)]
 struct CacheEntry {
@@ -34,9 +34,9 @@ struct CacheEntry {
 /// UID and generation of the resource.
 type Version = (Option<String>, Option<i64>);
 
-impl Views {
+impl ObservedCache {
     /// Invalidates the cluster's entry.
-    pub(crate) fn invalidate(&self, key: &Key) {
+    pub(crate) fn invalidate(&self, key: &ClusterKey) {
         if let Some(view) = self.views().get_mut(key) {
             view.change_count += 1;
             view.seen = None;
@@ -45,7 +45,7 @@ impl Views {
 
     /// Returns the cached state if it is still valid.
     #[must_use]
-    pub(crate) fn last(&self, key: &Key, cluster: &KafkaCluster) -> Option<Observed> {
+    pub(crate) fn get(&self, key: &ClusterKey, cluster: &KafkaCluster) -> Option<Observed> {
         let views = self.views();
         let (observed, read_at, version) = views.get(key)?.seen.as_ref()?;
         let is_valid = *version == version_of(cluster) && read_at.elapsed() < AGE_MAX;
@@ -54,14 +54,14 @@ impl Views {
 
     /// Starts tracking changes and returns the current count. Call before reading.
     #[must_use]
-    pub(crate) fn change_count(&self, key: &Key) -> u64 {
+    pub(crate) fn change_count(&self, key: &ClusterKey) -> u64 {
         self.views().entry(key.clone()).or_default().change_count
     }
 
     /// Caches `observed` unless a change was reported during the read.
-    pub(crate) fn keep(
+    pub(crate) fn insert(
         &self,
-        key: &Key,
+        key: &ClusterKey,
         change_count: u64,
         cluster: &KafkaCluster,
         observed: &Observed,
@@ -74,11 +74,11 @@ impl Views {
     }
 
     /// Removes the entry of a deleted cluster.
-    pub(crate) fn forget(&self, key: &Key) {
+    pub(crate) fn remove(&self, key: &ClusterKey) {
         self.views().remove(key);
     }
 
-    fn views(&self) -> MutexGuard<'_, BTreeMap<Key, CacheEntry>> {
+    fn views(&self) -> MutexGuard<'_, BTreeMap<ClusterKey, CacheEntry>> {
         self.0.lock().unpoisoned()
     }
 }
@@ -103,13 +103,13 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn entry_expires_on_change_new_spec_or_age() {
-        let views = Views::default();
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let views = ObservedCache::default();
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let (cluster, mut changed) = (resource(), resource());
         changed.metadata.generation = Some(2);
         let read =
-            |change_count: u64| views.keep(&key, change_count, &cluster, &Observed::default());
-        let is_known = |cluster: &KafkaCluster| views.last(&key, cluster).is_some();
+            |change_count: u64| views.insert(&key, change_count, &cluster, &Observed::default());
+        let is_known = |cluster: &KafkaCluster| views.get(&key, cluster).is_some();
         assert!(!is_known(&cluster));
         read(views.change_count(&key));
         assert!(is_known(&cluster) && !is_known(&changed));
@@ -128,14 +128,14 @@ mod tests {
 
     #[test]
     fn does_not_cache_state_that_depends_on_events() {
-        let (views, cluster) = (Views::default(), resource());
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let (views, cluster) = (ObservedCache::default(), resource());
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let mut observed = running(&three());
         let mut is_cached = |pods: i32| {
             let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
             set.status.as_mut().unwrap().replicas = pods;
-            views.keep(&key, views.change_count(&key), &cluster, &observed);
-            views.last(&key, &cluster).is_some()
+            views.insert(&key, views.change_count(&key), &cluster, &observed);
+            views.get(&key, &cluster).is_some()
         };
         assert_eq!((is_cached(2), is_cached(3)), (false, true));
     }

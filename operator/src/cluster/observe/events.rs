@@ -89,13 +89,13 @@ pub(crate) async fn claim_errors(
             Err(kube::Error::Api(status)) if status.code == 403 => return Ok(errors),
             Err(error) => return Err(error),
         };
-        errors.extend(why(events).map(|why| (name.clone(), why)));
+        errors.extend(latest_failure(events).map(|why| (name.clone(), why)));
     }
     Ok(errors)
 }
 
 /// Returns the message of the latest failure Event.
-fn why(events: Vec<Event>) -> Option<String> {
+fn latest_failure(events: Vec<Event>) -> Option<String> {
     let is_failure =
         |event: &Event| event.reason.as_deref().is_some_and(|it| REASONS.contains(&it));
     let last = events
@@ -127,7 +127,7 @@ mod tests {
             failed.clone(),
             event("WaitForFirstConsumer", 3, "waiting for a pod"),
         ];
-        assert_eq!(why(events), failed.message);
-        assert_eq!(why(Vec::new()), None);
+        assert_eq!(latest_failure(events), failed.message);
+        assert_eq!(latest_failure(Vec::new()), None);
     }
 }

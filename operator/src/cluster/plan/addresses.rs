@@ -14,14 +14,14 @@ use kube::ResourceExt;
 use serde_json::Value;
 
 use super::roll::Node;
-use super::step::Action;
+use super::step::KubeAction;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::{ADVERTISED, broker_services, listeners};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// Restart reason for a broker that advertises outdated addresses.
 const MOVED: &str = "its advertised addresses changed";
@@ -42,7 +42,7 @@ fn external_address(
 ) -> Option<(String, i64)> {
     let name = broker_services::name(cluster, listener, id);
     let service = observed.objects.get(&("Service".to_owned(), name));
-    match listener.reach() {
+    match listener.effective_type() {
         ListenerType::Internal => None,
         ListenerType::Sni => {
             let (name, pod) = (listeners::name_of(listener), pool.pod(id));
@@ -88,7 +88,7 @@ fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
 
 /// Returns a Kubernetes node's external IP, or else its internal IP.
 #[must_use]
-pub(crate) fn of_node(node: &Host) -> Option<String> {
+pub(crate) fn node_address(node: &Host) -> Option<String> {
     let addresses = node.status.as_ref()?.addresses.as_ref()?;
     let of_type = |type_: &str| addresses.iter().find(|address| address.type_ == type_);
     let found = of_type("ExternalIP").or_else(|| of_type("InternalIP"))?;
@@ -99,7 +99,7 @@ pub(crate) fn of_node(node: &Host) -> Option<String> {
 #[must_use]
 pub(crate) fn needs_node_addresses(cluster: &Cluster) -> bool {
     let mut listeners = cluster.listeners.iter();
-    listeners.any(|it| it.reach() == ListenerType::NodePort && it.host.is_none())
+    listeners.any(|it| it.effective_type() == ListenerType::NodePort && it.host.is_none())
 }
 
 /// A broker's `advertised.listeners`, and whether all addresses are known. The address inside of
@@ -138,7 +138,7 @@ fn dynamic_brokers(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
 
 /// Returns the actions that annotate waiting pods with their addresses.
 #[must_use]
-pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
@@ -159,7 +159,7 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
         let age = pods::runs_for(pod, BROKER_CONTAINER, observed.at).unwrap_or_default();
         let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
         let is_due = is_complete || age >= LOAD_BALANCER_TIMEOUT;
-        (is_due && age < ANNOTATION_DEADLINE).then(|| Action::SetAddresses {
+        (is_due && age < ANNOTATION_DEADLINE).then(|| KubeAction::SetAddresses {
             pod: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
             addresses,
@@ -173,7 +173,7 @@ pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Cluster, observed: &Ob
     for (id, pool) in dynamic_brokers(cluster) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
-        if pod.phase != Phase::Ready || pod.outdated.is_some() {
+        if pod.phase != PodState::Ready || pod.outdated.is_some() {
             continue;
         }
         let current =
@@ -199,7 +199,8 @@ pub(crate) fn bootstrap(
         brokers.map(|broker| external_address(cluster, listener, broker, observed)).collect();
     let mut known: Vec<String> =
         all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
-    let is_incomplete = listener.reach() == ListenerType::NodePort && known.len() < all.len();
+    let is_incomplete =
+        listener.effective_type() == ListenerType::NodePort && known.len() < all.len();
     let is_usable =
         |previous: &&String| known.is_empty() || known.iter().any(|address| has(previous, address));
     let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_incomplete);
@@ -227,9 +228,10 @@ pub(crate) fn hosts(cluster: &Cluster, observed: &Observed) -> BTreeSet<String> 
 
 /// Describes the first load balancer that has no address.
 #[must_use]
-pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+pub(crate) fn pending_load_balancer(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let balanced = broker_services::all(cluster).into_iter();
-    let mut balanced = balanced.filter(|(it, ..)| it.reach() == ListenerType::LoadBalancer);
+    let mut balanced =
+        balanced.filter(|(it, ..)| it.effective_type() == ListenerType::LoadBalancer);
     let (listener, id, _) = balanced.find(|(listener, id, pool)| {
         external_address(cluster, listener, (*id, pool), observed).is_none()
     })?;

@@ -8,10 +8,10 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::scale::{keep, surplus};
-use super::step::{Action, Request, Step};
+use super::step::{AdminRequest, KubeAction, PlanStep};
 use crate::cluster::resources::{DRAINED, LEAVING, REMOVING};
 use crate::cluster::spec::{Cluster, Pool};
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::state::volumes::is_marked_for_removal;
 
@@ -19,7 +19,7 @@ use crate::cluster::state::volumes::is_marked_for_removal;
 pub(crate) fn hold(
     cluster: &mut Cluster,
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Option<String> {
     let mut waits = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
@@ -39,7 +39,11 @@ pub(crate) fn hold(
 
 /// Returns the steps that cordon leaving and drained brokers and uncordon the rest.
 #[must_use]
-pub(crate) fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Step> {
+pub(crate) fn steps(
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&KafkaState>,
+) -> Vec<PlanStep> {
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return Vec::new() };
     let disk = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
     let (to_cordon, others): (Vec<_>, Vec<_>) =
@@ -52,13 +56,13 @@ pub(crate) fn steps(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
     let marked: Vec<_> =
         others.iter().filter(is_known).filter(|(_, claim)| mark_of(claim).is_some()).collect();
     let mark = |claim: &PersistentVolumeClaim, mark: Option<&'static str>| {
-        Step::Kubernetes(Action::MarkLeaving { name: claim.name_any(), mark })
+        PlanStep::Kubernetes(KubeAction::MarkLeaving { name: claim.name_any(), mark })
     };
     let cordon = |brokers: Vec<i32>, leaving: bool| {
-        (!brokers.is_empty()).then_some(Step::Kafka(Request::Cordon { brokers, leaving }))
+        (!brokers.is_empty()).then_some(PlanStep::Kafka(AdminRequest::Cordon { brokers, leaving }))
     };
     // The mark is set before the cordon and removed after it: a cordoned broker always has one.
-    let mut steps: Vec<Step> =
+    let mut steps: Vec<PlanStep> =
         unmarked.iter().map(|(id, claim)| mark(claim, Some(due(*id)))).collect();
     if !unmarked.is_empty() || !live.cordoned {
         steps.extend(cordon(to_cordon.iter().filter(is_known).map(|(id, _)| *id).collect(), true));

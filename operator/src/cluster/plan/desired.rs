@@ -7,23 +7,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::drain::{self, Drain};
 use super::nodes::nodes;
-use super::step::{Action, Step};
+use super::step::{KubeAction, PlanStep};
 use super::{
     addresses, cordon, image_history, pools, quorum, racks, roll, scale, tls_migration,
     unbound_claims, voters,
 };
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::build;
-use crate::cluster::spec::{Cluster, Spec, Stage};
-use crate::cluster::state::Facts;
-use crate::cluster::state::live::Live;
+use crate::cluster::spec::{Cluster, Spec, TlsStage};
+use crate::cluster::state::ClusterState;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::rendered::Rendered;
 use crate::kafka::Assignment;
 
 /// The desired state for the current reconciliation.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Target {
+pub(crate) struct DesiredState {
     /// The cluster, with the nodes that it currently needs.
     pub cluster: Cluster,
     /// The desired Kubernetes objects.
@@ -44,11 +44,11 @@ pub(crate) struct Target {
 /// # Errors
 ///
 /// Fails if a conflict blocks the whole spec.
-pub(crate) fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
+pub(crate) fn desired_state(spec: &Spec, facts: &ClusterState) -> Result<DesiredState, Conflict> {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
     let FeasibleSpec { mut cluster, excluded, .. } = feasible(spec, observed, live)?;
     if facts.lacks_certificates {
-        cluster.stage = Stage::Open;
+        cluster.stage = TlsStage::Plaintext;
     }
     let excluded = excluded.or(tls_migration::exclude_conflicting(&mut cluster, observed, live)?);
     cluster.leaving = scale::leaving(&cluster, observed);
@@ -67,7 +67,7 @@ pub(crate) fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
     let objects = build(&cluster);
     let held = held.map(|why| ("BrokersHoldReplicas", why));
     let held = held.or(stuck.map(|why| ("DrainImpossible", why)));
-    Ok(Target { cluster, objects, held, waits, excluded, moves })
+    Ok(DesiredState { cluster, objects, held, waits, excluded, moves })
 }
 
 /// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
@@ -75,18 +75,18 @@ pub(crate) fn target(spec: &Spec, facts: &Facts) -> Result<Target, Conflict> {
 ///
 /// # Errors
 ///
-/// See [`target`].
-pub(crate) fn first(spec: &Spec, observed: &Observed) -> Result<Vec<Step>, Conflict> {
+/// See [`desired_state`].
+pub(crate) fn early_steps(spec: &Spec, observed: &Observed) -> Result<Vec<PlanStep>, Conflict> {
     let FeasibleSpec { cluster, abandoned, .. } = feasible(spec, observed, None)?;
     let racks = racks::missing(&cluster, observed);
     let addresses = addresses::missing(&cluster, observed);
-    Ok(abandoned.into_iter().chain(racks).chain(addresses).map(Step::Kubernetes).collect())
+    Ok(abandoned.into_iter().chain(racks).chain(addresses).map(PlanStep::Kubernetes).collect())
 }
 
 /// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
 /// queries.
 #[must_use]
-pub(crate) fn pending_changes(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32>) {
+pub(crate) fn pending_changes(spec: &Spec, facts: &ClusterState) -> (bool, BTreeSet<i32>) {
     let (observed, live) = (&facts.observed, facts.live.as_ref());
     let Ok(FeasibleSpec { cluster, .. }) = feasible(spec, observed, live) else {
         return Default::default();
@@ -102,7 +102,7 @@ pub(crate) fn pending_changes(spec: &Spec, facts: &Facts) -> (bool, BTreeSet<i32
 struct FeasibleSpec {
     cluster: Cluster,
     /// Actions that delete the leftovers of removed pools.
-    abandoned: Vec<Action>,
+    abandoned: Vec<KubeAction>,
     /// The conflict that excludes a pool.
     excluded: Option<Conflict>,
 }
@@ -110,7 +110,7 @@ struct FeasibleSpec {
 fn feasible(
     spec: &Spec,
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Result<FeasibleSpec, Conflict> {
     let mut cluster = spec.cluster().clone();
     cluster.stage = tls_migration::stage(&cluster, observed, live);
@@ -126,12 +126,12 @@ fn feasible(
 
 /// Returns how many pods may be evicted: none while a partition is under-replicated or a controller
 /// is not a caught-up voter. Keeps the current value if the Kafka state is unknown.
-fn disruptions(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> i32 {
+fn disruptions(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> i32 {
     match live {
         _ if cluster.nodes().count() == 1 => 1,
         Some(live) => {
             let mut controllers = cluster.nodes().filter(|(_, pool)| pool.controller);
-            let votes = controllers.all(|(id, _)| live.quorum.votes(id));
+            let votes = controllers.all(|(id, _)| live.quorum.is_caught_up_voter(id));
             i32::from(votes && live.under_replicated().next().is_none())
         }
         None => observed.disruptions().unwrap_or(1),
@@ -140,7 +140,7 @@ fn disruptions(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> i
 
 #[cfg(test)]
 mod tests {
-    use super::super::roll::tests::well;
+    use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::{running, three};
 
@@ -148,8 +148,8 @@ mod tests {
     fn allows_no_eviction_while_replica_or_voter_is_missing() {
         let cluster = three();
         let observed = running(&cluster);
-        let allowed = |live: &Live| disruptions(&cluster, &observed, Some(live));
-        let well = well();
+        let allowed = |live: &KafkaState| disruptions(&cluster, &observed, Some(live));
+        let well = healthy();
         assert_eq!(allowed(&well), 1);
         let mut short = well.clone();
         short.partitions[0].isr.pop();

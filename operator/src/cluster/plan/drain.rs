@@ -8,9 +8,9 @@ use barnabas_crds::Placement;
 
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::Placements;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::{Assignment, Partition};
-use crate::placement::{Brokers, EligibleBrokers, settle};
+use crate::placement::{Brokers, EligibleBrokers, reassign};
 
 /// Maximum number of concurrent reassignments.
 const MOVING_MAX: usize = 50;
@@ -28,7 +28,7 @@ pub(crate) struct Drain {
 
 /// Whether partitions can leave drained brokers now.
 #[must_use]
-pub(crate) fn is_due(cluster: &Cluster, live: Option<&Live>) -> bool {
+pub(crate) fn is_due(cluster: &Cluster, live: Option<&KafkaState>) -> bool {
     let Some(live) = live.filter(|live| capacity(live) > 0) else { return false };
     live.partitions.iter().any(|it| is_on_drained(it, cluster) && can_move(it, cluster))
 }
@@ -43,14 +43,14 @@ pub(crate) fn status_note(cluster: &Cluster) -> Option<String> {
 /// Returns the number of partitions on a drained broker, or `None` if it is empty but not yet
 /// cordoned. The cordon reaches the controllers with the next heartbeat.
 #[must_use]
-pub(crate) fn partitions_left(id: i32, live: &Live) -> Option<usize> {
+pub(crate) fn partitions_left(id: i32, live: &KafkaState) -> Option<usize> {
     let left = live.partitions.iter().filter(|it| it.replicas.contains(&id)).count();
     (left > 0 || live.cordoned).then_some(left)
 }
 
 /// Plans the next batch of reassignments.
 #[must_use]
-pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placements) -> Drain {
+pub(crate) fn next(cluster: &Cluster, live: Option<&KafkaState>, placements: &Placements) -> Drain {
     let Some(live) = live else { return Drain::default() };
     let is_left = |partition: &&Partition| is_on_drained(partition, cluster);
     let left = live.partitions.iter().filter(is_left).count();
@@ -97,7 +97,7 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&Live>, placements: &Placemen
 }
 
 /// How many more partitions may move now.
-fn capacity(live: &Live) -> usize {
+fn capacity(live: &KafkaState) -> usize {
     let moving = live.partitions.iter().filter(|partition| !partition.adding.is_empty());
     MOVING_MAX.saturating_sub(moving.count())
 }
@@ -115,7 +115,7 @@ fn topic_moves(
     }
     let mut moves = Assignment::new();
     for (replicas, partitions) in by_factor {
-        let mut settled = settle(&partitions, replicas, eligible)?;
+        let mut settled = reassign(&partitions, replicas, eligible)?;
         let moved = partitions.iter().filter(|partition| is_on_drained(partition, cluster));
         moves.extend(moved.filter_map(|partition| settled.remove_entry(&partition.index)));
     }
@@ -140,7 +140,11 @@ fn can_move(partition: &Partition, cluster: &Cluster) -> bool {
 }
 
 /// The brokers that may take replicas of a topic.
-fn eligible(cluster: &Cluster, live: &Live, placement: Option<&Placement>) -> EligibleBrokers {
+fn eligible(
+    cluster: &Cluster,
+    live: &KafkaState,
+    placement: Option<&Placement>,
+) -> EligibleBrokers {
     let active = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
     let active = active.filter(|(id, _)| !cluster.is_cordoned(**id));
     let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
@@ -159,22 +163,22 @@ fn eligible(cluster: &Cluster, live: &Live, placement: Option<&Placement>) -> El
 mod tests {
     use barnabas_crds::cluster::DRAIN;
 
-    use super::super::roll::tests::well;
+    use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::cluster;
     use crate::kafka::Broker;
 
     /// Four brokers, of which some are drained. The first three have the partitions of a topic `t`.
-    fn four(drained: &[i32]) -> (Cluster, Live) {
+    fn four(drained: &[i32]) -> (Cluster, KafkaState) {
         let mut cluster = cluster(|raw| raw.spec.node_pools[0].replicas = 3);
         cluster.pools[0].replicas = 4;
         cluster.drained = drained.iter().copied().collect();
-        let mut live = well();
+        let mut live = healthy();
         live.brokers.insert(3, Broker { rack: Some("zone-3".to_owned()), fenced: false });
         (cluster, live)
     }
 
-    fn drain(drained: &[i32], edit: impl FnOnce(&mut Live)) -> Drain {
+    fn drain(drained: &[i32], edit: impl FnOnce(&mut KafkaState)) -> Drain {
         let (cluster, mut live) = four(drained);
         live.cordoned = true;
         edit(&mut live);
@@ -210,7 +214,8 @@ mod tests {
 
     #[test]
     fn a_broker_is_not_drained_while_new_topics_may_get_replicas_on_it() {
-        let left = |id: i32, cordoned: bool| partitions_left(id, &Live { cordoned, ..four(&[]).1 });
+        let left =
+            |id: i32, cordoned: bool| partitions_left(id, &KafkaState { cordoned, ..four(&[]).1 });
         assert_eq!((left(3, false), left(3, true)), (None, Some(0)));
         assert_eq!(left(1, false), Some(3));
         let early = drain(&[3], |live| live.cordoned = false);

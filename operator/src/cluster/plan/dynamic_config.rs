@@ -2,12 +2,12 @@
 
 use crate::cluster::spec::Cluster;
 use crate::cluster::spec::defaults::{MIN_ISR, THROTTLES, for_broker_count};
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::ConfigChange;
 
 /// Returns the required changes to the cluster-wide broker configs.
 #[must_use]
-pub(crate) fn change(cluster: &Cluster, live: Option<&Live>) -> ConfigChange {
+pub(crate) fn change(cluster: &Cluster, live: Option<&KafkaState>) -> ConfigChange {
     let mut change = ConfigChange::new();
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return change };
     let rate = cluster.replication_throttle.map(|rate| rate.to_string());
@@ -32,7 +32,7 @@ fn min_isr(cluster: &Cluster) -> String {
 
 /// Whether every partition stays writable with this minimum, which is capped at its replication
 /// factor.
-fn stays_writable(min: usize, live: &Live) -> bool {
+fn stays_writable(min: usize, live: &KafkaState) -> bool {
     let unfenced = live.brokers.values().filter(|broker| !broker.fenced).count();
     unfenced >= min && live.partitions.iter().all(|p| p.isr.len() >= p.min_isr(min))
 }
@@ -43,11 +43,11 @@ mod tests {
 
     use super::*;
     use crate::cluster::fixtures::{cluster, three};
-    use crate::cluster::plan::roll::tests::well;
+    use crate::cluster::plan::roll::tests::healthy;
 
-    fn with(min_isr: &str) -> Live {
+    fn with(min_isr: &str) -> KafkaState {
         let defaults = BTreeMap::from([(MIN_ISR.to_owned(), min_isr.to_owned())]);
-        Live { defaults, ..well() }
+        KafkaState { defaults, ..healthy() }
     }
 
     fn set(min_isr: &str) -> ConfigChange {
@@ -68,7 +68,7 @@ mod tests {
         assert_eq!(change(&three(), Some(&with("2"))), ConfigChange::new());
         assert_eq!(change(&cluster(|_| {}), Some(&with("2"))), set("1"));
         // The config has never been set.
-        assert_eq!(change(&three(), Some(&well())), set("2"));
+        assert_eq!(change(&three(), Some(&healthy())), set("2"));
     }
 
     #[test]

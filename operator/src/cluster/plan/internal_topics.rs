@@ -10,9 +10,9 @@ use crate::cluster::spec::Cluster;
 use crate::cluster::spec::defaults::{
     self, OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS,
 };
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::{Assignment, Partition};
-use crate::placement::{Brokers, EligibleBrokers, settle};
+use crate::placement::{Brokers, EligibleBrokers, reassign};
 
 /// The internal topics and their replication factor configs.
 const TOPICS: [(&str, &str); 3] = [
@@ -24,7 +24,10 @@ const TOPICS: [(&str, &str); 3] = [
 /// Returns assignments for partitions with too few replicas. Skips a topic while it is
 /// under-replicated or a required broker is unavailable.
 #[must_use]
-pub(crate) fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, Assignment> {
+pub(crate) fn expansions(
+    cluster: &Cluster,
+    live: Option<&KafkaState>,
+) -> BTreeMap<String, Assignment> {
     let live = live.filter(|live| live.quorum.leader.is_some());
     let Some(live) = live else { return BTreeMap::new() };
     let active = live.brokers.iter().filter(|(_, broker)| !broker.fenced);
@@ -41,7 +44,7 @@ pub(crate) fn short(cluster: &Cluster, live: Option<&Live>) -> BTreeMap<String, 
 fn expand_topic(
     topic: &str,
     wanted: usize,
-    live: &Live,
+    live: &KafkaState,
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
     let own: Vec<Partition> =
@@ -51,19 +54,19 @@ fn expand_topic(
     }
     let short: Vec<Partition> =
         own.into_iter().filter(|partition| partition.replicas.len() < wanted).collect();
-    let more = settle(&short, wanted, eligible)?;
+    let more = reassign(&short, wanted, eligible)?;
     (!more.is_empty()).then_some(more)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::roll::tests::well;
+    use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::{cluster, three};
 
     /// A cluster whose internal topics have one partition each, with these replicas.
-    fn with_internal(replicas: &[i32], isr: &[i32]) -> Live {
-        let mut live = well();
+    fn with_internal(replicas: &[i32], isr: &[i32]) -> KafkaState {
+        let mut live = healthy();
         live.partitions.extend(TOPICS.map(|(topic, _)| Partition {
             topic: topic.into(),
             index: 0,
@@ -76,8 +79,8 @@ mod tests {
     }
 
     /// Returns the new replication factor of each topic that grows.
-    fn replicas(cluster: &Cluster, live: &Live) -> Vec<(String, usize)> {
-        let short = short(cluster, Some(live)).into_iter();
+    fn replicas(cluster: &Cluster, live: &KafkaState) -> Vec<(String, usize)> {
+        let short = expansions(cluster, Some(live)).into_iter();
         short.map(|(topic, more)| (topic, more[&0].len())).collect()
     }
 
@@ -96,7 +99,7 @@ mod tests {
         let live = with_internal(&[0], &[0]);
         let all = |factor: usize| TOPICS.map(|(topic, _)| (topic.to_owned(), factor));
         assert_eq!(replicas(&three(), &live), all(3));
-        assert_eq!(short(&three(), Some(&live))["__transaction_state"][&0], [0, 1, 2]);
+        assert_eq!(expansions(&three(), Some(&live))["__transaction_state"][&0], [0, 1, 2]);
         assert!(replicas(&cluster(|_| {}), &live).is_empty());
         assert!(replicas(&three(), &with_internal(&[0, 1, 2], &[0, 1, 2])).is_empty());
         assert_eq!(replicas(&with_factors(&[(OFFSETS_REPLICAS, 2)]), &live), all(2));
@@ -113,6 +116,6 @@ mod tests {
         live = with_internal(&[0], &[0]);
         live.quorum.leader = None;
         assert!(replicas(&three(), &live).is_empty());
-        assert!(short(&three(), None).is_empty());
+        assert!(expansions(&three(), None).is_empty());
     }
 }

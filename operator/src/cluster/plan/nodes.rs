@@ -5,14 +5,14 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
 use super::drain::partitions_left;
-use super::objects::{current_revision, runs, why};
+use super::objects::{current_revision, restart_reason, runs};
 use super::roll::{Node, NodePod};
 use crate::cluster::resources::RESTART;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 use crate::k8s::pods::{has_started, phase};
 
 /// Returns all desired nodes, ordered by ID.
@@ -28,7 +28,7 @@ pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
                 uid: pod.uid().unwrap_or_default(),
                 phase: phase(pod, BROKER_CONTAINER, observed.at),
                 outdated: outdated
-                    .map(|(set, _)| why(cluster, set, pod))
+                    .map(|(set, _)| restart_reason(cluster, set, pod))
                     .or(requested_restart(pod)),
             }
         });
@@ -56,7 +56,7 @@ pub(crate) fn statuses(
     cluster: &Cluster,
     nodes: &[Node],
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Vec<NodeStatus> {
     let status = |(node, (_, pool)): (&Node, (i32, &crate::cluster::spec::Pool))| NodeStatus {
         id: node.id,
@@ -73,24 +73,24 @@ pub(crate) fn statuses(
     nodes.iter().zip(cluster.nodes()).map(status).collect()
 }
 
-fn state(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> NodeState {
-    let lacks = |live: &Live| {
+fn state(node: &Node, pod: Option<&Pod>, live: Option<&KafkaState>) -> NodeState {
+    let lacks = |live: &KafkaState| {
         live.under_replicated().any(|partition| partition.missing().any(|id| id == node.id))
     };
     match node.pod.as_ref().map(|pod| pod.phase) {
         None => NodeState::Missing,
-        Some(Phase::Stopping | Phase::Lost) => NodeState::Stopping,
-        Some(Phase::Stuck | Phase::Unplaced) => NodeState::Failed,
+        Some(PodState::Stopping | PodState::Lost) => NodeState::Stopping,
+        Some(PodState::Stuck | PodState::Unschedulable) => NodeState::Failed,
         Some(_) if is_fenced(node, pod, live) => NodeState::Fenced,
-        Some(Phase::Starting | Phase::Held) => NodeState::Starting,
-        Some(Phase::Ready) if live.is_some_and(lacks) => NodeState::CatchingUp,
-        Some(Phase::Ready) => NodeState::Running,
+        Some(PodState::Starting | PodState::Delayed) => NodeState::Starting,
+        Some(PodState::Ready) if live.is_some_and(lacks) => NodeState::CatchingUp,
+        Some(PodState::Ready) => NodeState::Running,
     }
 }
 
 /// Whether a running broker is fenced.
 #[must_use]
-pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&Live>) -> bool {
+pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&KafkaState>) -> bool {
     let broker = live.filter(|_| node.broker).and_then(|live| live.brokers.get(&node.id));
     broker.is_some_and(|broker| broker.fenced)
         && pod.is_some_and(|pod| has_started(pod, BROKER_CONTAINER))

@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use kube::core::ApiResource;
 use serde_json::Value;
 
-use super::step::{Action, RESTARTED};
+use super::step::{KubeAction, RESTARTED};
 use super::unbound_claims::requested;
 use super::{resize, unbound_claims};
 use crate::cluster::conflict::Conflict;
@@ -20,7 +20,7 @@ use crate::cluster::resources::broker_services::LISTENER;
 use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
 use crate::cluster::resources::{routes, stage_of};
 use crate::cluster::spec::image;
-use crate::cluster::spec::{Cluster, Pool, Stage};
+use crate::cluster::spec::{Cluster, Pool, TlsStage};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::quantity;
 use crate::k8s::rendered::{APPLIED, Rendered};
@@ -34,8 +34,8 @@ pub(crate) fn changes(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,
-) -> Result<Vec<Action>, Conflict> {
-    let mut actions: Vec<Action> = drop_policy(cluster, observed).into_iter().collect();
+) -> Result<Vec<KubeAction>, Conflict> {
+    let mut actions: Vec<KubeAction> = drop_policy(cluster, observed).into_iter().collect();
     actions.extend(delete_external_objects(cluster, wanted, observed));
     // Create pools in name order. If two clusters compete for names, the one that creates the first
     // object gets them all.
@@ -48,7 +48,7 @@ pub(crate) fn changes(
             let is_match = |pool: &&Pool| is_set && pool.full_name == rendered.name;
             let pool = cluster.pools.iter().find(is_match);
             if pool.is_none_or(|pool| blocking_leftover(pool, observed).is_none()) {
-                actions.push(Action::Apply(rendered.clone().only_if_new()));
+                actions.push(KubeAction::Apply(rendered.clone().only_if_new()));
                 actions.extend(pool.and_then(|pool| keep_restarted(pool, observed)));
             }
             continue;
@@ -61,7 +61,9 @@ pub(crate) fn changes(
             Some(set) if rendered.api.kind == "StatefulSet" => {
                 actions.extend(stateful_set(cluster, rendered, set, live, observed));
             }
-            _ if differs(rendered, live, observed) => actions.push(Action::Apply(rendered.clone())),
+            _ if differs(rendered, live, observed) => {
+                actions.push(KubeAction::Apply(rendered.clone()))
+            }
             _ => {}
         }
     }
@@ -69,12 +71,12 @@ pub(crate) fn changes(
 }
 
 /// Deletes the NetworkPolicy if the spec disables it.
-fn drop_policy(cluster: &Cluster, observed: &Observed) -> Option<Action> {
+fn drop_policy(cluster: &Cluster, observed: &Observed) -> Option<KubeAction> {
     let live = observed.objects.get(&("NetworkPolicy".to_owned(), cluster.name.clone()))?;
     let is_ours = check_owner(cluster, "NetworkPolicy", live).is_ok();
     let uid = live["metadata"]["uid"].as_str()?.to_owned();
     (!cluster.network_policy && is_ours)
-        .then(|| Action::DropPolicy { name: cluster.name.clone(), uid })
+        .then(|| KubeAction::DropPolicy { name: cluster.name.clone(), uid })
 }
 
 /// Deletes the Services and routes of removed listeners and brokers, since load balancers cost
@@ -83,7 +85,7 @@ fn delete_external_objects(
     cluster: &Cluster,
     wanted: &[Rendered],
     observed: &Observed,
-) -> Vec<Action> {
+) -> Vec<KubeAction> {
     let gone = |((kind, name), live): (&(String, String), &Value)| {
         let metadata = &live["metadata"];
         let is_wanted = wanted.iter().any(|it| it.api.kind == *kind && it.name == *name);
@@ -95,7 +97,7 @@ fn delete_external_objects(
         let service = ApiResource::erase::<Service>(&());
         let api = routes().into_iter().chain([service]).find(|api| api.kind == *kind)?;
         let uid = metadata["uid"].as_str()?.to_owned();
-        Some(Action::DeleteExternalObject { api, name: name.clone(), uid })
+        Some(KubeAction::DeleteExternalObject { api, name: name.clone(), uid })
     };
     // Delete routes first, because they are only listed while Services exist.
     let is_service = |((kind, _), _): &(&(String, String), &Value)| kind == "Service";
@@ -113,10 +115,10 @@ pub(crate) fn blocking_leftover<'a>(pool: &Pool, observed: &'a Observed) -> Opti
     names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
 }
 
-fn keep_restarted(pool: &Pool, observed: &Observed) -> Option<Action> {
+fn keep_restarted(pool: &Pool, observed: &Observed) -> Option<KubeAction> {
     let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
     let at = pods.filter_map(|pod| pod.annotations().get(RESTARTED)).max()?;
-    Some(Action::KeepRestarted { name: pool.full_name.clone(), at: at.clone() })
+    Some(KubeAction::KeepRestarted { name: pool.full_name.clone(), at: at.clone() })
 }
 
 fn stateful_set(
@@ -125,7 +127,7 @@ fn stateful_set(
     set: &StatefulSet,
     live: &Value,
     observed: &Observed,
-) -> Vec<Action> {
+) -> Vec<KubeAction> {
     let Some(pool) = cluster.pools.iter().find(|pool| pool.full_name == rendered.name) else {
         return Vec::new();
     };
@@ -136,14 +138,14 @@ fn stateful_set(
         // The pods keep running. The next reconciliation recreates the StatefulSet, which adopts
         // them.
         let (name, uid) = (rendered.name.clone(), set.uid().unwrap_or_default());
-        actions.push(Action::Replace { name, uid, successor: rendered.clone() });
+        actions.push(KubeAction::Replace { name, uid, successor: rendered.clone() });
         return actions;
     }
     if differs(rendered, live, observed) {
-        actions.push(Action::Apply(rendered.clone()));
+        actions.push(KubeAction::Apply(rendered.clone()));
     }
     if !templates_differ {
-        actions.extend(unbound_claims::wrong(pool, set, observed));
+        actions.extend(unbound_claims::delete_mismatched(pool, set, observed));
     }
     actions
 }
@@ -164,7 +166,7 @@ pub(crate) fn runs(pod: &Pod, revision: &str) -> bool {
 
 /// Returns the restart reason for a pod at an older revision.
 #[must_use]
-pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
+pub(crate) fn restart_reason(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
     let template = set.spec.as_ref().map(|spec| &spec.template);
     let wanted = |name: &str| {
         let annotations = template?.metadata.as_ref()?.annotations.as_ref()?;
@@ -176,7 +178,8 @@ pub(crate) fn why(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static s
     let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
     // The user's part of the spec is unchanged, so the operator caused the difference.
     let upgraded = !differs(SETTINGS_FINGERPRINT);
-    let stage = |config: Option<&String>| config.map_or(Stage::Open, |config| stage_of(config));
+    let stage =
+        |config: Option<&String>| config.map_or(TlsStage::Plaintext, |config| stage_of(config));
     let direction = stage(wanted(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
     match (desired_image != runs, upgraded) {
         (true, true) if !cluster.image_given && was_default => {
@@ -204,7 +207,7 @@ fn differs(rendered: &Rendered, live: &Value, observed: &Observed) -> bool {
 /// admission.
 #[must_use]
 pub(crate) fn has_drifted(rendered: &Rendered, live: &Value) -> bool {
-    is_last_applied(rendered, live) && !holds(live, &rendered.value)
+    is_last_applied(rendered, live) && !is_superset(live, &rendered.value)
 }
 
 fn is_last_applied(rendered: &Rendered, live: &Value) -> bool {
@@ -214,14 +217,14 @@ fn is_last_applied(rendered: &Rendered, live: &Value) -> bool {
 
 /// Whether `live` has every field of `wanted` with its value. The API server adds fields, also
 /// within the items of lists.
-fn holds(live: &Value, wanted: &Value) -> bool {
+fn is_superset(live: &Value, wanted: &Value) -> bool {
     match (live, wanted) {
         (Value::Null, wanted) => empty(wanted),
         (Value::Object(live), Value::Object(wanted)) => wanted.iter().all(|(name, wanted)| {
-            live.get(name).map_or_else(|| empty(wanted), |live| holds(live, wanted))
+            live.get(name).map_or_else(|| empty(wanted), |live| is_superset(live, wanted))
         }),
         (Value::Array(live), Value::Array(wanted)) => {
-            live.len() == wanted.len() && live.iter().zip(wanted).all(|(l, w)| holds(l, w))
+            live.len() == wanted.len() && live.iter().zip(wanted).all(|(l, w)| is_superset(l, w))
         }
         (Value::String(live), Value::String(wanted)) => {
             live == wanted || quantity::same(live, wanted)

@@ -6,7 +6,7 @@ use crate::cluster::conflict::Conflict;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
-use crate::cluster::state::volumes::stayed;
+use crate::cluster::state::volumes::members;
 
 /// Excludes pools whose names are taken, and recreated pools whose node IDs no longer match their
 /// PVCs. Returns the first conflict.
@@ -21,7 +21,7 @@ pub(crate) fn exclude_conflicting(
 ) -> Result<Option<Conflict>, Conflict> {
     let conflict = |pool: &Pool| {
         let again = || renumbered(pool, cluster, observed).filter(|_| !observed.has_nodes(pool));
-        taken(pool, cluster, observed).or_else(again)
+        name_conflict(pool, cluster, observed).or_else(again)
     };
     let pools = cluster.pools.iter();
     let conflicts: BTreeMap<String, Conflict> =
@@ -45,7 +45,7 @@ pub(crate) fn exclude_conflicting(
 
 /// Returns a conflict if a pool's objects have another owner. Pools of two clusters can yield the
 /// same object names.
-fn taken(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Conflict> {
+fn name_conflict(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Conflict> {
     ["ConfigMap", "StatefulSet"].into_iter().find_map(|kind| {
         let live = observed.objects.get(&(kind.to_owned(), pool.full_name.clone()))?;
         check_owner(cluster, &format!("{kind} {}", pool.full_name), live).err()
@@ -58,14 +58,14 @@ fn renumbered(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Con
     let ids = observed.claims.keys().filter_map(|name| pool.node_of_claim(name));
     let ids: BTreeSet<i32> = ids.collect();
     let overlaps = pool.node_ids().any(|id| ids.contains(&id));
-    let own = observed.reach(pool);
+    let own = observed.id_range(pool);
     let is_shared = ids.first() != Some(&pool.first_node_id)
         && cluster.pools.iter().filter(|other| other.name != pool.name).any(|other| {
-            let other = observed.reach(other);
+            let other = observed.id_range(other);
             own.start < other.end && other.start < own.end
         });
     let is_lost = |id: &i32| *id < pool.first_node_id || !overlaps || is_shared;
-    let id = stayed(pool, &observed.claims).find(is_lost)?;
+    let id = members(pool, &observed.claims).find(is_lost)?;
     let first = ids.first().copied().unwrap_or(id);
     Some(Conflict::Renumbered { disk: pool.claim(id), pool: pool.name.clone(), first })
 }

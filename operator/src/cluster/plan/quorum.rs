@@ -7,13 +7,13 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::roll::Node;
-use super::step::Action;
+use super::step::KubeAction;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{QUORUM_FORMED, VOTES_IN};
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// Whether any PVC belonged to a quorum member.
 #[must_use]
@@ -23,7 +23,11 @@ pub(crate) fn formed_before(observed: &Observed) -> bool {
 
 /// Returns updates to the voter annotations of controller PVCs. Lagging voters are left unchanged.
 #[must_use]
-pub(crate) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<Action> {
+pub(crate) fn marks(
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&KafkaState>,
+) -> Vec<KubeAction> {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
     else {
         return Vec::new();
@@ -33,12 +37,12 @@ pub(crate) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
         let mut controllers = cluster.pools.iter().filter(|pool| pool.controller);
         let id = controllers.find_map(|pool| pool.node_of_claim(name))?;
         let marked = claim.annotations().get(VOTES_IN);
-        let votes_in = live.quorum.votes(id).then(|| here.clone());
+        let votes_in = live.quorum.is_caught_up_voter(id).then(|| here.clone());
         let differs = match &votes_in {
             Some(_) => marked != votes_in.as_ref(),
             None => marked.is_some() && !live.quorum.voters.contains_key(&id),
         };
-        differs.then(|| Action::MarkClaim { name: name.clone(), votes_in })
+        differs.then(|| KubeAction::MarkClaim { name: name.clone(), votes_in })
     };
     observed.claims.iter().filter_map(mark).collect()
 }
@@ -50,7 +54,7 @@ pub(crate) fn marks(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
 /// # Errors
 ///
 /// Fails if there is more than one such PVC.
-pub(crate) fn stayed(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
+pub(crate) fn check_not_moved(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
     let here = qualified_name(cluster);
     let mut moved = observed.claims.iter().filter_map(|(name, claim)| {
         let from = claim.annotations().get(VOTES_IN)?;
@@ -69,11 +73,11 @@ fn qualified_name(cluster: &Cluster) -> String {
 
 /// Returns a message if the metadata is lost because too many voters have empty volumes.
 #[must_use]
-pub(crate) fn lost(
+pub(crate) fn metadata_loss(
     cluster: &Cluster,
     observed: &Observed,
     nodes: &[Node],
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Option<String> {
     let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
     if has_leader || !formed_before(observed) && !cluster.quorum_formed {
@@ -83,7 +87,7 @@ pub(crate) fn lost(
         if cluster.known_voters.is_empty() { &cluster.voters } else { &cluster.known_voters };
     let controllers = cluster.nodes().zip(nodes).filter(|((id, _), _)| voters.contains(id));
     let empty = controllers.filter(|((id, pool), node)| {
-        let starts = matches!(&node.pod, Some(pod) if pod.phase != Phase::Ready);
+        let starts = matches!(&node.pod, Some(pod) if pod.phase != PodState::Ready);
         starts && observed.claims.get(&pool.claim(*id)).is_some_and(|claim| !is_marked(claim))
     });
     let empty: Vec<String> = empty.map(|((id, _), _)| id.to_string()).collect();

@@ -5,9 +5,9 @@
 
 use barnabas_crds::cluster::{DefaultUserQuotas, DefaultUserQuotasStatus};
 
-use super::step::Request;
-use crate::cluster::spec::{Cluster, Stage};
-use crate::cluster::state::live::Live;
+use super::step::AdminRequest;
+use crate::cluster::spec::{Cluster, TlsStage};
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::{DefaultQuotaChange, DefaultQuotas, Quotas};
 
 /// Each quota by its name in the spec and in Kafka, in the order of [`values`].
@@ -20,7 +20,7 @@ const NAMES: [(&str, &str); 4] = [
 
 /// The request that makes the brokers' defaults match the spec, if they differ.
 #[must_use]
-pub(crate) fn request(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
+pub(crate) fn request(cluster: &Cluster, live: Option<&KafkaState>) -> Option<AdminRequest> {
     let found = live.filter(|live| live.quorum.leader.is_some())?.default_quotas.as_ref()?;
     if cluster.default_quotas.is_none() && !cluster.known_default_quotas.managed {
         return None;
@@ -33,16 +33,16 @@ pub(crate) fn request(cluster: &Cluster, live: Option<&Live>) -> Option<Request>
         .map(|((_, key), value)| (key.to_owned(), value))
         .collect();
     let exempt = exempt_users(cluster).to_vec();
-    (!change.is_empty()).then_some(Request::SetDefaultQuotas { change, exempt })
+    (!change.is_empty()).then_some(AdminRequest::SetDefaultQuotas { change, exempt })
 }
 
 /// The request that exempts the nodes and the operator from all default quotas. Without
 /// TLS between nodes they are anonymous, like clients, and cannot be exempted.
 #[must_use]
-pub(crate) fn exemption(cluster: &Cluster, live: Option<&Live>) -> Option<Request> {
+pub(crate) fn exemption(cluster: &Cluster, live: Option<&KafkaState>) -> Option<AdminRequest> {
     let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
-    (cluster.stage != Stage::Open && !inherited.is_empty())
-        .then(|| Request::ExemptFromQuotas(inherited.clone()))
+    (cluster.stage != TlsStage::Plaintext && !inherited.is_empty())
+        .then(|| AdminRequest::ExemptFromQuotas(inherited.clone()))
 }
 
 /// The users of the nodes and of the operator.
@@ -59,7 +59,7 @@ pub(crate) fn inherited(defaults: &DefaultQuotas, own: Option<&Quotas>) -> Vec<S
 
 /// The defaults as the brokers report them, or as they were last known.
 #[must_use]
-pub(crate) fn status(cluster: &Cluster, live: Option<&Live>) -> DefaultUserQuotasStatus {
+pub(crate) fn status(cluster: &Cluster, live: Option<&KafkaState>) -> DefaultUserQuotasStatus {
     let known = &cluster.known_default_quotas;
     let found = live.and_then(|live| live.default_quotas.as_ref());
     let are_removed = found.is_some_and(DefaultQuotas::is_empty);
@@ -93,8 +93,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::super::nodes::nodes;
-    use super::super::roll::tests::well;
-    use super::super::step::Step;
+    use super::super::roll::tests::healthy;
+    use super::super::step::PlanStep;
     use super::*;
     use crate::cluster::fixtures::{cluster, running};
     use crate::cluster::plan::decide;
@@ -107,13 +107,13 @@ mod tests {
         cluster
     }
 
-    fn brokers_with(quotas: Value) -> Live {
-        Live { default_quotas: serde_json::from_value(quotas).unwrap(), ..well() }
+    fn brokers_with(quotas: Value) -> KafkaState {
+        KafkaState { default_quotas: serde_json::from_value(quotas).unwrap(), ..healthy() }
     }
 
-    fn change(cluster: &Cluster, live: &Live) -> Value {
+    fn change(cluster: &Cluster, live: &KafkaState) -> Value {
         match request(cluster, Some(live)) {
-            Some(Request::SetDefaultQuotas { change, exempt }) => {
+            Some(AdminRequest::SetDefaultQuotas { change, exempt }) => {
                 assert_eq!(exempt, ["CN=events-node", "CN=events-operator"]);
                 json!(change)
             }
@@ -131,7 +131,7 @@ mod tests {
         let nodes = nodes(&cluster, &observed);
         let (steps, _) =
             decide(&cluster, &build(&cluster), &observed, (&nodes, Some(&other)), false).unwrap();
-        assert!(steps.contains(&Step::Kafka(request(&cluster, Some(&other)).unwrap())));
+        assert!(steps.contains(&PlanStep::Kafka(request(&cluster, Some(&other)).unwrap())));
         let applied = brokers_with(json!({"request_percentage": 50}));
         assert_eq!(change(&cluster, &applied), Value::Null);
         assert_eq!(change(&cluster, &brokers_with(Value::Null)), Value::Null);
@@ -153,16 +153,16 @@ mod tests {
     #[test]
     fn the_operator_is_exempted_from_defaults_that_it_did_not_set() {
         let mut cluster = with_spec(Value::Null, false);
-        cluster.stage = Stage::Closed;
+        cluster.stage = TlsStage::TlsOnly;
         let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
         assert_eq!(exemption(&cluster, Some(&live)), None);
         let own = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
         let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&own));
         assert_eq!(keys, ["request_percentage"]);
         live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
-        let expected = Request::ExemptFromQuotas(live.inherited_quotas.clone());
+        let expected = AdminRequest::ExemptFromQuotas(live.inherited_quotas.clone());
         assert_eq!(exemption(&cluster, Some(&live)), Some(expected));
-        cluster.stage = Stage::Open;
+        cluster.stage = TlsStage::Plaintext;
         assert_eq!(exemption(&cluster, Some(&live)), None);
     }
 

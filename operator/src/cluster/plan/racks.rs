@@ -6,19 +6,19 @@
 use kube::ResourceExt;
 
 use super::roll::Node;
-use super::step::Action;
+use super::step::KubeAction;
 use crate::cluster::resources::{NO_RACK, RACK};
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// Restart reason for a broker that registered without a rack.
 const LATE: &str = "it started before its rack was known";
 
 /// Returns the actions that annotate waiting pods with their racks.
 #[must_use]
-pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let rack = |pod: &k8s_openapi::api::core::v1::Pod| {
         if pod.annotations().contains_key(RACK) || pod.metadata.deletion_timestamp.is_some() {
@@ -28,7 +28,7 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
         let rack = observed.racks.get(node)?.clone();
         // Kubernetes may have copied the label to the pod, which needs no permission on Nodes.
         let rack = rack.or_else(|| pod.labels().get(&cluster.topology_key).cloned());
-        Some(Action::SetRack {
+        Some(KubeAction::SetRack {
             pod: pod.name_any(),
             uid: pod.uid().unwrap_or_default(),
             rack: rack.unwrap_or_default(),
@@ -63,7 +63,7 @@ pub(crate) fn mark_outdated(
     nodes: &mut [Node],
     cluster: &Cluster,
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) {
     let Some(live) = live.filter(|_| cluster.brokers() > 1) else { return };
     let named = |pod: &str| {
@@ -74,7 +74,9 @@ pub(crate) fn mark_outdated(
     let lacks = |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
     let waits = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
     for (node, _) in nodes.iter_mut().zip(waits).filter(|(_, waits)| *waits) {
-        let Some(pod) = node.pod.as_mut().filter(|pod| pod.phase == Phase::Ready) else { continue };
+        let Some(pod) = node.pod.as_mut().filter(|pod| pod.phase == PodState::Ready) else {
+            continue;
+        };
         if pod.outdated.is_none() && lacks(node.id) && named(&pod.name) {
             pod.outdated = Some(LATE);
         }
@@ -86,17 +88,17 @@ mod tests {
     use barnabas_crds::cluster::Rack;
 
     use super::super::nodes::nodes;
-    use super::super::roll::tests::well;
+    use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::{cluster, running, three};
 
     /// The brokers that are restarted for their racks, of three that registered without any.
-    fn restarted(cluster: &Cluster, written: &str, edit: impl FnOnce(&mut Live)) -> Vec<i32> {
+    fn restarted(cluster: &Cluster, written: &str, edit: impl FnOnce(&mut KafkaState)) -> Vec<i32> {
         let mut observed = running(cluster);
         for pod in observed.pods.values_mut() {
             pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
         }
-        let mut live = well();
+        let mut live = healthy();
         for broker in live.brokers.values_mut() {
             (broker.rack, broker.fenced) = (None, false);
         }
@@ -109,7 +111,7 @@ mod tests {
 
     #[test]
     fn restarts_broker_that_registered_without_rack() {
-        let edit = |live: &mut Live| {
+        let edit = |live: &mut KafkaState| {
             live.brokers.get_mut(&0).unwrap().rack = Some("zone-a".to_owned());
             live.brokers.get_mut(&1).unwrap().fenced = true;
         };

@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
-use super::step::Action;
+use super::step::KubeAction;
 use super::unbound_claims::{never_bound, requested};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
@@ -24,51 +24,51 @@ const RESIZE_CONDITIONS: [&str; 4] =
 
 /// Returns the condition reason and message of a size problem that needs user action.
 #[must_use]
-pub(crate) fn trouble(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, String)> {
+pub(crate) fn size_error(cluster: &Cluster, observed: &Observed) -> Option<(&'static str, String)> {
     if let Some(why) = too_large(cluster, observed) {
         return Some(("StorageCannotShrink", why));
     }
-    match growth(cluster, observed)? {
-        Growth::Fails(why) => Some(("StorageCannotGrow", why)),
-        Growth::Waits(_) => None,
+    match expansion(cluster, observed)? {
+        Expansion::Failed(why) => Some(("StorageCannotGrow", why)),
+        Expansion::Pending(_) => None,
     }
 }
 
 /// Returns the resize actions for a pool's PVCs.
 #[must_use]
-pub(crate) fn steps(pool: &Pool, observed: &Observed) -> Vec<Action> {
+pub(crate) fn steps(pool: &Pool, observed: &Observed) -> Vec<KubeAction> {
     let differs = |claim: &&PersistentVolumeClaim| {
         let Some(request) = requested(claim).filter(|_| !never_bound(claim)) else { return false };
-        let can_lower = capacity(claim).is_some_and(|current| less(current, &pool.disk));
-        less(request, &pool.disk) || can_lower && less(&pool.disk, request)
+        let can_lower = capacity(claim).is_some_and(|current| less(current, &pool.volume_size));
+        less(request, &pool.volume_size) || can_lower && less(&pool.volume_size, request)
     };
-    let resize = |claim: &PersistentVolumeClaim| Action::ResizeClaim {
+    let resize = |claim: &PersistentVolumeClaim| KubeAction::ResizeClaim {
         name: claim.name_any(),
-        size: pool.disk.clone(),
+        size: pool.volume_size.clone(),
     };
     claims(pool, observed).filter(differs).map(resize).collect()
 }
 
 /// The state of a volume that is smaller than its PVC requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Growth {
+pub(crate) enum Expansion {
     /// The expansion is in progress.
-    Waits(String),
+    Pending(String),
     /// The expansion failed and needs user action.
-    Fails(String),
+    Failed(String),
 }
 
 /// Returns the first incomplete expansion, preferring failed ones.
 #[must_use]
-pub(crate) fn growth(cluster: &Cluster, observed: &Observed) -> Option<Growth> {
+pub(crate) fn expansion(cluster: &Cluster, observed: &Observed) -> Option<Expansion> {
     let of_pool =
         |pool| claims(pool, observed).filter_map(move |claim| grows(pool, claim, observed));
-    let mut growing: Vec<Growth> = cluster.pools.iter().flat_map(of_pool).collect();
-    growing.sort_by_key(|growth| matches!(growth, Growth::Waits(_)));
+    let mut growing: Vec<Expansion> = cluster.pools.iter().flat_map(of_pool).collect();
+    growing.sort_by_key(|growth| matches!(growth, Expansion::Pending(_)));
     growing.into_iter().next()
 }
 
-fn grows(pool: &Pool, claim: &PersistentVolumeClaim, observed: &Observed) -> Option<Growth> {
+fn grows(pool: &Pool, claim: &PersistentVolumeClaim, observed: &Observed) -> Option<Expansion> {
     let (current, request) = capacity(claim).zip(requested(claim))?;
     if !less(current, request) {
         return None;
@@ -78,14 +78,14 @@ fn grows(pool: &Pool, claim: &PersistentVolumeClaim, observed: &Observed) -> Opt
     let timed_out =
         since(claim).is_some_and(|since| observed.at.duration_since(since) > EXPANSION_TIMEOUT);
     if !timed_out && !is_infeasible(claim) {
-        return Some(Growth::Waits(format!("waiting for PVC {name} to expand{why}")));
+        return Some(Expansion::Pending(format!("waiting for PVC {name} to expand{why}")));
     }
-    let advice = if less(current, &pool.disk) {
+    let advice = if less(current, &pool.volume_size) {
         "to a size that the storage can provide"
     } else {
         "to slightly more, since Kubernetes only accepts a request above the capacity"
     };
-    Some(Growth::Fails(format!(
+    Some(Expansion::Failed(format!(
         "PVC {name} has {} and failed to expand to {}{why}; set storage.size of pool {} {advice}",
         current.0, request.0, pool.name
     )))
@@ -98,7 +98,7 @@ fn too_large(cluster: &Cluster, observed: &Observed) -> Option<String> {
         let largest = max_requested(pool, observed);
         let claim = claims(pool, observed).find(|claim| is_larger(claim, pool))?;
         let current = capacity(claim).or_else(|| requested(claim))?;
-        less(&pool.disk, &largest).then(|| {
+        less(&pool.volume_size, &largest).then(|| {
             format!(
                 "PVC {} has {} and cannot shrink: set storage.size of pool {} to {} or more",
                 claim.name_any(),
@@ -116,20 +116,20 @@ fn too_large(cluster: &Cluster, observed: &Observed) -> Option<String> {
 #[must_use]
 pub(crate) fn max_requested(pool: &Pool, observed: &Observed) -> Quantity {
     if !claims(pool, observed).any(|claim| is_larger(claim, pool)) {
-        return pool.disk.clone();
+        return pool.volume_size.clone();
     }
     let set = observed.stateful_sets.get(&pool.full_name).and_then(|set| set.spec.as_ref());
     let template = set.and_then(|spec| spec.volume_claim_templates.as_ref()?.first());
     let earlier = [pool.max_requested_size.as_ref(), template.and_then(requested)];
-    earlier.into_iter().flatten().fold(pool.disk.clone(), |largest, size| {
+    earlier.into_iter().flatten().fold(pool.volume_size.clone(), |largest, size| {
         if less(&largest, size) { size.clone() } else { largest }
     })
 }
 
 /// Whether a volume is larger than its pool requests, ignoring rounding by the provisioner.
 fn is_larger(claim: &PersistentVolumeClaim, pool: &Pool) -> bool {
-    requested(claim).is_some_and(|request| less(&pool.disk, request))
-        && capacity(claim).is_none_or(|current| less(&pool.disk, current))
+    requested(claim).is_some_and(|request| less(&pool.volume_size, request))
+        && capacity(claim).is_none_or(|current| less(&pool.volume_size, current))
 }
 
 fn claims<'a>(

@@ -8,8 +8,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::state::live::Live;
-use crate::k8s::pods::Phase;
+use crate::cluster::state::live::KafkaState;
+use crate::k8s::pods::PodState;
 use crate::kafka::Partition;
 
 /// A Kafka node and the state of its pod.
@@ -33,20 +33,20 @@ pub(crate) struct NodePod {
     pub name: String,
     /// UID precondition, which protects a recreated pod.
     pub uid: String,
-    pub phase: Phase,
+    pub phase: PodState,
     /// The restart reason, if a restart is needed.
     pub outdated: Option<&'static str>,
 }
 
 impl NodePod {
     fn is_terminating(&self) -> bool {
-        matches!(self.phase, Phase::Stopping | Phase::Lost)
+        matches!(self.phase, PodState::Stopping | PodState::Lost)
     }
 }
 
 /// The next action of a rolling update.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
+pub(crate) enum RollAction {
     /// Every node is up to date.
     Done,
     /// This pod may be deleted now.
@@ -66,17 +66,17 @@ pub(crate) enum Next {
     /// Continuing could make partitions unavailable.
     Pause(String),
     /// Every node is up to date, and voters are being removed.
-    Leave(String),
+    RemoveVoters(String),
     /// Run a preferred leader election for these partitions.
     Elect(Vec<(String, i32)>),
 }
 
 /// Returns the next action. `rolling` is whether an update was already in progress.
 #[must_use]
-pub(crate) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
+pub(crate) fn next(nodes: &[Node], live: Option<&KafkaState>, rolling: bool) -> RollAction {
     let outdated: Vec<&Node> = nodes.iter().filter(|node| is_outdated(node)).collect();
     if outdated.is_empty() && !rolling {
-        return Next::Done;
+        return RollAction::Done;
     }
     let is_updated = |pod: &NodePod| !pod.is_terminating() && pod.outdated.is_none();
     let updated = nodes.iter().filter(|node| node.pod.as_ref().is_some_and(is_updated));
@@ -88,8 +88,8 @@ pub(crate) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
     let nodes = &relied_on(nodes, live);
     if let Some(unready) = unready(nodes) {
         return unready.map_or_else(
-            |danger| Next::Pause(format!("{progress}; {danger}")),
-            |wait| Next::Wait(format!("{progress}, {wait}")),
+            |danger| RollAction::Pause(format!("{progress}; {danger}")),
+            |wait| RollAction::Wait(format!("{progress}, {wait}")),
         );
     }
     if let ([node], true) = (outdated.as_slice(), is_alone) {
@@ -98,26 +98,26 @@ pub(crate) fn next(nodes: &[Node], live: Option<&Live>, rolling: bool) -> Next {
     let Some(live) = live else {
         let message = "failed to get the partition state from the brokers: restarts are paused \
              until they respond";
-        return Next::Pause(format!("{progress}; {message}"));
+        return RollAction::Pause(format!("{progress}; {message}"));
     };
     let step =
         if outdated.is_empty() { finish(nodes, live) } else { candidate(&outdated, nodes, live) };
     step.unwrap_or_else(|reason| match reason {
-        Blocker::Transient(wait) => Next::Wait(format!("{progress}, {wait}")),
-        Blocker::Unsafe(danger) => Next::Pause(format!("{progress}; {danger}")),
+        Blocker::Transient(wait) => RollAction::Wait(format!("{progress}, {wait}")),
+        Blocker::Unsafe(danger) => RollAction::Pause(format!("{progress}; {danger}")),
     })
 }
 
 /// Returns the restart of an outdated node that is not ready, if any.
 #[must_use]
-pub(crate) fn recover(nodes: &[Node], live: Option<&Live>) -> Option<Next> {
+pub(crate) fn recover(nodes: &[Node], live: Option<&KafkaState>) -> Option<RollAction> {
     let relied_on = relied_on(nodes, live);
     let mut outdated = nodes.iter().filter(|node| is_outdated(node));
     outdated.find(|node| may_restart_unready(node, &relied_on, live)).map(|node| restart(node, 0))
 }
 
 /// The nodes that must be healthy before another node restarts.
-fn relied_on(nodes: &[Node], live: Option<&Live>) -> Vec<Node> {
+fn relied_on(nodes: &[Node], live: Option<&KafkaState>) -> Vec<Node> {
     nodes.iter().filter(|node| is_relied_on(node, nodes, live)).cloned().collect()
 }
 
@@ -125,7 +125,7 @@ fn relied_on(nodes: &[Node], live: Option<&Live>) -> Vec<Node> {
 /// joined the cluster is exempt, since it has no replicas or vote. It still blocks if its container
 /// fails and other nodes of its pool await the same spec.
 #[must_use]
-pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
+pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&KafkaState>) -> bool {
     let Some(live) = live else { return true };
     let (id, quorum) = (&node.id, &live.quorum);
     let is_member = live.brokers.contains_key(id)
@@ -135,8 +135,8 @@ pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&Live>) -> 
     is_member
         || match phase(node) {
             None => !node.rejected,
-            Some(Phase::Unplaced) => false,
-            Some(Phase::Stuck) => nodes.iter().any(waits),
+            Some(PodState::Unschedulable) => false,
+            Some(PodState::Stuck) => nodes.iter().any(waits),
             Some(_) => true,
         }
 }
@@ -151,22 +151,22 @@ enum Blocker {
 
 /// Whether an unready node may restart although others are unhealthy. This costs no availability,
 /// and the new spec may fix the node.
-fn may_restart_unready(node: &Node, nodes: &[Node], live: Option<&Live>) -> bool {
+fn may_restart_unready(node: &Node, nodes: &[Node], live: Option<&KafkaState>) -> bool {
     if nodes.iter().any(|other| other.pod.as_ref().is_none_or(NodePod::is_terminating)) {
         return false;
     }
     match phase(node) {
-        Some(Phase::Stuck | Phase::Unplaced | Phase::Held) => true,
-        Some(Phase::Starting) => match live {
+        Some(PodState::Stuck | PodState::Unschedulable | PodState::Delayed) => true,
+        Some(PodState::Starting) => match live {
             Some(live) => blocked(node, nodes, live).is_none(),
             // No other node is ready, so none depends on this one.
-            None => !nodes.iter().any(|other| phase(other) == Some(Phase::Ready)),
+            None => !nodes.iter().any(|other| phase(other) == Some(PodState::Ready)),
         },
         _ => false,
     }
 }
 
-fn phase(node: &Node) -> Option<Phase> {
+fn phase(node: &Node) -> Option<PodState> {
     node.pod.as_ref().map(|pod| pod.phase)
 }
 
@@ -176,27 +176,29 @@ pub(crate) fn is_outdated(node: &Node) -> bool {
     node.pod.as_ref().is_some_and(|pod| !pod.is_terminating() && pod.outdated.is_some())
 }
 
-fn restart(node: &Node, exposed: usize) -> Next {
-    let Some(NodePod { name, uid, outdated: Some(why), .. }) = &node.pod else { return Next::Done };
-    Next::Restart { pod: name.clone(), uid: uid.clone(), why, exposed }
+fn restart(node: &Node, exposed: usize) -> RollAction {
+    let Some(NodePod { name, uid, outdated: Some(why), .. }) = &node.pod else {
+        return RollAction::Done;
+    };
+    RollAction::Restart { pod: name.clone(), uid: uid.clone(), why, exposed }
 }
 
 /// Returns the wait (`Ok`) or pause (`Err`) message for the first unready node.
 fn unready(nodes: &[Node]) -> Option<Result<String, String>> {
-    let serves = |node: &Node| phase(node) == Some(Phase::Ready);
+    let serves = |node: &Node| phase(node) == Some(PodState::Ready);
     let node = nodes.iter().find(|node| !serves(node))?;
     let id = node.id;
     Some(match phase(node) {
         None => Ok(format!("waiting for the pod of node {id}")),
-        Some(Phase::Stopping) => Ok(format!("waiting for node {id} to shut down")),
-        Some(Phase::Stuck | Phase::Unplaced) => Err(format!(
+        Some(PodState::Stopping) => Ok(format!("waiting for node {id} to shut down")),
+        Some(PodState::Stuck | PodState::Unschedulable) => Err(format!(
             "node {id} fails to start with the new spec: no other node is restarted until it is \
              ready"
         )),
-        Some(Phase::Lost) => Err(format!(
+        Some(PodState::Lost) => Err(format!(
             "node {id} is stuck terminating: no other node is restarted until it is back"
         )),
-        Some(Phase::Starting | Phase::Held | Phase::Ready) => {
+        Some(PodState::Starting | PodState::Delayed | PodState::Ready) => {
             Ok(format!("waiting for node {id} to start"))
         }
     })
@@ -204,16 +206,16 @@ fn unready(nodes: &[Node]) -> Option<Result<String, String>> {
 
 /// Completes an update after the last restart: waits for full ISRs, then restores the preferred
 /// leaders.
-fn finish(nodes: &[Node], live: &Live) -> Result<Next, Blocker> {
+fn finish(nodes: &[Node], live: &KafkaState) -> Result<RollAction, Blocker> {
     if let Some(wait) = behind(nodes, live, None) {
         return Err(Blocker::Transient(wait));
     }
     let moved = live.not_led_by_preferred();
-    Ok(if moved.is_empty() { Next::Done } else { Next::Elect(moved) })
+    Ok(if moved.is_empty() { RollAction::Done } else { RollAction::Elect(moved) })
 }
 
 /// Returns the next restart, or the reason that none is safe.
-fn candidate(outdated: &[&Node], nodes: &[Node], live: &Live) -> Result<Next, Blocker> {
+fn candidate(outdated: &[&Node], nodes: &[Node], live: &KafkaState) -> Result<RollAction, Blocker> {
     let rank = |node: &Node| (node.controller, live.quorum.leader == Some(node.id));
     let first = outdated.iter().map(|node| rank(node)).min().unwrap_or_default();
     let mut reason = None;
@@ -229,11 +231,11 @@ fn candidate(outdated: &[&Node], nodes: &[Node], live: &Live) -> Result<Next, Bl
             Some(why) => reason = reason.or(Some(why)),
         }
     }
-    reason.map_or(Ok(Next::Done), Err)
+    reason.map_or(Ok(RollAction::Done), Err)
 }
 
 /// Returns the reason a node cannot restart now.
-fn blocked(node: &Node, nodes: &[Node], live: &Live) -> Option<Blocker> {
+fn blocked(node: &Node, nodes: &[Node], live: &KafkaState) -> Option<Blocker> {
     if live.quorum.leader.is_none() {
         return Some(Blocker::Unsafe("no controller is active".to_owned()));
     }
@@ -263,7 +265,7 @@ fn blocked(node: &Node, nodes: &[Node], live: &Live) -> Option<Blocker> {
 }
 
 /// Describes a lagging node, ignoring the excepted one.
-fn behind(nodes: &[Node], live: &Live, except: Option<i32>) -> Option<String> {
+fn behind(nodes: &[Node], live: &KafkaState, except: Option<i32>) -> Option<String> {
     let others = || nodes.iter().filter(|node| Some(node.id) != except);
     let fenced = others()
         .find(|node| node.broker && live.brokers.get(&node.id).is_none_or(|broker| broker.fenced));
@@ -277,7 +279,7 @@ fn behind(nodes: &[Node], live: &Live, except: Option<i32>) -> Option<String> {
 }
 
 /// Whether a node is fenced or lags in metadata or replication.
-fn is_lagging(node: &Node, live: &Live) -> bool {
+fn is_lagging(node: &Node, live: &KafkaState) -> bool {
     let fenced = || live.brokers.get(&node.id).is_none_or(|broker| broker.fenced);
     let misses = |partition: &Partition| partition.missing().any(|id| id == node.id);
     !live.quorum.is_current(node.id)
@@ -285,7 +287,7 @@ fn is_lagging(node: &Node, live: &Live) -> bool {
 }
 
 /// Describes the out-of-sync replicas, ignoring the excepted node.
-fn catching_up(live: &Live, except: Option<i32>) -> Option<String> {
+fn catching_up(live: &KafkaState, except: Option<i32>) -> Option<String> {
     let mut brokers = BTreeSet::new();
     let mut partitions = 0;
     for partition in live.under_replicated() {
@@ -302,7 +304,7 @@ fn catching_up(live: &Live, except: Option<i32>) -> Option<String> {
 }
 
 /// Counts the partitions that fall below min ISR while the node is down.
-fn exposed(id: i32, live: &Live) -> usize {
+fn exposed(id: i32, live: &KafkaState) -> usize {
     let needs = |partition: &&Partition| {
         let rest = partition.isr.iter().filter(|replica| **replica != id).count();
         partition.isr.contains(&id) && rest < live.min_isr(partition)

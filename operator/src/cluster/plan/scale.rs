@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::cluster::spec::{Cluster, Pool};
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 
 /// Maximum number of topics listed in a message.
@@ -60,7 +60,7 @@ fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32,
         let mut others = pools.iter().enumerate().filter(|(at, _)| *at != index);
         others.find(|other| has(*other, id)).map(|(_, pool)| (id, pool))
     };
-    observed.reach(new).find_map(taken_by)
+    observed.id_range(new).find_map(taken_by)
 }
 
 /// Blocks the scale-down of pools whose surplus brokers may hold replicas. Returns the reason and
@@ -68,7 +68,7 @@ fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32,
 pub(crate) fn hold(
     cluster: &mut Cluster,
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Option<String> {
     let mut reasons = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
@@ -107,10 +107,14 @@ pub(crate) fn keep(pool: &mut Pool, surplus: Range<i32>, voters: &mut BTreeSet<i
 
 /// Returns the brokers to unregister: fenced, not in the spec, and without pod or replicas.
 #[must_use]
-pub(crate) fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Vec<i32> {
+pub(crate) fn to_unregister(
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&KafkaState>,
+) -> Vec<i32> {
     let wanted: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
     let has_pod = |id: i32| observed.pods.keys().any(|name| name.ends_with(&format!("-{id}")));
-    let gone = |live: &Live| {
+    let gone = |live: &KafkaState| {
         let fenced = live.brokers.iter().filter(|(_, broker)| broker.fenced).map(|(id, _)| *id);
         let gone = fenced.filter(|id| {
             !wanted.contains(id) && !has_pod(*id) && held(&BTreeSet::from([*id]), live).is_none()
@@ -121,7 +125,7 @@ pub(crate) fn forgotten(cluster: &Cluster, observed: &Observed, live: Option<&Li
 }
 
 /// Describes the replicas on these brokers, if any.
-fn held(brokers: &BTreeSet<i32>, live: &Live) -> Option<String> {
+fn held(brokers: &BTreeSet<i32>, live: &KafkaState) -> Option<String> {
     let partitions: Vec<_> = live
         .partitions
         .iter()

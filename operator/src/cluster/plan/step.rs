@@ -16,7 +16,7 @@ pub(crate) const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// A change to a Kubernetes object.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Action {
+pub(crate) enum KubeAction {
     /// Creates or changes an object.
     Apply(Rendered),
     /// Changes the requested size of a PVC.
@@ -104,7 +104,7 @@ pub(crate) enum Action {
     },
 }
 
-impl Action {
+impl KubeAction {
     /// Describes the action for logs and Events.
     #[must_use]
     pub(crate) fn title(&self) -> String {
@@ -151,16 +151,16 @@ impl Action {
 
 /// One step towards the spec.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Step {
+pub(crate) enum PlanStep {
     /// A Kubernetes API call.
-    Kubernetes(Action),
+    Kubernetes(KubeAction),
     /// A Kafka admin request.
-    Kafka(Request),
+    Kafka(AdminRequest),
 }
 
 /// A Kafka admin request.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Request {
+pub(crate) enum AdminRequest {
     /// Runs a preferred leader election.
     Elect(Vec<(String, i32)>),
     /// Sets configs for all brokers, without a restart.
@@ -193,7 +193,7 @@ pub(crate) enum Request {
     Unregister(i32),
 }
 
-impl Request {
+impl AdminRequest {
     /// Describes the request for logs and Events.
     #[must_use]
     pub(crate) fn title(&self) -> String {

@@ -17,55 +17,59 @@ use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::stage_of;
 use crate::cluster::spec::image;
-use crate::cluster::spec::{Cluster, Stage};
-use crate::cluster::state::Facts;
-use crate::cluster::state::live::Live;
+use crate::cluster::spec::{Cluster, TlsStage};
+use crate::cluster::state::ClusterState;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// The state of a cluster's TLS migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct MigrationState {
     /// The currently desired stage.
-    pub stage: Stage,
+    pub stage: TlsStage,
     /// Whether the operator connects with TLS.
     pub uses_tls: bool,
 }
 
-impl Progress {
+impl MigrationState {
     /// Plaintext only, with no certificates.
-    pub(crate) const OPEN: Self = Self { stage: Stage::Open, uses_tls: false };
+    pub(crate) const OPEN: Self = Self { stage: TlsStage::Plaintext, uses_tls: false };
 }
 
 /// Returns the state of the migration.
 #[must_use]
-pub(crate) fn progress(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Progress {
+pub(crate) fn progress(
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&KafkaState>,
+) -> MigrationState {
     let stage = stage(cluster, observed, live);
     let current = observed.pods.values().filter_map(|pod| pod.annotations().get(CONFIG));
-    let current: Vec<Stage> = current.map(|config| stage_of(config)).collect();
+    let current: Vec<TlsStage> = current.map(|config| stage_of(config)).collect();
     let uses_tls = match (current.iter().min(), current.iter().max()) {
-        (_, Some(Stage::Closed)) => true,
-        (Some(Stage::Open), _) => false,
+        (_, Some(TlsStage::TlsOnly)) => true,
+        (Some(TlsStage::Plaintext), _) => false,
         // All nodes accept both protocols.
-        _ => stage >= Stage::Used,
+        _ => stage >= TlsStage::PrefersTls,
     };
-    Progress { stage, uses_tls }
+    MigrationState { stage, uses_tls }
 }
 
 /// Returns the currently desired stage.
 #[must_use]
-pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> Stage {
+pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
     let is_open =
         !cluster.has_tls() && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
-    let wanted = if is_open { Stage::Open } else { Stage::Closed };
+    let wanted = if is_open { TlsStage::Plaintext } else { TlsStage::TlsOnly };
     let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
     if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
         // A node without peers needs only one restart.
         return wanted;
     }
     let next = next(wanted, stages(observed));
-    if next > Stage::Understood && has_just_reached(next.before(), observed) {
+    if next > TlsStage::AcceptsTls && has_just_reached(next.before(), observed) {
         return next.before();
     }
     next
@@ -73,17 +77,17 @@ pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&Live>)
 
 /// Whether all nodes have reached `stage` but one is still starting. Advancing would restart it
 /// immediately.
-fn has_just_reached(stage: Stage, observed: &Observed) -> bool {
-    let starts = |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == Phase::Starting;
+fn has_just_reached(stage: TlsStage, observed: &Observed) -> bool {
+    let starts = |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == PodState::Starting;
     stages(observed).all(|it| it == stage) && observed.pods.values().any(starts)
 }
 
 /// Whether the image is known to support TLS.
-fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> bool {
+fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> bool {
     let runs = |image: Option<&String>| image == Some(&cluster.image);
-    let has_started = |(image, stage): (Option<&String>, Stage)| {
+    let has_started = |(image, stage): (Option<&String>, TlsStage)| {
         // Nodes that connect with TLS could not reach a plaintext-only node.
-        stage > Stage::Understood || stage == Stage::Understood && runs(image)
+        stage > TlsStage::AcceptsTls || stage == TlsStage::AcceptsTls && runs(image)
     };
     if seen(observed).any(has_started) {
         return true;
@@ -97,8 +101,10 @@ fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&Live>) -> 
 /// Whether the cluster can keep running without certificates.
 #[must_use]
 pub(crate) fn can_run_without_certificates(cluster: &Cluster, observed: &Observed) -> bool {
-    let stages: Vec<Stage> = stages(observed).collect();
-    !cluster.has_tls() && !stages.is_empty() && stages.iter().all(|stage| *stage == Stage::Open)
+    let stages: Vec<TlsStage> = stages(observed).collect();
+    !cluster.has_tls()
+        && !stages.is_empty()
+        && stages.iter().all(|stage| *stage == TlsStage::Plaintext)
 }
 
 /// Excludes TLS listeners if the spec's image lacks TLS support, since restarted nodes would fail.
@@ -110,12 +116,12 @@ pub(crate) fn can_run_without_certificates(cluster: &Cluster, observed: &Observe
 pub(crate) fn exclude_conflicting(
     cluster: &mut Cluster,
     observed: &Observed,
-    live: Option<&Live>,
+    live: Option<&KafkaState>,
 ) -> Result<Option<Conflict>, Conflict> {
     let runs = |pod: &Pod| pod.spec.as_ref().and_then(image::of) == Some(&cluster.image);
     let stays = cluster.image_given && observed.pods.values().all(runs);
     let lacks_tls = live.is_some_and(|live| live.lacks_tls);
-    if cluster.stage == Stage::Open || !stays || !lacks_tls {
+    if cluster.stage == TlsStage::Plaintext || !stays || !lacks_tls {
         return Ok(None);
     }
     let conflict = Conflict::OldImage { image: cluster.image.clone() };
@@ -123,16 +129,16 @@ pub(crate) fn exclude_conflicting(
         return Err(conflict);
     }
     cluster.listeners.retain(|listener| !listener.has_tls());
-    cluster.stage = Stage::Open;
+    cluster.stage = TlsStage::Plaintext;
     Ok(Some(conflict))
 }
 
 /// Returns a note that inter-node traffic is plaintext, unless a migration is due. Certificate
 /// failures are reported as a [`Conflict`] instead.
 #[must_use]
-pub(crate) fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
-    let is_open = pod_stages(&facts.observed).any(|(_, stage)| stage == Stage::Open);
-    if !is_open || cluster.stage != Stage::Open || facts.lacks_certificates {
+pub(crate) fn status_note(cluster: &Cluster, facts: &ClusterState) -> Option<String> {
+    let is_open = pod_stages(&facts.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
+    if !is_open || cluster.stage != TlsStage::Plaintext || facts.lacks_certificates {
         return None;
     }
     let end = if cluster.plaintext_nodes {
@@ -148,33 +154,34 @@ pub(crate) fn status_note(cluster: &Cluster, facts: &Facts) -> Option<String> {
 /// Whether all existing nodes have certificates.
 #[must_use]
 pub(crate) fn have_certificates(observed: &Observed) -> bool {
-    let stages: Vec<Stage> = stages(observed).collect();
-    !stages.is_empty() && !stages.contains(&Stage::Open)
+    let stages: Vec<TlsStage> = stages(observed).collect();
+    !stages.is_empty() && !stages.contains(&TlsStage::Plaintext)
 }
 
 /// Returns the stages of all pods and pod templates. Ignores a template that is incompatible with
 /// the pods: an older operator may have written it, and it is about to be replaced.
-fn stages(observed: &Observed) -> impl Iterator<Item = Stage> {
-    let pods: Vec<Stage> = pod_stages(observed).map(|(_, stage)| stage).collect();
-    let is_near = |set: &Stage| pods.iter().all(|pod| (set.before()..=set.after()).contains(pod));
-    let sets: Vec<Stage> =
+fn stages(observed: &Observed) -> impl Iterator<Item = TlsStage> {
+    let pods: Vec<TlsStage> = pod_stages(observed).map(|(_, stage)| stage).collect();
+    let is_near =
+        |set: &TlsStage| pods.iter().all(|pod| (set.before()..=set.after()).contains(pod));
+    let sets: Vec<TlsStage> =
         template_stages(observed).map(|(_, stage)| stage).filter(is_near).collect();
     pods.into_iter().chain(sets)
 }
 
 /// The images and stages of all pods and templates.
-fn seen(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
+fn seen(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     pod_stages(observed).chain(template_stages(observed))
 }
 
-fn pod_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
+fn pod_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     observed.pods.values().filter_map(|pod| {
         let config = pod.annotations().get(CONFIG)?;
         Some((pod.spec.as_ref().and_then(image::of), stage_of(config)))
     })
 }
 
-fn template_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, Stage)> {
+fn template_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     observed.stateful_sets.values().filter_map(|set| {
         let template = &set.spec.as_ref()?.template;
         Some((template.spec.as_ref().and_then(image::of), stage_of(config_of(set)?)))
@@ -187,8 +194,8 @@ fn config_of(set: &StatefulSet) -> Option<&String> {
 }
 
 /// Returns the next stage towards `wanted`, waiting for nodes at earlier stages.
-fn next(wanted: Stage, seen: impl Iterator<Item = Stage>) -> Stage {
-    let (first, last) = seen.fold((None, None), |(first, last): (Option<Stage>, _), stage| {
+fn next(wanted: TlsStage, seen: impl Iterator<Item = TlsStage>) -> TlsStage {
+    let (first, last) = seen.fold((None, None), |(first, last): (Option<TlsStage>, _), stage| {
         let first = first.map_or(stage, |first| first.min(stage));
         (Some(first), last.max(Some(stage)))
     });
@@ -204,13 +211,15 @@ pub(crate) mod tests {
     use barnabas_crds::KafkaCluster;
     use serde_json::json;
 
-    use super::super::roll::tests::well;
+    use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::{cluster, running, three};
 
     #[test]
     fn only_adjacent_stages_run_together() {
-        for (wanted, mut stage) in [(Stage::Closed, Stage::Open), (Stage::Open, Stage::Closed)] {
+        for (wanted, mut stage) in
+            [(TlsStage::TlsOnly, TlsStage::Plaintext), (TlsStage::Plaintext, TlsStage::TlsOnly)]
+        {
             let mut rolls = 0;
             while stage != wanted {
                 let target = next(wanted, [stage; 3].into_iter());
@@ -222,28 +231,28 @@ pub(crate) mod tests {
             }
             assert_eq!(rolls, 3);
         }
-        assert_eq!(next(Stage::Closed, std::iter::empty()), Stage::Closed, "a new cluster");
+        assert_eq!(next(TlsStage::TlsOnly, std::iter::empty()), TlsStage::TlsOnly, "a new cluster");
     }
 
     #[test]
     fn single_node_migrates_in_one_restart() {
         let open = Cluster { plaintext_nodes: true, ..cluster(|_| {}) };
         let tls = cluster(|raw| raw.spec.listeners[0].tls = Some(true));
-        let tls = Cluster { stage: Stage::Closed, ..tls };
+        let tls = Cluster { stage: TlsStage::TlsOnly, ..tls };
         for (before, after) in [(&open, &tls), (&tls, &open)] {
             let mut observed = running(before);
             let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
             let pod = observed.pods.values_mut().next().unwrap();
             pod.annotations_mut().insert(CONFIG.to_owned(), config);
-            let uses_tls = before.stage == Stage::Closed;
-            let expected = Progress { stage: after.stage, uses_tls };
+            let uses_tls = before.stage == TlsStage::TlsOnly;
+            let expected = MigrationState { stage: after.stage, uses_tls };
             assert_eq!(progress(after, &observed, None), expected);
         }
         let grows = cluster(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.node_pools[0].replicas = 3;
         });
-        assert_eq!(stage(&grows, &running(&open), None), Stage::Understood, "others join it");
+        assert_eq!(stage(&grows, &running(&open), None), TlsStage::AcceptsTls, "others join it");
     }
 
     #[test]
@@ -257,20 +266,20 @@ pub(crate) mod tests {
                 let secure = json!({"name": "secure", "port": 9093, "tls": true});
                 raw.spec.listeners.push(serde_json::from_value(secure).unwrap());
             });
-            cluster.stage = Stage::Understood;
+            cluster.stage = TlsStage::AcceptsTls;
             cluster
         };
         let observed = running(&cluster(|_| {}));
-        let (old, new) = (Live { lacks_tls: true, ..well() }, well());
+        let (old, new) = (KafkaState { lacks_tls: true, ..healthy() }, healthy());
         let image = "barnabas/broker:test";
         let mut held = wanted(true, image);
         let why = exclude_conflicting(&mut held, &observed, Some(&old)).unwrap().unwrap();
         assert_eq!(why.reason(), "ImageTooOld");
-        assert_eq!((held.stage, held.listeners.len()), (Stage::Open, 1));
+        assert_eq!((held.stage, held.listeners.len()), (TlsStage::Plaintext, 1));
         assert_eq!(exclude_conflicting(&mut wanted(false, image), &observed, Some(&old)), Err(why));
-        let proceeds = |mut cluster: Cluster, live: &Live| {
+        let proceeds = |mut cluster: Cluster, live: &KafkaState| {
             exclude_conflicting(&mut cluster, &observed, Some(live)) == Ok(None)
-                && cluster.stage == Stage::Understood
+                && cluster.stage == TlsStage::AcceptsTls
         };
         assert!(proceeds(wanted(true, image), &new));
         assert!(
@@ -286,7 +295,9 @@ pub(crate) mod tests {
             raw.spec.node_pools[0].replicas = 3;
         });
         let mut observed = running(&three());
-        for expected in [Stage::Understood, Stage::Used, Stage::Closed, Stage::Closed] {
+        for expected in
+            [TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly, TlsStage::TlsOnly]
+        {
             assert_eq!(stage(&wanted, &observed, None), expected);
             wanted.stage = expected;
             observed = running(&wanted);
@@ -305,7 +316,10 @@ pub(crate) mod tests {
 
     #[test]
     fn no_node_that_still_starts_is_restarted_for_the_next_stage() {
-        for (now, after) in [(Stage::Understood, Stage::Used), (Stage::Used, Stage::Closed)] {
+        for (now, after) in [
+            (TlsStage::AcceptsTls, TlsStage::PrefersTls),
+            (TlsStage::PrefersTls, TlsStage::TlsOnly),
+        ] {
             let mut observed = rolled(&Cluster { stage: now, ..three() });
             assert_eq!(stage(&three(), &observed, None), after);
             observed.pods.values_mut().next_back().unwrap().status = None;
@@ -315,9 +329,9 @@ pub(crate) mod tests {
 
     #[test]
     fn older_operator_template_does_not_revert_to_plaintext() {
-        let mut observed = rolled(&Cluster { stage: Stage::Closed, ..three() });
+        let mut observed = rolled(&Cluster { stage: TlsStage::TlsOnly, ..three() });
         observed.stateful_sets = running(&three()).stateful_sets;
-        assert_eq!(stage(&three(), &observed, None), Stage::Closed);
+        assert_eq!(stage(&three(), &observed, None), TlsStage::TlsOnly);
     }
 
     #[test]
@@ -325,23 +339,34 @@ pub(crate) mod tests {
         let of = |image: &str| Cluster { image: image.to_owned(), ..three() };
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
         let new = |cluster: &Cluster| stage(cluster, &Observed::default(), None);
-        assert_eq!((new(&ours), new(&other)), (Stage::Closed, Stage::Open));
+        assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
         let pinned = of(&format!("{}@sha256:0a", crate::BROKER_IMAGE));
-        assert_eq!(new(&pinned), Stage::Closed);
-        assert_eq!(stage(&ours, &running(&other), None), Stage::Understood, "an upgrade");
-        assert_eq!(stage(&other, &running(&ours), None), Stage::Open, "it may be an old image");
+        assert_eq!(new(&pinned), TlsStage::TlsOnly);
+        assert_eq!(stage(&ours, &running(&other), None), TlsStage::AcceptsTls, "an upgrade");
+        assert_eq!(
+            stage(&other, &running(&ours), None),
+            TlsStage::Plaintext,
+            "it may be an old image"
+        );
         // The tag of a running image proves nothing, since it may have been overwritten.
         for cluster in [&ours, &other] {
-            let stage_with = |live: Option<&Live>| stage(cluster, &running(cluster), live);
-            let old = Live { lacks_tls: true, ..well() };
-            assert_eq!((stage_with(None), stage_with(Some(&old))), (Stage::Open, Stage::Open));
-            assert_eq!(stage_with(Some(&well())), Stage::Understood);
+            let stage_with = |live: Option<&KafkaState>| stage(cluster, &running(cluster), live);
+            let old = KafkaState { lacks_tls: true, ..healthy() };
+            assert_eq!(
+                (stage_with(None), stage_with(Some(&old))),
+                (TlsStage::Plaintext, TlsStage::Plaintext)
+            );
+            assert_eq!(stage_with(Some(&healthy())), TlsStage::AcceptsTls);
         }
-        let started = running(&Cluster { stage: Stage::Understood, ..other.clone() });
-        assert_eq!(stage(&other, &started, None), Stage::Used, "no broker response is needed");
+        let started = running(&Cluster { stage: TlsStage::AcceptsTls, ..other.clone() });
+        assert_eq!(
+            stage(&other, &started, None),
+            TlsStage::PrefersTls,
+            "no broker response is needed"
+        );
         assert_eq!(
             stage(&of("broker:old"), &started, None),
-            Stage::Open,
+            TlsStage::Plaintext,
             "the migration is reverted"
         );
     }
@@ -352,13 +377,13 @@ pub(crate) mod tests {
             raw.spec.node_pools[0].replicas = 3;
             raw.annotations_mut().insert(PLAINTEXT_NODES.to_owned(), "true".to_owned());
         };
-        let closed = running(&Cluster { stage: Stage::Closed, ..three() });
-        assert_eq!(stage(&three(), &closed, None), Stage::Closed);
-        assert_eq!(stage(&cluster(downgrade), &closed, None), Stage::Used);
+        let closed = running(&Cluster { stage: TlsStage::TlsOnly, ..three() });
+        assert_eq!(stage(&three(), &closed, None), TlsStage::TlsOnly);
+        assert_eq!(stage(&cluster(downgrade), &closed, None), TlsStage::PrefersTls);
         let secure = cluster(|raw| {
             downgrade(raw);
             raw.spec.listeners[0].tls = Some(true);
         });
-        assert_eq!(stage(&secure, &closed, None), Stage::Closed, "clients need certificates");
+        assert_eq!(stage(&secure, &closed, None), TlsStage::TlsOnly, "clients need certificates");
     }
 }

@@ -11,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 
-use super::step::Action;
+use super::step::KubeAction;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::state::observed::Observed;
@@ -53,13 +53,17 @@ fn bound_claims(set: &str, observed: &Observed) -> BTreeSet<String> {
 /// any difference comes from admission. Timestamps have second precision, so a PVC from the same
 /// second may be older.
 #[must_use]
-pub(crate) fn wrong(pool: &Pool, set: &StatefulSet, observed: &Observed) -> Vec<Action> {
+pub(crate) fn delete_mismatched(
+    pool: &Pool,
+    set: &StatefulSet,
+    observed: &Observed,
+) -> Vec<KubeAction> {
     let created = |it: &ObjectMeta| it.creation_timestamp.as_ref().map(|at| at.0);
     let is_wrong = |claim: &&PersistentVolumeClaim| {
         let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.as_ref());
         let other_class = pool.class.is_some() && class != pool.class.as_ref();
-        let other_size =
-            requested(claim).is_some_and(|request| !quantity::same(&request.0, &pool.disk.0));
+        let other_size = requested(claim)
+            .is_some_and(|request| !quantity::same(&request.0, &pool.volume_size.0));
         let younger = created(&claim.metadata) > created(&set.metadata);
         never_bound(claim) && !younger && (other_class || other_size)
     };
@@ -68,11 +72,11 @@ pub(crate) fn wrong(pool: &Pool, set: &StatefulSet, observed: &Observed) -> Vec<
 }
 
 /// Returns the action that deletes an unbound PVC and its pending pod.
-fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> Action {
+fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> KubeAction {
     let name = claim.name_any();
     let pod = name.strip_prefix("data-").and_then(|pod| observed.pods.get(pod));
     let pod = pod.filter(|pod| pod.spec.as_ref().is_none_or(|spec| spec.node_name.is_none()));
-    Action::DropClaim {
+    KubeAction::DropClaim {
         uid: claim.uid().unwrap_or_default(),
         version: claim.resource_version().unwrap_or_default(),
         pod: pod.map(|pod| (pod.name_any(), pod.uid().unwrap_or_default())),
@@ -89,7 +93,7 @@ fn drop_claim(claim: &PersistentVolumeClaim, observed: &Observed) -> Action {
 pub(crate) fn abandoned(
     cluster: &Cluster,
     observed: &Observed,
-) -> Result<(Vec<Action>, Option<Conflict>), Conflict> {
+) -> Result<(Vec<KubeAction>, Option<Conflict>), Conflict> {
     let (mut steps, mut conflict) = (Vec::new(), None);
     for (uid, name) in &observed.sets {
         let pool = cluster.pools.iter().find(|pool| pool.full_name == *name);
@@ -101,7 +105,7 @@ pub(crate) fn abandoned(
             (Some(disk), Some(_)) => return Err(Conflict::Abandoned { set, disk }),
             (Some(disk), None) => conflict = Some(Conflict::Abandoned { set, disk }),
             (None, _) => {
-                steps.push(Action::DropPool { name: set, uid });
+                steps.push(KubeAction::DropPool { name: set, uid });
                 let claims = observed.claims.iter().filter(|(claim, _)| belongs_to(claim, name));
                 steps.extend(claims.map(|(_, claim)| drop_claim(claim, observed)));
             }

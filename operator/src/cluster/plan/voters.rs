@@ -13,14 +13,14 @@ use barnabas_wire::Uuid;
 use super::roll::Node;
 use crate::cluster::resources::voters_of;
 use crate::cluster::spec::{Cluster, Pool};
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
-use crate::k8s::pods::Phase;
+use crate::k8s::pods::PodState;
 
 /// The next change of the voters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Change {
+pub(crate) enum VoterChange {
     /// No change is needed.
     Nothing,
     /// Voters must be removed, but that is not yet safe.
@@ -35,7 +35,7 @@ pub(crate) enum Change {
 
 /// Keeps the controllers of shrinking pools as long as they vote. Before the first quorum is
 /// formed, the controllers stay those that it was started with.
-pub(crate) fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&Live>) {
+pub(crate) fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&KafkaState>) {
     if !cluster.quorum_formed {
         return pin(cluster, observed);
     }
@@ -73,7 +73,7 @@ fn pin(cluster: &mut Cluster, observed: &Observed) {
 /// voters, which cannot be removed without a leader. Skipped if the cluster had a leader before,
 /// since that is an outage.
 #[must_use]
-pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>) -> Health {
+pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&KafkaState>) -> Health {
     let surplus = cluster.nodes().filter(|(id, pool)| {
         pool.controller && (cluster.leaving.contains(id) || !cluster.voters.contains(id))
     });
@@ -95,7 +95,7 @@ pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Live>
 
 /// Whether any voter is not in the spec. Uses the last status if the brokers do not respond.
 #[must_use]
-pub(crate) fn has_surplus(cluster: &Cluster, live: Option<&Live>) -> bool {
+pub(crate) fn has_surplus(cluster: &Cluster, live: Option<&KafkaState>) -> bool {
     if !cluster.quorum_formed {
         return false;
     }
@@ -108,10 +108,10 @@ pub(crate) fn has_surplus(cluster: &Cluster, live: Option<&Live>) -> bool {
 /// Picks the next voter to remove: lagging voters first, the active controller last. Removes one at
 /// a time, and only while a majority of the rest is caught up.
 #[must_use]
-pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Change {
+pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&KafkaState>) -> VoterChange {
     let Some(live) = live.filter(|live| cluster.quorum_formed && live.quorum.leader.is_some())
     else {
-        return Change::Nothing;
+        return VoterChange::Nothing;
     };
     let (voters, leader) = (&live.quorum.voters, live.quorum.leader);
     let surplus: Vec<(i32, bool)> = voters
@@ -121,16 +121,16 @@ pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Ch
         .collect();
     let rank = |(id, current): &(i32, bool)| (leader == Some(*id), *current, Reverse(*id));
     let Some(&(id, _)) = surplus.iter().min_by_key(|voter| rank(voter)) else {
-        return Change::Nothing;
+        return VoterChange::Nothing;
     };
     let ready = |id: i32| {
         let pod = nodes.iter().find(|node| node.id == id).and_then(|node| node.pod.as_ref());
-        pod.is_some_and(|pod| pod.phase == Phase::Ready)
+        pod.is_some_and(|pod| pod.phase == PodState::Ready)
     };
     let absent = cluster.voters.iter().find(|id| !ready(**id) || voters.get(id) != Some(&true));
     if let Some(absent) = absent {
         let ids: Vec<String> = surplus.iter().map(|(id, _)| id.to_string()).collect();
-        return Change::Wait(format!(
+        return VoterChange::Wait(format!(
             "controllers {} will be removed from the quorum once controller {absent} is a \
              caught-up voter",
             ids.join(", ")
@@ -139,10 +139,10 @@ pub(crate) fn next(cluster: &Cluster, nodes: &[Node], live: Option<&Live>) -> Ch
     let rest = || voters.iter().filter(|(other, _)| **other != id);
     if rest().filter(|(_, current)| **current).count() * 2 <= rest().count() {
         let message = "at least half of the remaining voters are lagging";
-        return Change::Wait(format!("controller {id} cannot be removed yet: {message}"));
+        return VoterChange::Wait(format!("controller {id} cannot be removed yet: {message}"));
     }
     let directory = live.quorum.directories.get(&id).copied().unwrap_or_default();
-    Change::Remove { id, directory }
+    VoterChange::Remove { id, directory }
 }
 
 #[cfg(test)]

@@ -13,35 +13,35 @@ use warp::http::{Method, StatusCode};
 
 use super::super::fixtures::{ID, cluster, resource, running, three};
 use super::super::status::{StatusInputs, health};
-use super::super::{Admins, Certificates, Defaults, Failures, Views};
+use super::super::{AdminClients, Certificates, Defaults, Failures, ObservedCache};
 use super::*;
 use crate::cluster::plan::nodes::nodes;
-use crate::cluster::plan::roll::Next;
-use crate::cluster::plan::roll::tests::well;
+use crate::cluster::plan::roll::RollAction;
+use crate::cluster::plan::roll::tests::healthy;
 use crate::cluster::resources::{NO_RACK, RACK, build};
-use crate::cluster::spec::Stage;
-use crate::connections::Reach;
+use crate::cluster::spec::TlsStage;
+use crate::connections::Connections;
 use crate::event::Events;
 use crate::k8s::rendered::Rendered;
 use crate::metrics::Metrics;
-use crate::pki::{Authorities, Identity};
+use crate::pki::{CaSet, Identity};
 
 #[test]
 fn requeues_soon_while_reconciling() {
     let starts = Health::reconciling("Starting", "broker 0 is starting");
-    assert_eq!(again(&cluster(|_| {}), &starts), REQUEUE_WAITING);
-    assert_eq!(again(&three(), &starts), REQUEUE_WAITING);
+    assert_eq!(requeue_interval(&cluster(|_| {}), &starts), REQUEUE_WAITING);
+    assert_eq!(requeue_interval(&three(), &starts), REQUEUE_WAITING);
 }
 
 #[test]
 fn backs_off_while_unchanged() {
-    let pause = |second: u64| patient(REQUEUE_WAITING, Duration::from_secs(second));
+    let pause = |second: u64| with_backoff(REQUEUE_WAITING, Duration::from_secs(second));
     assert_eq!(
         [pause(0), pause(1), pause(50)],
         [REQUEUE_CHANGING, REQUEUE_WAITING, REQUEUE_WAITING * 5]
     );
     assert_eq!(pause(86_400), REQUEUE_IDLE);
-    assert_eq!(patient(RESYNC_INTERVAL, Duration::from_secs(86_400)), RESYNC_INTERVAL);
+    assert_eq!(with_backoff(RESYNC_INTERVAL, Duration::from_secs(86_400)), RESYNC_INTERVAL);
 }
 
 #[test]
@@ -49,13 +49,13 @@ fn a_single_node_at_rest_causes_no_work() {
     let cluster = cluster(|_| {});
     let observed = running(&cluster);
     let nodes = nodes(&cluster, &observed);
-    for live in [None, Some(well())] {
+    for live in [None, Some(healthy())] {
         let seen = StatusInputs { observed: &observed, nodes: &nodes, live: live.as_ref() };
-        let health = health(&cluster, &seen, &[], &Next::Done);
-        assert_eq!(again(&cluster, &health), RESYNC_INTERVAL);
+        let health = health(&cluster, &seen, &[], &RollAction::Done);
+        assert_eq!(requeue_interval(&cluster, &health), RESYNC_INTERVAL);
     }
     assert_eq!(
-        again(&cluster, &Health::stalled("Unschedulable", "no node is available")),
+        requeue_interval(&cluster, &Health::stalled("Unschedulable", "no node is available")),
         REQUEUE_STALLED
     );
 }
@@ -113,10 +113,12 @@ where
             assigned_users: false,
             operator_namespace: Some("barnabas-system".to_owned()),
         },
-        admins: Admins::new(Arc::new(Reach::new(Box::new(|_| "127.0.0.1:1".to_owned())))),
+        admins: AdminClients::new(Arc::new(Connections::new(Box::new(|_| {
+            "127.0.0.1:1".to_owned()
+        })))),
         certificates: Certificates::default(),
         failures: Failures::default(),
-        views: Views::default(),
+        cache: ObservedCache::default(),
         events: Events::new(client.clone(), "test"),
         metrics: Metrics::new().unwrap(),
         client,
@@ -223,7 +225,7 @@ async fn a_cluster_at_rest_is_read_once_until_something_changes() {
         reads.len()
     };
     assert_eq!((reads().await, reads().await), (11, 0));
-    context.views.invalidate(&key_of(&raw));
+    context.cache.invalidate(&key_of(&raw));
     assert_eq!((reads().await, reads().await), (11, 0));
 }
 
@@ -237,7 +239,7 @@ async fn does_not_cache_managed_fields() {
     let (context, _) = serve_objects(objects, written).await;
     let raw = with_cluster_id(|_| {});
     reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
-    let kept = format!("{:?}", context.views.last(&key_of(&raw), &raw).unwrap());
+    let kept = format!("{:?}", context.cache.get(&key_of(&raw), &raw).unwrap());
     assert!(kept.contains("events-brokers-0") && !kept.contains("kubelet"), "{kept}");
 }
 
@@ -366,7 +368,7 @@ async fn foreign_stateful_set_does_not_revert_tls() {
     let name = "statefulsets/events-more";
     let mut theirs = objects(&cluster(more)).remove(name).unwrap();
     theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
-    let mut objects = objects(&Cluster { stage: Stage::Closed, ..three() });
+    let mut objects = objects(&Cluster { stage: TlsStage::TlsOnly, ..three() });
     objects.insert(name.to_owned(), theirs);
     let (context, requests) = serve_objects(objects, written).await;
     reconcile(with_cluster_id(more), context).await.unwrap();
@@ -434,7 +436,7 @@ async fn terminating_namespace_is_not_a_certificate_error() {
 #[tokio::test]
 async fn corrupt_ca_secret_does_not_block_running_nodes() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
+    let wanted = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
     let mut objects = objects(&wanted);
     let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
     let corrupt = json!({
@@ -481,7 +483,7 @@ fn with_certificate() -> Arc<KafkaCluster> {
 
 /// A certificate issued by an external CA at time `at`, and its Secret `web`.
 fn custom_certificate(at: i64) -> (Identity, BTreeMap<String, Value>) {
-    let mut company = Authorities::default();
+    let mut company = CaSet::default();
     company.renew("company", at).unwrap();
     let hosts = ["events-bootstrap.kafka.svc", "*.events-brokers.kafka.svc"].map(str::to_owned);
     let own = company.issue("kafka", &hosts, at).unwrap();
@@ -548,7 +550,7 @@ fn cas_to_replace(wanted: &Cluster) -> (String, Value) {
     let text = |text: &str| ByteString(text.into());
     let mut data = BTreeMap::new();
     for name in ["nodes", "clients"] {
-        let mut authorities = Authorities::default();
+        let mut authorities = CaSet::default();
         authorities.renew(name, now).unwrap();
         data.insert(format!("{name}-ca.crt"), text(&authorities.certificates()));
         data.insert(format!("{name}-ca.key"), text(authorities.keys().reveal()));
@@ -563,7 +565,7 @@ fn cas_to_replace(wanted: &Cluster) -> (String, Value) {
 #[tokio::test]
 async fn reports_ca_rollover_deadline() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    let wanted = Cluster { stage: Stage::Closed, ..cluster(with_tls) };
+    let wanted = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
     let mut objects = objects(&wanted);
     objects.extend([cas_to_replace(&wanted)]);
     let (context, requests) = serve_objects(objects, written).await;

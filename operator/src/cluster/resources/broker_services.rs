@@ -23,7 +23,7 @@ pub(crate) fn name(cluster: &Cluster, listener: &Listener, id: i32) -> String {
 
 /// Returns every combination of external listener and broker.
 pub(crate) fn all(cluster: &Cluster) -> Vec<(&Listener, i32, &Pool)> {
-    let is_external = |listener: &&Listener| listener.reach() != ListenerType::Internal;
+    let is_external = |listener: &&Listener| listener.effective_type() != ListenerType::Internal;
     let mut all = Vec::new();
     for listener in cluster.listeners.iter().filter(is_external) {
         let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
@@ -46,7 +46,7 @@ pub(crate) fn metadata(
 
 /// Builds a broker's Service.
 pub(crate) fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Service {
-    let reach = listener.reach();
+    let reach = listener.effective_type();
     let node_port = (reach == ListenerType::NodePort).then(|| node_port(listener, id)).flatten();
     let port = headless_service::port((listener.name.clone(), listener.port));
     // Source filtering needs the `Local` policy, which preserves client addresses.

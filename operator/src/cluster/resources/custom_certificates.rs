@@ -15,7 +15,7 @@ use webpki_root_certs::TLS_SERVER_ROOT_CERTS;
 
 use super::{CLIENTS_CA, LISTENER_PREFIX, keystore_file, listeners, truststore_file};
 use crate::cluster::spec::{Cluster, Pool};
-use crate::pki::{self, ChainError, Outline, Parent, Unfit};
+use crate::pki::{self, CertificateSummary, ChainError, ParentCa, ParentCaError};
 
 /// The keys of a Secret with a certificate, as Kubernetes and cert-manager name them.
 const CERTIFICATE: &str = "tls.crt";
@@ -32,13 +32,13 @@ type SecretData = BTreeMap<String, String>;
 /// The reason a certificate is unusable. Messages complete a sentence about the Secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub(crate) enum Unusable {
+pub(crate) enum CertificateError {
     /// There is no Secret.
     #[error("does not exist: create it")]
     Missing,
     /// A required key is missing.
     #[error("has no {0}: add it")]
-    Lacks(&'static str),
+    MissingKey(&'static str),
     /// A value cannot be parsed.
     #[error("has a malformed {0}: correct it")]
     Malformed(&'static str),
@@ -47,7 +47,7 @@ pub(crate) enum Unusable {
     KeyMismatch,
     /// The certificate has expired.
     #[error("has an expired certificate: replace it")]
-    Ended,
+    Expired,
     /// The validity period starts in the future.
     #[error("has a certificate that is not yet valid: wait until it is, or replace it")]
     NotYetValid,
@@ -59,7 +59,7 @@ pub(crate) enum Unusable {
     Host(String),
     /// The certificate cannot act as a parent CA.
     #[error(transparent)]
-    Unfit(#[from] Unfit),
+    Unfit(#[from] ParentCaError),
 }
 
 /// A validated user-provided listener certificate.
@@ -122,7 +122,7 @@ pub(crate) fn accept(
     found: Option<&SecretData>,
     hosts: &[String],
     now: i64,
-) -> Result<CustomCertificate, Unusable> {
+) -> Result<CustomCertificate, CertificateError> {
     accept_with(found, hosts, TLS_SERVER_ROOT_CERTS, now)
 }
 
@@ -132,20 +132,20 @@ fn accept_with(
     hosts: &[String],
     public_roots: &[CertificateDer<'_>],
     now: i64,
-) -> Result<CustomCertificate, Unusable> {
+) -> Result<CustomCertificate, CertificateError> {
     let ca_bundle = match trust(found) {
-        Err(Unusable::Lacks(_)) => "\n".to_owned(),
+        Err(CertificateError::MissingKey(_)) => "\n".to_owned(),
         other => other?,
     };
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     let outline = checked(certificate, key, now)?;
     let is_named = |host: &String| outline.hosts.iter().any(|name| covers(name, host));
     if let Some(host) = hosts.iter().find(|host| !is_named(host)) {
-        return Err(Unusable::Host(host.clone()));
+        return Err(CertificateError::Host(host.clone()));
     }
-    let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
+    let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let trusted = certificates(&ca_bundle).unwrap_or_default();
-    let at = now.max(outline.begins);
+    let at = now.max(outline.not_before);
     let has_unrelated_ca = match pki::verify_server(&chain, &trusted, at) {
         Ok(()) => false,
         // Up to 0.2.0 `ca.crt` was required, so Secrets of public certificates have placeholders.
@@ -161,24 +161,24 @@ fn accept_with(
 /// # Errors
 ///
 /// Fails if the CA is invalid or cannot sign intermediate CAs.
-pub(crate) fn parent(found: Option<&SecretData>, now: i64) -> Result<Parent, Unusable> {
+pub(crate) fn parent(found: Option<&SecretData>, now: i64) -> Result<ParentCa, CertificateError> {
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
     checked(certificate, key, now)?;
-    Ok(Parent::new(certificate, key)?)
+    Ok(ParentCa::new(certificate, key)?)
 }
 
 /// Parses a certificate, and checks that it matches its key and is valid now.
-fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> {
-    let outline = pki::outline(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
-    let chain = certificates(certificate).ok_or(Unusable::Malformed(CERTIFICATE))?;
+fn checked(certificate: &str, key: &str, now: i64) -> Result<CertificateSummary, CertificateError> {
+    let outline = pki::summarize(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
+    let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let fits = |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
     if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(fits) {
-        return Err(Unusable::KeyMismatch);
+        return Err(CertificateError::KeyMismatch);
     }
-    if outline.begins > now + CLOCK_SKEW {
-        return Err(Unusable::NotYetValid);
+    if outline.not_before > now + CLOCK_SKEW {
+        return Err(CertificateError::NotYetValid);
     }
-    if outline.ends <= now { Err(Unusable::Ended) } else { Ok(outline) }
+    if outline.not_after <= now { Err(CertificateError::Expired) } else { Ok(outline) }
 }
 
 /// Returns the CA certificates in a Secret.
@@ -186,19 +186,22 @@ fn checked(certificate: &str, key: &str, now: i64) -> Result<Outline, Unusable> 
 /// # Errors
 ///
 /// Fails if `ca.crt` is missing or malformed.
-pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, Unusable> {
+pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, CertificateError> {
     let authorities = text(found, CA_CERTIFICATE)?;
-    let all = certificates(authorities).ok_or(Unusable::Malformed(CA_CERTIFICATE))?;
+    let all = certificates(authorities).ok_or(CertificateError::Malformed(CA_CERTIFICATE))?;
     let mut roots = RootCertStore::empty();
     if !all.into_iter().all(|ca| roots.add(ca).is_ok()) {
-        return Err(Unusable::Malformed(CA_CERTIFICATE));
+        return Err(CertificateError::Malformed(CA_CERTIFICATE));
     }
     Ok(format!("{authorities}\n"))
 }
 
-fn text<'a>(found: Option<&'a SecretData>, name: &'static str) -> Result<&'a str, Unusable> {
-    let text = found.ok_or(Unusable::Missing)?.get(name).map(|text| text.trim());
-    text.filter(|text| !text.is_empty()).ok_or(Unusable::Lacks(name))
+fn text<'a>(
+    found: Option<&'a SecretData>,
+    name: &'static str,
+) -> Result<&'a str, CertificateError> {
+    let text = found.ok_or(CertificateError::Missing)?.get(name).map(|text| text.trim());
+    text.filter(|text| !text.is_empty()).ok_or(CertificateError::MissingKey(name))
 }
 
 /// The certificates of a PEM text, if there are some and all can be read.
@@ -226,14 +229,18 @@ pub(crate) fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
         listeners::address(cluster, (&name, listener.port), (&number, &pod)).0
     };
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker).map(host_of);
-    let bootstrap = (listener.reach() == ListenerType::Internal)
+    let bootstrap = (listener.effective_type() == ListenerType::Internal)
         .then(|| format!("{}.{}.svc", cluster.bootstrap_service(), cluster.namespace));
     bootstrap.into_iter().chain(brokers).collect()
 }
 
 /// Builds the listener entries of the node Secret. `found` is its current data.
 #[must_use]
-pub(crate) fn texts(found: &SecretData, own: OperatorTls<'_>, all: &CustomTls) -> SecretData {
+pub(crate) fn listener_entries(
+    found: &SecretData,
+    own: OperatorTls<'_>,
+    all: &CustomTls,
+) -> SecretData {
     // Nodes that have not restarted yet still read files that the spec no longer needs.
     let files =
         found.keys().filter(|key| key.starts_with(LISTENER_PREFIX) && !key.ends_with(CA_SUFFIX));
@@ -280,9 +287,9 @@ pub(crate) fn ca_bundle(texts: &SecretData) -> SecretData {
 
 /// Returns the user-provided certificates in use, by listener.
 #[must_use]
-pub(crate) fn served(texts: &SecretData) -> BTreeMap<String, Outline> {
+pub(crate) fn served(texts: &SecretData) -> BTreeMap<String, CertificateSummary> {
     let served = |listener: String| {
-        let outline = pki::outline(texts.get(&keystore_file(&listener))?)?;
+        let outline = pki::summarize(texts.get(&keystore_file(&listener))?)?;
         Some((listener, outline))
     };
     ca_bundle(texts).into_keys().filter_map(served).collect()

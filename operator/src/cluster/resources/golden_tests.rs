@@ -3,7 +3,7 @@
 
 use super::pod::{SETTINGS_FINGERPRINT, template};
 use crate::cluster::fixtures::{cluster, separate, three};
-use crate::cluster::spec::{Cluster, Stage};
+use crate::cluster::spec::{Cluster, TlsStage};
 
 /// Sets every field that is hashed.
 const SECURED: &str = "
@@ -55,7 +55,8 @@ fn fingerprints_of_plain_clusters_are_stable() {
 #[test]
 fn fingerprints_of_secured_clusters_are_stable() {
     let secured = cluster(|raw| raw.spec = serde_yaml::from_str(SECURED).unwrap());
-    let stages = [Stage::Open, Stage::Understood, Stage::Used, Stage::Closed];
+    let stages =
+        [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly];
     let actual = stages.map(|stage| fingerprint(&Cluster { stage, ..secured.clone() }));
     assert_eq!(
         actual,

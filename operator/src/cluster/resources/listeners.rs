@@ -58,12 +58,12 @@ pub(crate) fn name_in(domain: &str, id: &str) -> String {
 
 /// Returns the domain of an SNI listener.
 pub(crate) fn domain(listener: &Listener) -> Option<&str> {
-    listener.host.as_deref().filter(|_| listener.reach() == ListenerType::Sni)
+    listener.host.as_deref().filter(|_| listener.effective_type() == ListenerType::Sni)
 }
 
 /// Whether Kubernetes allocates the listener's addresses.
 pub(crate) fn has_dynamic_address(listener: &Listener) -> bool {
-    matches!(listener.reach(), ListenerType::NodePort | ListenerType::LoadBalancer)
+    matches!(listener.effective_type(), ListenerType::NodePort | ListenerType::LoadBalancer)
 }
 
 /// Whether the nodes of a pool wait for the operator to write their addresses on their pods.

@@ -20,7 +20,7 @@ use super::{
     security, service_account,
 };
 use crate::cluster::spec::image;
-use crate::cluster::spec::{Cluster, Pool, Stage};
+use crate::cluster::spec::{Cluster, Pool, TlsStage};
 use crate::k8s::pods::MainContainer;
 
 /// Annotation with the configuration file of a pod.
@@ -142,7 +142,7 @@ fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
         let written = file(ADDRESSES_FILE, format!("metadata.annotations['{ADVERTISED}']"));
         volumes.push(volume(ADDRESSES_VOLUME, vec![written]));
     }
-    volumes.extend((cluster.stage != Stage::Open).then(|| Volume {
+    volumes.extend((cluster.stage != TlsStage::Plaintext).then(|| Volume {
         name: TLS_VOLUME.to_owned(),
         secret: Some(SecretVolumeSource {
             secret_name: Some(cluster.tls_secret()),
@@ -180,7 +180,7 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
     mounts.extend(has_dynamic_rack(pool).then(|| mount(RACK_VOLUME, RACK_MOUNT, true)));
     let is_dynamic = listeners::has_dynamic_addresses(cluster, pool);
     mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
-    let has_tls = cluster.stage != Stage::Open;
+    let has_tls = cluster.stage != TlsStage::Plaintext;
     mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
     let has_token = service_account::is_mounted(cluster, pool);
     mounts.extend(has_token.then(|| mount(service_account::VOLUME, service_account::MOUNT, true)));

@@ -9,7 +9,7 @@ use barnabas_crds::cluster::{
 };
 use serde_json::{Value, json};
 
-use crate::cluster::spec::{Cluster, Pool, Stage, defaults};
+use crate::cluster::spec::{Cluster, Pool, TlsStage, defaults};
 use crate::fingerprint;
 
 /// Hashes the settings that affect the pods, except for the image, which is compared directly.
@@ -31,10 +31,10 @@ pub(super) fn of(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> 
     // Without a TLS listener, the stage does not follow from the user's settings.
     if cluster.has_tls() {
         text.push_str(match cluster.stage {
-            Stage::Open => "",
-            Stage::Understood => "Understood",
-            Stage::Used => "Used",
-            Stage::Closed => "Closed",
+            TlsStage::Plaintext => "",
+            TlsStage::AcceptsTls => "Understood",
+            TlsStage::PrefersTls => "Used",
+            TlsStage::TlsOnly => "Closed",
         });
     }
     fingerprint::of(&text)

@@ -7,7 +7,7 @@ use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType}
 use super::listeners::{CONTROLLER, REPLICATION, name_of};
 use super::service_account;
 use crate::cluster::spec::tls_configs;
-use crate::cluster::spec::{Cluster, Pool, Stage};
+use crate::cluster::spec::{Cluster, Pool, TlsStage};
 
 /// Mount path of the node Secret.
 pub(super) const MOUNT: &str = "/etc/barnabas-tls";
@@ -31,28 +31,28 @@ const MIGRATION: &str = "barnabas.migration.protocol.map";
 /// including the nodes', keep the full subject.
 const SHORT_NAMES: &str = "RULE:^CN=([a-zA-Z0-9._-]+)$/$1/,DEFAULT";
 
-impl Stage {
+impl TlsStage {
     /// The protocol of outgoing inter-node connections.
     fn protocol(self) -> &'static str {
         match self {
-            Self::Open | Self::Understood => "PLAINTEXT",
-            Self::Used | Self::Closed => "SSL",
+            Self::Plaintext | Self::AcceptsTls => "PLAINTEXT",
+            Self::PrefersTls | Self::TlsOnly => "SSL",
         }
     }
 
     /// The additional protocol accepted during migration.
     fn second_protocol(self) -> Option<&'static str> {
         match self {
-            Self::Open | Self::Closed => None,
-            Self::Understood => Some("SSL"),
-            Self::Used => Some("PLAINTEXT"),
+            Self::Plaintext | Self::TlsOnly => None,
+            Self::AcceptsTls => Some("SSL"),
+            Self::PrefersTls => Some("PLAINTEXT"),
         }
     }
 }
 
 /// The stage of a node with this configuration.
 #[must_use]
-pub(crate) fn stage_of(config: &str) -> Stage {
+pub(crate) fn stage_of(config: &str) -> TlsStage {
     let value = |name: &str| {
         let mut lines = config.lines().filter_map(|line| line.split_once('='));
         lines.find(|(found, _)| *found == name).map(|(_, value)| value)
@@ -60,10 +60,10 @@ pub(crate) fn stage_of(config: &str) -> Stage {
     let own = format!("{CONTROLLER}:SSL");
     let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == own));
     match (uses_tls, value(MIGRATION).is_some()) {
-        (false, false) => Stage::Open,
-        (false, true) => Stage::Understood,
-        (true, true) => Stage::Used,
-        (true, false) => Stage::Closed,
+        (false, false) => TlsStage::Plaintext,
+        (false, true) => TlsStage::AcceptsTls,
+        (true, true) => TlsStage::PrefersTls,
+        (true, false) => TlsStage::TlsOnly,
     }
 }
 
@@ -89,13 +89,14 @@ fn protocol(listener: &Listener) -> &'static str {
 /// The other security properties of a pool's nodes.
 pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
     let mut properties = BTreeMap::new();
-    if cluster.stage == Stage::Open {
+    if cluster.stage == TlsStage::Plaintext {
         return properties;
     }
     let mut set = |name: String, value: String| properties.insert(name, value);
     set("ssl.keystore.location".to_owned(), format!("{MOUNT}/{NODE}"));
     set("ssl.truststore.location".to_owned(), format!("{MOUNT}/{NODES_CA}"));
-    if cluster.listeners.iter().any(|listener| listener.reach() != ListenerType::Internal) {
+    if cluster.listeners.iter().any(|listener| listener.effective_type() != ListenerType::Internal)
+    {
         // External addresses change over time.
         set("ssl.allow.san.changes".to_owned(), true.to_string());
     }
@@ -185,7 +186,7 @@ fn tokens(cluster: &Cluster) -> [(&'static str, String); 5] {
     let login = format!(
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
          ssl.truststore.location=\"{}\";",
-        service_account::file(service_account::AUTHORITY)
+        service_account::file(service_account::CA_FILE)
     );
     let audience = format!("{}.{}.svc", cluster.bootstrap_service(), cluster.namespace);
     [
@@ -205,7 +206,7 @@ fn tokens(cluster: &Cluster) -> [(&'static str, String); 5] {
 fn super_users(cluster: &Cluster) -> String {
     let names = [cluster.node_subject(), cluster.operator_subject()];
     let mut users: Vec<String> = names.iter().map(|name| format!("User:CN={name}")).collect();
-    if cluster.stage != Stage::Closed || cluster.open_listeners().next().is_some() {
+    if cluster.stage != TlsStage::TlsOnly || cluster.open_listeners().next().is_some() {
         users.push("User:ANONYMOUS".to_owned());
     }
     users.join(";")
@@ -231,7 +232,7 @@ mod tests {
         .unwrap()
     }
 
-    fn secured(stage: Stage, is_open: bool) -> Cluster {
+    fn secured(stage: TlsStage, is_open: bool) -> Cluster {
         let mut cluster = cluster(|raw| {
             if !is_open {
                 raw.spec.listeners.clear();
@@ -247,7 +248,9 @@ mod tests {
 
     #[test]
     fn the_stage_of_a_node_is_seen_from_its_configuration() {
-        for stage in [Stage::Open, Stage::Understood, Stage::Used, Stage::Closed] {
+        for stage in
+            [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly]
+        {
             for cluster in [secured(stage, true), Cluster { stage, ..separate() }] {
                 for pool in &cluster.pools {
                     assert_eq!(stage_of(&text(&cluster, pool)), stage);
@@ -264,7 +267,7 @@ mod tests {
 
     #[test]
     fn all_listeners_require_authentication() {
-        let cluster = secured(Stage::Closed, false);
+        let cluster = secured(TlsStage::TlsOnly, false);
         let text = text(&cluster, &cluster.pools[0]);
         for line in [
             "listener.security.protocol.map=CONTROLLER:SSL,REPLICATION:SSL,BY_PASSWORD:SASL_SSL,\
@@ -283,7 +286,7 @@ mod tests {
 
     #[test]
     fn listener_serves_custom_certificate() {
-        let mut cluster = secured(Stage::Closed, false);
+        let mut cluster = secured(TlsStage::TlsOnly, false);
         cluster.listeners[0].certificate = Some("example".to_owned());
         let text = text(&cluster, &cluster.pools[0]);
         for line in [
@@ -299,7 +302,7 @@ mod tests {
 
     #[test]
     fn tls_versions_apply_to_clients_and_not_between_nodes() {
-        let mut cluster = secured(Stage::Closed, true);
+        let mut cluster = secured(TlsStage::TlsOnly, true);
         cluster.config.insert("ssl.enabled.protocols".to_owned(), "TLSv1.3".to_owned());
         let text = text(&cluster, &cluster.pools[0]);
         let lines: Vec<&str> = text.lines().filter(|line| line.contains("TLSv1.3")).collect();
@@ -312,7 +315,7 @@ mod tests {
 
     #[test]
     fn listener_trusts_custom_client_ca() {
-        let mut cluster = secured(Stage::Closed, false);
+        let mut cluster = secured(TlsStage::TlsOnly, false);
         let authentication = cluster.listeners[1].authentication.as_mut().unwrap();
         authentication.authority = Some("partners".to_owned());
         let text = text(&cluster, &cluster.pools[0]);
@@ -328,7 +331,7 @@ mod tests {
             let type_ = ListenerAuthenticationType::ServiceAccount;
             raw.spec.listeners = vec![listener("by-token", 9093, Some(type_))];
         });
-        cluster.stage = Stage::Closed;
+        cluster.stage = TlsStage::TlsOnly;
         let text = text(&cluster, &cluster.pools[0]);
         for line in [
             "listener.name.by_token.sasl.enabled.mechanisms=OAUTHBEARER",
@@ -346,15 +349,15 @@ mod tests {
     fn anonymous_is_super_user_while_a_listener_is_unauthenticated() {
         let may_do_all =
             |cluster: &Cluster| text(cluster, &cluster.pools[0]).contains(";User:ANONYMOUS\n");
-        assert!(may_do_all(&secured(Stage::Closed, true)));
-        assert!(may_do_all(&secured(Stage::Used, false)), "nodes may still be anonymous");
-        assert!(!may_do_all(&secured(Stage::Closed, false)));
+        assert!(may_do_all(&secured(TlsStage::TlsOnly, true)));
+        assert!(may_do_all(&secured(TlsStage::PrefersTls, false)), "nodes may still be anonymous");
+        assert!(!may_do_all(&secured(TlsStage::TlsOnly, false)));
     }
 
     #[test]
     fn a_controller_has_no_configs_of_listeners_for_clients() {
-        let mut cluster = Cluster { stage: Stage::Closed, ..separate() };
-        cluster.listeners = secured(Stage::Closed, false).listeners;
+        let mut cluster = Cluster { stage: TlsStage::TlsOnly, ..separate() };
+        cluster.listeners = secured(TlsStage::TlsOnly, false).listeners;
         let text = text(&cluster, &cluster.pools[0]);
         assert!(
             !text.contains("listener.name.by_") && !text.contains("name.replication"),

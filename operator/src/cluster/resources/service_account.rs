@@ -16,7 +16,7 @@ pub(super) const VOLUME: &str = "account";
 /// The file with the token.
 pub(super) const TOKEN: &str = "token";
 /// The file with the API server's CA.
-pub(super) const AUTHORITY: &str = "ca.crt";
+pub(super) const CA_FILE: &str = "ca.crt";
 /// The ConfigMap with that CA, which Kubernetes creates in each namespace.
 const CA_CONFIG_MAP: &str = "kube-root-ca.crt";
 /// Token lifetime in seconds. The kubelet rotates the token.
@@ -60,8 +60,8 @@ pub(super) fn volume() -> Volume {
         config_map: Some(ConfigMapProjection {
             name: CA_CONFIG_MAP.to_owned(),
             items: Some(vec![KeyToPath {
-                key: AUTHORITY.to_owned(),
-                path: AUTHORITY.to_owned(),
+                key: CA_FILE.to_owned(),
+                path: CA_FILE.to_owned(),
                 ..KeyToPath::default()
             }]),
             ..ConfigMapProjection::default()

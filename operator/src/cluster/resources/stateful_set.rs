@@ -53,7 +53,7 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> StatefulSet {
 
 /// Builds the PVC template. It records the cluster ID, so that a recreated cluster reuses the data.
 fn claim(cluster: &Cluster, pool: &Pool) -> PersistentVolumeClaim {
-    let size = BTreeMap::from([("storage".to_owned(), pool.disk.clone())]);
+    let size = BTreeMap::from([("storage".to_owned(), pool.volume_size.clone())]);
     PersistentVolumeClaim {
         metadata: ObjectMeta {
             name: Some(pod::DATA_VOLUME.to_owned()),

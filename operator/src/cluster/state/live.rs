@@ -8,7 +8,7 @@ use crate::kafka::{Broker, DefaultQuotas, InheritedQuotas, Partition, Quorum};
 
 /// The cluster state read through the Kafka protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Live {
+pub(crate) struct KafkaState {
     /// Every registered broker.
     pub brokers: BTreeMap<i32, Broker>,
     /// Every partition.
@@ -29,7 +29,7 @@ pub(crate) struct Live {
     pub lacks_tls: bool,
 }
 
-impl Live {
+impl KafkaState {
     /// Partitions with replicas missing from their ISR.
     pub(crate) fn under_replicated(&self) -> impl Iterator<Item = &Partition> {
         self.partitions.iter().filter(|partition| partition.under_replicated())

@@ -77,7 +77,7 @@ impl Observed {
 
     /// Returns the range that covers a pool's current and desired node IDs.
     #[must_use]
-    pub(crate) fn reach(&self, pool: &Pool) -> Range<i32> {
+    pub(crate) fn id_range(&self, pool: &Pool) -> Range<i32> {
         let count = pool.replicas.max(self.replicas(pool).unwrap_or_default());
         pool.first_node_id..pool.first_node_id + count
     }
@@ -90,12 +90,12 @@ impl Observed {
 
     /// Whether a broker and a controller are ready, so that the cluster can be queried.
     #[must_use]
-    pub(crate) fn serves(&self) -> bool {
+    pub(crate) fn is_queryable(&self) -> bool {
         let any_ready = |role: &str| {
             let pods = self.pods.values();
             let mut pods =
                 pods.filter(|pod| pod.labels().get(role).is_none_or(|has| has == "true"));
-            pods.any(pods::serves)
+            pods.any(pods::is_serving)
         };
         any_ready(labels::BROKER) && any_ready(labels::CONTROLLER)
     }

@@ -16,11 +16,11 @@ pub(crate) fn last_node(
     pool: &Pool,
     claims: &BTreeMap<String, PersistentVolumeClaim>,
 ) -> Option<i32> {
-    stayed(pool, claims).max()
+    members(pool, claims).max()
 }
 
 /// Returns the pool's nodes that were still members when the cluster was deleted.
-pub(crate) fn stayed<'a>(
+pub(crate) fn members<'a>(
     pool: &'a Pool,
     claims: &'a BTreeMap<String, PersistentVolumeClaim>,
 ) -> impl Iterator<Item = i32> + 'a {

@@ -5,19 +5,19 @@ use std::slice;
 use barnabas_crds::KafkaClusterStatus;
 
 use super::StatusInputs;
-use crate::cluster::plan::Plan;
-use crate::cluster::plan::desired::Target;
+use crate::cluster::plan::ClusterPlan;
+use crate::cluster::plan::desired::DesiredState;
 use crate::cluster::plan::{addresses, drain, quorum, racks, resize, tls_migration, voters};
-use crate::cluster::state::Facts;
+use crate::cluster::state::ClusterState;
 use crate::condition::Health;
 
 /// Returns the status and the health that determines its conditions. `blocking` is the failure of a
 /// step, if any.
 #[must_use]
 pub(crate) fn report(
-    target: &Target,
-    facts: &Facts,
-    plan: &Plan,
+    target: &DesiredState,
+    facts: &ClusterState,
+    plan: &ClusterPlan,
     blocking: Option<&Health>,
 ) -> (KafkaClusterStatus, Health) {
     let cluster = &target.cluster;
@@ -28,7 +28,7 @@ pub(crate) fn report(
         None => super::health(cluster, &seen, &plan.steps, &plan.next),
     };
     let health = match blocking {
-        Some(blocking) => health.but_halted(blocking.clone()),
+        Some(blocking) => health.with_failure(blocking.clone()),
         None => health,
     };
     let mut health = add_blocked_changes(explain(health, target, &seen), target, facts);
@@ -39,13 +39,16 @@ pub(crate) fn report(
 }
 
 /// Adds cluster-wide diagnostics to `health`.
-fn explain(health: Health, target: &Target, seen: &StatusInputs<'_>) -> Health {
+fn explain(health: Health, target: &DesiredState, seen: &StatusInputs<'_>) -> Health {
     let cluster = &target.cluster;
     let mut health = voters::explain(health, cluster, seen.live);
-    if let Some(why) = quorum::lost(cluster, seen.observed, seen.nodes, seen.live) {
+    if let Some(why) = quorum::metadata_loss(cluster, seen.observed, seen.nodes, seen.live) {
         return Health::stalled("MetadataLost", why);
     }
-    let absent = [racks::absent(cluster, seen.observed), addresses::absent(cluster, seen.observed)];
+    let absent = [
+        racks::absent(cluster, seen.observed),
+        addresses::pending_load_balancer(cluster, seen.observed),
+    ];
     for more in absent.into_iter().flatten().chain(drain::status_note(cluster)) {
         health.message = format!("{}; {more}", health.message);
     }
@@ -54,18 +57,18 @@ fn explain(health: Health, target: &Target, seen: &StatusInputs<'_>) -> Health {
 
 /// Adds blocked changes to `health`: brokers with replicas, waiting nodes, excluded pools and
 /// volume sizes.
-fn add_blocked_changes(mut health: Health, target: &Target, facts: &Facts) -> Health {
+fn add_blocked_changes(mut health: Health, target: &DesiredState, facts: &ClusterState) -> Health {
     if let Some((reason, why)) = &target.held {
         let waits = [slice::from_ref(why), target.waits.as_slice()].concat();
-        health = health.but_stalled(reason, waits.join("; "));
+        health = health.or_stalled(reason, waits.join("; "));
     } else if !target.waits.is_empty() {
-        health = health.but_reconciling("ChangingBrokers", target.waits.join("; "));
+        health = health.or_reconciling("ChangingBrokers", target.waits.join("; "));
     }
     if let Some(conflict) = &target.excluded {
-        return health.but_stalled(conflict.reason(), conflict.to_string());
+        return health.or_stalled(conflict.reason(), conflict.to_string());
     }
-    match resize::trouble(&target.cluster, &facts.observed) {
-        Some((reason, why)) => health.but_stalled(reason, why),
+    match resize::size_error(&target.cluster, &facts.observed) {
+        Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
     }
 }
@@ -77,16 +80,20 @@ mod tests {
 
     use super::*;
     use crate::cluster::fixtures::{running, spec, three};
-    use crate::cluster::plan::desired::target;
+    use crate::cluster::plan::desired::desired_state;
     use crate::cluster::plan::plan;
-    use crate::cluster::plan::roll::tests::well;
+    use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::plan::tls_migration::tests::rolled;
-    use crate::cluster::state::live::Live;
+    use crate::cluster::state::live::KafkaState;
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
-        let facts = Facts { observed: running(&three()), live: Some(well()), ..Facts::default() };
-        let target = target(&spec(edit), &facts).unwrap();
+        let facts = ClusterState {
+            observed: running(&three()),
+            live: Some(healthy()),
+            ..ClusterState::default()
+        };
+        let target = desired_state(&spec(edit), &facts).unwrap();
         add_blocked_changes(Health::ready("BrokersReady", ""), &target, &facts).stalled
     }
 
@@ -104,19 +111,20 @@ mod tests {
 
     #[test]
     fn reports_plaintext_inter_node_traffic_and_remedy() {
-        let message_of = |annotation: Option<&str>, live: Option<Live>| {
+        let message_of = |annotation: Option<&str>, live: Option<KafkaState>| {
             let spec = spec(|raw| {
                 raw.spec.node_pools[0].replicas = 3;
                 let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
                 raw.metadata.annotations = Some(annotation.into_iter().collect());
             });
-            let facts = Facts { observed: rolled(&three()), live, ..Facts::default() };
-            let target = target(&spec, &facts).unwrap();
+            let facts =
+                ClusterState { observed: rolled(&three()), live, ..ClusterState::default() };
+            let target = desired_state(&spec, &facts).unwrap();
             report(&target, &facts, &plan(&target, &facts), None).1.message
         };
-        let old = Live { lacks_tls: true, ..well() };
+        let old = KafkaState { lacks_tls: true, ..healthy() };
         for (annotation, live, end) in [
-            (Some(PLAINTEXT_NODES), Some(well()), "the annotation kafka."),
+            (Some(PLAINTEXT_NODES), Some(healthy()), "the annotation kafka."),
             (None, Some(old), "the nodes run a newer image"),
             (None, None, "the operator has confirmed"),
         ] {
@@ -124,7 +132,7 @@ mod tests {
             let expected = format!("; inter-node traffic is plaintext until {end}");
             assert!(message.contains(&expected), "{message}");
         }
-        let message = message_of(None, Some(well()));
+        let message = message_of(None, Some(healthy()));
         assert!(!message.contains("plaintext"), "they are about to get TLS: {message}");
     }
 }

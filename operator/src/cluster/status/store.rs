@@ -20,7 +20,7 @@ const UNDECLARED: &str = ": field not declared in schema";
 
 /// Whether the stored status shows a rolling update in progress.
 #[must_use]
-pub(crate) fn rolls(cluster: &KafkaCluster) -> bool {
+pub(crate) fn is_rolling(cluster: &KafkaCluster) -> bool {
     reconciling(cluster).is_some_and(|reason| reason == ROLLING || reason == PAUSED)
 }
 

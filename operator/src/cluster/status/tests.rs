@@ -8,18 +8,23 @@ use super::super::fixtures::{cluster, running, three};
 use super::{StatusInputs, health, status};
 use crate::cluster::observe::events::rejected;
 use crate::cluster::plan::nodes::nodes;
-use crate::cluster::plan::roll::Next;
-use crate::cluster::plan::roll::tests::well;
-use crate::cluster::plan::step::{Action, Step};
+use crate::cluster::plan::roll::RollAction;
+use crate::cluster::plan::roll::tests::healthy;
+use crate::cluster::plan::step::{KubeAction, PlanStep};
 use crate::cluster::resources::build;
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 
 const NOON: &str = "2026-11-21T12:00:00Z";
 
-fn health_of(cluster: &Cluster, observed: &Observed, live: Option<&Live>, next: &Next) -> Health {
+fn health_of(
+    cluster: &Cluster,
+    observed: &Observed,
+    live: Option<&KafkaState>,
+    next: &RollAction,
+) -> Health {
     let nodes = nodes(cluster, observed);
     health(cluster, &StatusInputs { observed, nodes: &nodes, live }, &[], next)
 }
@@ -33,7 +38,7 @@ fn with_container(state: &serde_json::Value) -> (Observed, Health) {
         "state": state["state"], "lastState": state["lastState"],
     }]});
     observed.pods.insert("events-brokers-0".to_owned(), serde_json::from_value(pod).unwrap());
-    let health = health_of(&cluster, &observed, None, &Next::Done);
+    let health = health_of(&cluster, &observed, None, &RollAction::Done);
     (observed, health)
 }
 
@@ -42,7 +47,7 @@ fn running_cluster_is_ready_and_reports_bootstrap_servers() {
     let cluster = cluster(|_| {});
     let observed = running(&cluster);
     assert_eq!(
-        health_of(&cluster, &observed, None, &Next::Done),
+        health_of(&cluster, &observed, None, &RollAction::Done),
         Health::ready("BrokersReady", "all brokers are ready")
     );
     let nodes = nodes(&cluster, &observed);
@@ -85,7 +90,7 @@ fn after(seconds: i64, pod: &serde_json::Value) -> Health {
     observed
         .pods
         .insert("events-brokers-0".to_owned(), serde_json::from_value(pod.clone()).unwrap());
-    health_of(&cluster, &observed, None, &Next::Done)
+    health_of(&cluster, &observed, None, &RollAction::Done)
 }
 
 #[test]
@@ -146,7 +151,7 @@ fn a_starting_broker_is_waited_for() {
 #[test]
 fn a_restart_is_reported_while_the_broker_still_serves() {
     let cluster = cluster(|_| {});
-    let restart = Next::Restart {
+    let restart = RollAction::Restart {
         pod: "events-brokers-0".to_owned(),
         uid: String::new(),
         why: "its image changed",
@@ -169,7 +174,7 @@ fn waits_for_volume_expansion() {
     });
     let claim = serde_json::from_value(claim).unwrap();
     observed.claims.insert("data-events-brokers-0".to_owned(), claim);
-    let health = health_of(&cluster, &observed, None, &Next::Done);
+    let health = health_of(&cluster, &observed, None, &RollAction::Done);
     assert_eq!((health.ready.0, health.reconciling), (true, Some("GrowingStorage")));
 }
 
@@ -179,18 +184,18 @@ fn replicated_cluster_stays_ready_without_one_broker() {
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     observed.pods.remove("events-brokers-1");
-    let mut live = well();
+    let mut live = healthy();
     live.partitions[0].isr.retain(|id| *id != 1);
     live.min_isr.insert("t".to_owned(), 2);
-    let health = health_of(&cluster, &observed, Some(&live), &Next::Done);
+    let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
     assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("Starting")));
     assert_eq!(health.message, "clients are served, but broker 1 is being created");
     let nodes = nodes(&cluster, &observed);
     let seen = StatusInputs { observed: &observed, nodes: &nodes, live: Some(&live) };
     // The budget now blocks drains. Applying it does not change the reported health.
     let budget = build(&cluster).into_iter().find(|it| it.api.kind == "PodDisruptionBudget");
-    let steps = [Step::Kubernetes(Action::Apply(budget.unwrap()))];
-    assert_eq!(super::health(&cluster, &seen, &steps, &Next::Done), health);
+    let steps = [PlanStep::Kubernetes(KubeAction::Apply(budget.unwrap()))];
+    assert_eq!(super::health(&cluster, &seen, &steps, &RollAction::Done), health);
     let status = status(&cluster, &seen);
     assert_eq!(status.brokers.as_deref(), Some("2/3"));
     let partitions = status.partitions.unwrap();
@@ -207,13 +212,13 @@ fn fenced_broker_is_not_ready() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
-    let mut live = well();
+    let mut live = healthy();
     live.brokers.get_mut(&1).unwrap().fenced = true;
     let reported = |observed: &Observed| {
         let nodes = nodes(&cluster, observed);
         let seen = StatusInputs { observed, nodes: &nodes, live: Some(&live) };
         let status = status(&cluster, &seen);
-        let health = health(&cluster, &seen, &[], &Next::Done);
+        let health = health(&cluster, &seen, &[], &RollAction::Done);
         (status.nodes[1].state, status.brokers.unwrap(), health)
     };
     let (state, brokers, health) = reported(&observed);
@@ -238,45 +243,49 @@ fn unavailable_partitions_make_cluster_unready() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let observed = running(&cluster);
-    let health_of = |live: Option<&Live>| health_of(&cluster, &observed, live, &Next::Done);
-    assert_eq!(health_of(Some(&well())), Health::ready("BrokersReady", "all brokers are ready"));
-    let mut live = well();
+    let health_of =
+        |live: Option<&KafkaState>| health_of(&cluster, &observed, live, &RollAction::Done);
+    assert_eq!(health_of(Some(&healthy())), Health::ready("BrokersReady", "all brokers are ready"));
+    let mut live = healthy();
     live.partitions[2].leader = None;
     let health = health_of(Some(&live));
     assert_eq!(health.ready, (false, "PartitionsOffline"));
     assert_eq!(health.message, "1 of 3 partitions have no leader");
-    let mut live = well();
+    let mut live = healthy();
     live.min_isr.insert("t".to_owned(), 2);
     live.partitions[1].isr = vec![1];
     assert_eq!(health_of(Some(&live)).ready, (false, "PartitionsUnderMinIsr"));
     // Min ISR is capped at the replication factor.
     live.partitions[1].replicas = vec![1];
     assert_eq!(health_of(Some(&live)), Health::ready("BrokersReady", "all brokers are ready"));
-    let mut live = well();
+    let mut live = healthy();
     live.quorum.leader = None;
     let health = health_of(Some(&live));
     assert_eq!((health.ready.0, health.reconciling), (true, Some("NoController")));
-    let mut live = well();
+    let mut live = healthy();
     live.quorum.voters.insert(2, false);
     let health = health_of(Some(&live));
     assert_eq!((health.ready.0, health.reconciling), (true, Some("CatchingUp")));
     assert_eq!(health.message, "all brokers are ready, node 2 is catching up with the metadata");
     let health = health_of(None);
-    assert_eq!((health.reconciling, health.unseen), (Some("Unreachable"), Some(Duration::ZERO)));
+    assert_eq!(
+        (health.reconciling, health.unobserved),
+        (Some("Unreachable"), Some(Duration::ZERO))
+    );
 }
 
 #[test]
 fn the_quorum_is_formed_once_all_nodes_serve_and_one_leads() {
     let cluster = three();
     let mut observed = running(&cluster);
-    let formed = |observed: &Observed, live: Option<&Live>| {
+    let formed = |observed: &Observed, live: Option<&KafkaState>| {
         let nodes = nodes(&cluster, observed);
         status(&cluster, &StatusInputs { observed, nodes: &nodes, live }).quorum_formed
     };
     assert!(!formed(&observed, None));
-    assert!(formed(&observed, Some(&well())));
+    assert!(formed(&observed, Some(&healthy())));
     observed.pods.remove("events-brokers-2");
-    assert!(!formed(&observed, Some(&well())));
+    assert!(!formed(&observed, Some(&healthy())));
 }
 
 #[test]
@@ -290,8 +299,8 @@ fn a_roll_that_a_broken_spec_halts_is_stalled_with_the_reason() {
         "state": {"waiting": {"reason": "ImagePullBackOff", "message": "not found"}},
     }]});
     observed.pods.insert("events-brokers-1".to_owned(), serde_json::from_value(pod).unwrap());
-    let paused = Next::Pause("node 1 does not come up".to_owned());
-    let health = health_of(&cluster, &observed, Some(&well()), &paused);
+    let paused = RollAction::Pause("node 1 does not come up".to_owned());
+    let health = health_of(&cluster, &observed, Some(&healthy()), &paused);
     assert_eq!((health.ready.0, health.reconciling), (true, None));
     assert_eq!(health.stalled.as_deref(), Some("ImagePullBackOff"));
     let expected = "clients are served, but broker 1 failed to start (ImagePullBackOff): not \
@@ -316,7 +325,7 @@ fn reports_rejected_pod() {
     observed.pods.clear();
     let mut reported = |events: Vec<k8s_openapi::api::core::v1::Event>| {
         observed.rejected_pods = rejected(events);
-        health_of(&cluster, &observed, None, &Next::Done)
+        health_of(&cluster, &observed, None, &RollAction::Done)
     };
     let health = reported(vec![event(created, 1), event(failed, 2)]);
     assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
@@ -329,7 +338,7 @@ fn reports_blocking_leftover() {
     let cluster = cluster(|_| {});
     let mut observed = Observed::default();
     observed.leaving.insert("data-events-brokers-0".to_owned());
-    let health = health_of(&cluster, &observed, None, &Next::Done);
+    let health = health_of(&cluster, &observed, None, &RollAction::Done);
     assert_eq!(health.reconciling, Some("Starting"));
     let message = "waiting for data-events-brokers-0 of an earlier cluster to be deleted";
     assert_eq!(health.message, message);
@@ -340,14 +349,15 @@ fn roll_reports_problem_of_awaited_node() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
-    let waits = Next::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
+    let waits = RollAction::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
     observed.pods.remove("events-brokers-0");
-    let health = health_of(&cluster, &observed, Some(&well()), &waits);
+    let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
     assert_eq!(health.reconciling, Some("RollingUpdate"), "the pod is being created");
     let rejected = "no PriorityClass with name hihg was found".to_owned();
     observed.rejected_pods.insert("events-brokers-0".to_owned(), rejected);
-    for next in [&waits, &Next::Leave("controllers 3, 4 leave the quorum".to_owned())] {
-        let health = health_of(&cluster, &observed, Some(&well()), next);
+    for next in [&waits, &RollAction::RemoveVoters("controllers 3, 4 leave the quorum".to_owned())]
+    {
+        let health = health_of(&cluster, &observed, Some(&healthy()), next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
         assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
         assert!(health.message.contains("no PriorityClass with name hihg"), "{}", health.message);
@@ -360,7 +370,7 @@ fn roll_reports_problem_of_awaited_node() {
     let pod = serde_json::from_value(unschedulable).unwrap();
     observed.pods.insert("events-brokers-0".to_owned(), pod);
     observed.at = NOON.parse().unwrap();
-    let health = health_of(&cluster, &observed, Some(&well()), &waits);
+    let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
     assert_eq!(health.reconciling, Some("RollingUpdate"));
     assert!(health.message.ends_with("cannot schedule broker 0: 0/3 nodes are available"));
 }
@@ -379,8 +389,8 @@ fn roll_reports_lost_kubernetes_node() {
         .insert("events-brokers-0".to_owned(), serde_json::from_value(terminating).unwrap());
     observed.at = "2026-11-21T12:02:00Z".parse().unwrap();
     let waiting = "1 of 3 nodes updated, waiting for node 0".to_owned();
-    for next in [Next::Wait(waiting.clone()), Next::Pause(waiting)] {
-        let health = health_of(&cluster, &observed, Some(&well()), &next);
+    for next in [RollAction::Wait(waiting.clone()), RollAction::Pause(waiting)] {
+        let health = health_of(&cluster, &observed, Some(&healthy()), &next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
         assert_eq!(health.stalled.as_deref(), Some("NodeLost"));
         assert!(health.message.contains("kubectl delete node node-7"), "{}", health.message);
@@ -403,10 +413,10 @@ fn reports_pvc_rejected_by_quota() {
     };
     let claim = event("Claim data-events-brokers-2 for Pod events-brokers-2");
     observed.rejected_pods = rejected(vec![claim, event("Pod events-brokers-2")]);
-    let mut live = well();
+    let mut live = healthy();
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
-    let health = health_of(&cluster, &observed, Some(&live), &Next::Done);
+    let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
     assert_eq!((health.ready.0, health.stalled.as_deref()), (true, Some("PodRefused")));
     assert!(health.message.ends_with("exceeded quota: disks"), "{}", health.message);
 }
@@ -423,16 +433,16 @@ fn roll_continues_despite_unschedulable_new_node() {
     let pod = serde_json::from_value(unschedulable).unwrap();
     observed.pods.insert("events-brokers-2".to_owned(), pod);
     observed.at = "2026-11-21T13:00:00Z".parse().unwrap();
-    let mut live = well();
+    let mut live = healthy();
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
-    let reported = |next: &Next| {
+    let reported = |next: &RollAction| {
         let health = health_of(&cluster, &observed, Some(&live), next);
         (health.reconciling, health.stalled)
     };
-    let waits = Next::Wait("1 of 3 nodes updated, waiting for broker 0 to serve".to_owned());
+    let waits = RollAction::Wait("1 of 3 nodes updated, waiting for broker 0 to serve".to_owned());
     assert_eq!(reported(&waits), (Some("RollingUpdate"), None));
-    assert_eq!(reported(&Next::Done), (None, Some("Unschedulable".to_owned())));
+    assert_eq!(reported(&RollAction::Done), (None, Some("Unschedulable".to_owned())));
 }
 
 #[test]
@@ -447,7 +457,7 @@ fn volume_expansion_does_not_hide_broken_broker() {
     });
     let claim = serde_json::from_value(claim).unwrap();
     observed.claims.insert("data-events-brokers-0".to_owned(), claim);
-    let health = health_of(&cluster(|_| {}), &observed, None, &Next::Done);
+    let health = health_of(&cluster(|_| {}), &observed, None, &RollAction::Done);
     assert_eq!(health.stalled.as_deref(), Some("InvalidImageName"));
 }
 
@@ -468,7 +478,7 @@ fn reports_cause_of_unbound_pvc() {
         observed.claims.insert(name.to_owned(), serde_json::from_value(claim).unwrap());
         let why = "storageclass \"standart\" not found".to_owned();
         observed.claim_errors.insert(name.to_owned(), why);
-        health_of(&cluster, &observed, None, &Next::Done).message
+        health_of(&cluster, &observed, None, &RollAction::Done).message
     };
     assert!(reported(None, "Pending").contains("PVC data-events-brokers-0 has no StorageClass"));
     assert!(

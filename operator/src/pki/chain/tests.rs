@@ -2,7 +2,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair,
 };
 
-use super::super::{DAY, common_name, limit};
+use super::super::{DAY, common_name, set_validity};
 use super::*;
 
 const NOW: i64 = 1_800_000_000;
@@ -13,7 +13,7 @@ type Issued = CertifiedIssuer<'static, KeyPair>;
 fn issue(name: &str, issuer: Option<&Issued>, edit: impl FnOnce(&mut CertificateParams)) -> Issued {
     let mut params = CertificateParams::new(vec!["kafka.example.com".to_owned()]).unwrap();
     params.distinguished_name = common_name(name);
-    limit(&mut params, NOW, NOW + 30 * DAY);
+    set_validity(&mut params, NOW, NOW + 30 * DAY);
     edit(&mut params);
     let key = KeyPair::generate().unwrap();
     match issuer {
@@ -62,7 +62,7 @@ fn intermediates_have_to_be_valid_cas() {
     for from in [NOW - 20 * DAY, NOW + 10 * DAY] {
         let issuing = issue("issuing", Some(&root), |params| {
             as_ca(params);
-            limit(params, from, from + 10 * DAY);
+            set_validity(params, from, from + 10 * DAY);
         });
         assert_eq!(through(issuing), Some(ChainError::IntermediateValidity));
     }

@@ -22,17 +22,17 @@ struct Cluster {
 }
 
 impl StoredCas {
-    fn read(&self, annotation: Option<&str>, now: i64) -> Authorities {
-        let mut all = Authorities::parse(&self.certificates, &self.keys).unwrap();
-        if annotation.is_some_and(Replacement::is_asked) {
+    fn read(&self, annotation: Option<&str>, now: i64) -> CaSet {
+        let mut all = CaSet::parse(&self.certificates, &self.keys).unwrap();
+        if annotation.is_some_and(CaRotation::is_requested) {
             all.add("events", now).unwrap();
         }
         all.renew("events", now).unwrap();
         all
     }
 
-    fn write(&mut self, all: &Authorities, now: i64) {
-        let own = self.own.take().filter(|own| all.vouch_for(own, NAME, &[], now));
+    fn write(&mut self, all: &CaSet, now: i64) {
+        let own = self.own.take().filter(|own| all.is_current(own, NAME, &[], now));
         self.own = Some(own.unwrap_or_else(|| all.issue(NAME, &[], now).unwrap()));
         self.certificates = all.certificates();
         self.keys = all.keys().reveal().to_owned();
@@ -40,13 +40,13 @@ impl StoredCas {
 
     /// Whether a peer that trusts these CAs accepts the presented certificate.
     fn accepts(&self, presented: &Self, now: i64) -> bool {
-        let trusted = Authorities::parse(&self.certificates, "").unwrap();
-        trusted.vouch_for(presented.own.as_ref().unwrap(), NAME, &[], now)
+        let trusted = CaSet::parse(&self.certificates, "").unwrap();
+        trusted.is_current(presented.own.as_ref().unwrap(), NAME, &[], now)
     }
 
     /// A certificate issued with stolen CA keys.
     fn stolen(&self, now: i64) -> Self {
-        let keys = Authorities::parse(&self.certificates, &self.keys).unwrap();
+        let keys = CaSet::parse(&self.certificates, &self.keys).unwrap();
         Self { own: Some(keys.issue(NAME, &[], now).unwrap()), ..Self::default() }
     }
 
@@ -69,11 +69,11 @@ impl Cluster {
         let mut nodes = self.nodes.read(annotation.as_deref(), now);
         let mut clients = self.clients.read(annotation.as_deref(), now);
         let replacement =
-            Replacement::advance(annotation.as_deref(), true, [&mut nodes, &mut clients], now);
+            CaRotation::advance(annotation.as_deref(), true, [&mut nodes, &mut clients], now);
         self.annotation = replacement.map(|it| it.to_string());
         self.nodes.write(&nodes, now);
         self.clients.write(&clients, now);
-        clients.is_known(now)
+        clients.is_signer_trusted(now)
     }
 }
 
@@ -174,31 +174,30 @@ fn keys_that_were_lost_long_ago_start_nothing() {
 
 #[test]
 fn rotation_waits_for_cross_signing() {
-    let (mut nodes, mut clients) = (Authorities::default(), Authorities::default());
+    let (mut nodes, mut clients) = (CaSet::default(), CaSet::default());
     for all in [&mut nodes, &mut clients] {
         all.renew("events", START).unwrap();
         all.add("events", START).unwrap();
     }
     nodes.all[0].chain.push_str("parent CA");
-    let first = Replacement { phase: RotationPhase::Trusted, since: START };
+    let first = CaRotation { phase: RotationPhase::Trusted, since: START };
     let (annotation, now) = (first.to_string(), START + 9 * DAY);
-    let next = Replacement::advance(Some(&annotation), true, [&mut nodes, &mut clients], now);
+    let next = CaRotation::advance(Some(&annotation), true, [&mut nodes, &mut clients], now);
     assert_eq!(next, Some(first));
     nodes.all[1].chain.push_str("parent CA");
-    let next = Replacement::advance(Some(&annotation), false, [&mut nodes, &mut clients], now);
+    let next = CaRotation::advance(Some(&annotation), false, [&mut nodes, &mut clients], now);
     assert_eq!(next, Some(first), "the new CAs are not distributed");
-    let next = Replacement::advance(Some(&annotation), true, [&mut nodes, &mut clients], now);
-    assert_eq!(next, Some(Replacement { phase: RotationPhase::ForClients, since: now }));
+    let next = CaRotation::advance(Some(&annotation), true, [&mut nodes, &mut clients], now);
+    assert_eq!(next, Some(CaRotation { phase: RotationPhase::ForClients, since: now }));
 }
 
 #[test]
 fn ignores_other_annotation_values() {
-    let mut all = [Authorities::default(), Authorities::default()];
+    let mut all = [CaSet::default(), CaSet::default()];
     let [nodes, clients] = &mut all;
     for annotation in ["false", "trusted", "trusted since yesterday", "since "] {
-        assert!(!Replacement::is_asked(annotation));
-        let next =
-            Replacement::advance(Some(annotation), true, [&mut *nodes, &mut *clients], START);
+        assert!(!CaRotation::is_requested(annotation));
+        let next = CaRotation::advance(Some(annotation), true, [&mut *nodes, &mut *clients], START);
         assert_eq!(next, None);
     }
 }

@@ -5,10 +5,10 @@ use barnabas_crds::KafkaTopic;
 use barnabas_wire::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
-use super::super::observe::Observed;
+use super::super::observe::ObservedTopics;
 use super::super::validate::{Topic, superseded, validate};
-use super::{Requests, Step, THROTTLED, gather, only_throttles, plan, refused};
-use crate::kafka::{Assignment, ConfigChange, Partition, Refusal, TopicState};
+use super::{Requests, THROTTLED, TopicStep, gather, only_throttles, plan, rejected};
+use crate::kafka::{ApiError, Assignment, ConfigChange, Partition, TopicState};
 
 pub(crate) fn resource(spec: &Value) -> Arc<KafkaTopic> {
     Arc::new(
@@ -28,7 +28,7 @@ fn topic(spec: &Value) -> Topic {
 }
 
 /// Three brokers in three racks, and a topic with one replica of each partition.
-pub(crate) fn observed(partitions: i32, configs: &[(&str, &str)]) -> Observed {
+pub(crate) fn observed(partitions: i32, configs: &[(&str, &str)]) -> ObservedTopics {
     let partition = |index: i32| Partition {
         topic: "orders".into(),
         index,
@@ -41,12 +41,12 @@ pub(crate) fn observed(partitions: i32, configs: &[(&str, &str)]) -> Observed {
     let state = TopicState { id: Uuid([7; 16]), partitions, internal: false };
     let configs =
         configs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-    Observed {
+    ObservedTopics {
         topics: BTreeMap::from([("orders".to_owned(), Ok(state))]),
         configs: BTreeMap::from([("orders".to_owned(), Ok(configs))]),
         brokers: (0..3).map(|id| (id, Some(format!("zone-{id}")))).collect(),
         brokers_wanted: 3,
-        ..Observed::default()
+        ..ObservedTopics::default()
     }
 }
 
@@ -56,20 +56,25 @@ fn spec() -> Value {
 
 #[test]
 fn creates_missing_topic() {
-    let Step::Create(new) = plan(&topic(&spec()), &Observed::default()) else { panic!() };
+    let TopicStep::Create(new) = plan(&topic(&spec()), &ObservedTopics::default()) else {
+        panic!()
+    };
     assert_eq!((new.name.as_str(), new.partitions, new.replicas), ("orders", 3, -1));
     assert_eq!(new.configs["retention.ms"], "1000");
 }
 
 #[test]
 fn matching_topic_needs_no_step() {
-    assert_eq!(plan(&topic(&spec()), &observed(3, &[("retention.ms", "1000")])), Step::Nothing);
+    assert_eq!(
+        plan(&topic(&spec()), &observed(3, &[("retention.ms", "1000")])),
+        TopicStep::Nothing
+    );
 }
 
 #[test]
 fn reverts_config_drift_and_adds_partitions() {
     let found = observed(2, &[("retention.ms", "5"), ("segment.ms", "9")]);
-    let expected = Step::Change {
+    let expected = TopicStep::Change {
         partitions: Some(3),
         placed: Vec::new(),
         configs: BTreeMap::from([
@@ -85,17 +90,18 @@ fn reverts_config_drift_and_adds_partitions() {
 fn a_topic_is_adopted_only_when_the_spec_names_all_of_its_configs() {
     let new = validate(&resource(&spec()));
     let found = observed(2, &[("retention.ms", "-1"), ("segment.ms", "9"), (THROTTLED[0], "*")]);
-    let Step::Stall { reason, message } = plan(&new, &found) else { panic!() };
+    let TopicStep::Stall { reason, message } = plan(&new, &found) else { panic!() };
     assert_eq!(reason, "ConfigsNotInSpec");
     assert!(message.ends_with("Missing from the spec: segment.ms=9"), "{message}");
     // Configs in the spec are set to the spec's value.
-    let Step::Change { configs, .. } = plan(&new, &observed(2, &[("retention.ms", "-1")])) else {
+    let TopicStep::Change { configs, .. } = plan(&new, &observed(2, &[("retention.ms", "-1")]))
+    else {
         panic!()
     };
     assert_eq!(configs, BTreeMap::from([("retention.ms".to_owned(), Some("1000".to_owned()))]));
     // A different topic with the same name must be adopted again.
     let other = Topic { adopted: Some(Uuid([8; 16]).to_string()), ..new };
-    assert!(matches!(plan(&other, &found), Step::Stall { .. }));
+    assert!(matches!(plan(&other, &found), TopicStep::Stall { .. }));
 }
 
 #[test]
@@ -103,19 +109,19 @@ fn a_message_names_only_some_of_many_configs() {
     let names: Vec<String> = (10..40).map(|number| format!("config.{number}")).collect();
     let configs: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), "1")).collect();
     let new = validate(&resource(&spec()));
-    let Step::Stall { message, .. } = plan(&new, &observed(3, &configs)) else { panic!() };
+    let TopicStep::Stall { message, .. } = plan(&new, &observed(3, &configs)) else { panic!() };
     assert!(message.ends_with("config.19=1, and 20 more"), "{message}");
 }
 
 #[test]
 fn partitions_that_are_not_in_the_spec_are_not_managed() {
     let any = topic(&json!({"clusterRef": {"name": "events"}}));
-    assert_eq!(plan(&any, &observed(17, &[])), Step::Nothing);
+    assert_eq!(plan(&any, &observed(17, &[])), TopicStep::Nothing);
 }
 
 #[test]
 fn partition_decrease_stalls_with_advice() {
-    let Step::Stall { reason, message } = plan(&topic(&spec()), &observed(4, &[])) else {
+    let TopicStep::Stall { reason, message } = plan(&topic(&spec()), &observed(4, &[])) else {
         panic!()
     };
     assert_eq!(reason, "PartitionsCannotDecrease");
@@ -124,22 +130,27 @@ fn partition_decrease_stalls_with_advice() {
 
 #[test]
 fn rejection_reports_kafka_error() {
-    let rejection = Refusal {
+    let rejection = ApiError {
         code: ErrorCode::INVALID_CONFIG,
         message: "retention.ms is too small".to_owned(),
     };
-    let Step::Stall { reason, message } = refused(&rejection, &observed(1, &[])) else { panic!() };
+    let TopicStep::Stall { reason, message } = rejected(&rejection, &observed(1, &[])) else {
+        panic!()
+    };
     assert_eq!(reason, "InvalidConfig");
     assert!(message.contains("retention.ms is too small"), "{message}");
-    let rejection = Refusal { code: ErrorCode::TOPIC_DELETION_DISABLED, message: String::new() };
-    let Step::Stall { message, .. } = refused(&rejection, &observed(1, &[])) else { panic!() };
+    let rejection = ApiError { code: ErrorCode::TOPIC_DELETION_DISABLED, message: String::new() };
+    let TopicStep::Stall { message, .. } = rejected(&rejection, &observed(1, &[])) else {
+        panic!()
+    };
     assert!(message.contains("deletionPolicy: Retain"), "{message}");
 }
 
 #[test]
 fn waits_on_transient_rejection() {
-    let rejected_with =
-        |code, observed: &Observed| refused(&Refusal { code, message: String::new() }, observed);
+    let rejected_with = |code, observed: &ObservedTopics| {
+        rejected(&ApiError { code, message: String::new() }, observed)
+    };
     let mut observed = observed(1, &[]);
     for code in [
         ErrorCode::NOT_CONTROLLER,
@@ -151,13 +162,13 @@ fn waits_on_transient_rejection() {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ErrorCode::UNKNOWN_TOPIC_ID,
     ] {
-        assert!(matches!(rejected_with(code, &observed), Step::Wait { .. }), "{code}");
+        assert!(matches!(rejected_with(code, &observed), TopicStep::Wait { .. }), "{code}");
     }
     // The default of three replicas is too many only until the third broker is there.
     let few = ErrorCode::INVALID_REPLICATION_FACTOR;
-    assert!(matches!(rejected_with(few, &observed), Step::Stall { .. }));
+    assert!(matches!(rejected_with(few, &observed), TopicStep::Stall { .. }));
     observed.brokers.pop_last();
-    assert!(matches!(rejected_with(few, &observed), Step::Wait { .. }));
+    assert!(matches!(rejected_with(few, &observed), TopicStep::Wait { .. }));
 }
 
 fn with_replicas(replicas: i32) -> Topic {
@@ -166,7 +177,7 @@ fn with_replicas(replicas: i32) -> Topic {
 
 #[test]
 fn replicas_are_added_and_taken_away_where_they_differ() {
-    let Step::Change { replicas, .. } = plan(&with_replicas(3), &observed(2, &[])) else {
+    let TopicStep::Change { replicas, .. } = plan(&with_replicas(3), &observed(2, &[])) else {
         panic!()
     };
     assert_eq!(replicas, Assignment::from([(0, vec![0, 2, 1]), (1, vec![1, 2, 0])]));
@@ -175,9 +186,12 @@ fn replicas_are_added_and_taken_away_where_they_differ() {
         state.partitions[0].replicas = vec![0, 1];
         state.partitions[0].isr = vec![0, 1];
     }
-    let Step::Change { replicas, .. } = plan(&with_replicas(1), &larger) else { panic!() };
+    let TopicStep::Change { replicas, .. } = plan(&with_replicas(1), &larger) else { panic!() };
     assert_eq!(replicas, Assignment::from([(0, vec![0])]));
-    assert_eq!(plan(&topic(&spec()), &observed(3, &[("retention.ms", "1000")])), Step::Nothing);
+    assert_eq!(
+        plan(&topic(&spec()), &observed(3, &[("retention.ms", "1000")])),
+        TopicStep::Nothing
+    );
 }
 
 #[test]
@@ -186,8 +200,8 @@ fn leaving_broker_keeps_replicas_but_gets_none() {
     found.brokers.insert(3, Some("zone-3".to_owned()));
     // Broker 0 is still there, and in no pool any more.
     found.layout.pools = BTreeMap::from([("brokers".to_owned(), (1..4).collect())]);
-    assert_eq!(plan(&with_replicas(1), &found), Step::Nothing);
-    let Step::Change { replicas, .. } = plan(&with_replicas(2), &found) else { panic!() };
+    assert_eq!(plan(&with_replicas(1), &found), TopicStep::Nothing);
+    let TopicStep::Change { replicas, .. } = plan(&with_replicas(2), &found) else { panic!() };
     let new: Vec<i32> = replicas.values().map(|replicas| replicas[1]).collect();
     assert!(replicas[&0][0] == 0 && !new.contains(&0), "{replicas:?}");
     // With fewer replicas, the one on broker 0 is removed.
@@ -195,7 +209,7 @@ fn leaving_broker_keeps_replicas_but_gets_none() {
         state.partitions[0].replicas = vec![0, 1];
         state.partitions[0].isr = vec![0, 1];
     }
-    let Step::Change { replicas, .. } = plan(&with_replicas(1), &found) else { panic!() };
+    let TopicStep::Change { replicas, .. } = plan(&with_replicas(1), &found) else { panic!() };
     assert_eq!(replicas, Assignment::from([(0, vec![1])]));
 }
 
@@ -207,14 +221,14 @@ fn plans_against_reassignment_target() {
         state.partitions[0].replicas = vec![1, 0];
     }
     moving.moves = BTreeMap::from([("orders".to_owned(), Assignment::from([(0, vec![1])]))]);
-    assert_eq!(plan(&with_replicas(1), &moving), Step::Nothing);
+    assert_eq!(plan(&with_replicas(1), &moving), TopicStep::Nothing);
 }
 
 #[test]
 fn limits_reassignments_per_request() {
     let mut found = observed(12_000, &[]);
-    let next = |found: &Observed| match plan(&with_replicas(2), found) {
-        Step::Change { replicas, .. } => replicas,
+    let next = |found: &ObservedTopics| match plan(&with_replicas(2), found) {
+        TopicStep::Change { replicas, .. } => replicas,
         other => panic!("{other:?}"),
     };
     let first = next(&found);
@@ -229,11 +243,11 @@ fn too_few_brokers_waits_or_stalls() {
     let mut absent = observed(1, &[]);
     absent.topics.clear();
     absent.brokers.pop_last();
-    assert!(matches!(plan(&with_replicas(3), &absent), Step::Wait { .. }));
-    let Step::Stall { reason, message } = plan(&with_replicas(4), &absent) else { panic!() };
+    assert!(matches!(plan(&with_replicas(3), &absent), TopicStep::Wait { .. }));
+    let TopicStep::Stall { reason, message } = plan(&with_replicas(4), &absent) else { panic!() };
     assert_eq!(reason, "NotEnoughBrokers");
     assert!(message.contains("lower replicas, or add brokers"), "{message}");
-    assert!(matches!(plan(&with_replicas(4), &observed(1, &[])), Step::Stall { .. }));
+    assert!(matches!(plan(&with_replicas(4), &observed(1, &[])), TopicStep::Stall { .. }));
 }
 
 #[test]
@@ -242,18 +256,18 @@ fn min_isr_is_raised_only_after_the_replicas_are_there() {
         "clusterRef": {"name": "events"}, "replicas": 3, "config": {"min.insync.replicas": 2},
     }));
     let mut found = observed(1, &[]);
-    let Step::Change { configs, replicas, .. } = plan(&wanted, &found) else { panic!() };
+    let TopicStep::Change { configs, replicas, .. } = plan(&wanted, &found) else { panic!() };
     assert!(configs.is_empty() && !replicas.is_empty());
-    let set = |found: &mut Observed, isr: &[i32]| {
+    let set = |found: &mut ObservedTopics, isr: &[i32]| {
         if let Some(Ok(state)) = found.topics.get_mut("orders") {
             state.partitions[0].replicas = vec![0, 1, 2];
             state.partitions[0].isr = isr.to_vec();
         }
     };
     set(&mut found, &[0]);
-    assert!(matches!(plan(&wanted, &found), Step::Wait { reason: "MovingReplicas", .. }));
+    assert!(matches!(plan(&wanted, &found), TopicStep::Wait { reason: "MovingReplicas", .. }));
     set(&mut found, &[0, 1]);
-    let Step::Change { configs, .. } = plan(&wanted, &found) else { panic!() };
+    let TopicStep::Change { configs, .. } = plan(&wanted, &found) else { panic!() };
     assert_eq!(configs["min.insync.replicas"].as_deref(), Some("2"));
 }
 
@@ -267,7 +281,7 @@ fn placed(change: impl FnOnce(&mut Value)) -> Topic {
     topic(&spec)
 }
 
-fn two_pools(partitions: i32, configs: &[(&str, &str)]) -> Observed {
+fn two_pools(partitions: i32, configs: &[(&str, &str)]) -> ObservedTopics {
     let mut observed = observed(partitions, configs);
     let rack = |id: i32| Some(if id == 10 { "a" } else { "b" }.to_owned());
     observed.brokers.extend((10..13).map(|id| (id, rack(id))));
@@ -283,20 +297,21 @@ fn two_pools(partitions: i32, configs: &[(&str, &str)]) -> Observed {
 fn placement_applies_to_new_topics_and_partitions() {
     let mut absent = two_pools(0, &[]);
     absent.topics.clear();
-    let Step::Create(new) = plan(&placed(|_| {}), &absent) else { panic!() };
+    let TopicStep::Create(new) = plan(&placed(|_| {}), &absent) else { panic!() };
     assert_eq!(new.assignment, [[10, 11], [12, 10], [11, 10]]);
     let mut larger = two_pools(1, &[]);
     if let Some(Ok(state)) = larger.topics.get_mut("orders") {
         state.partitions[0].replicas = vec![10, 11];
         state.partitions[0].isr = vec![10, 11];
     }
-    let Step::Change { partitions, placed, replicas, .. } = plan(&placed(|_| {}), &larger) else {
+    let TopicStep::Change { partitions, placed, replicas, .. } = plan(&placed(|_| {}), &larger)
+    else {
         panic!()
     };
     assert_eq!((partitions, placed.len(), replicas.len()), (Some(3), 2, 0));
     assert!(placed.iter().flatten().all(|id| *id >= 10), "{placed:?}");
     // Without a placement, the controller assigns replicas.
-    let Step::Create(new) = plan(&with_replicas(3), &absent) else { panic!() };
+    let TopicStep::Create(new) = plan(&with_replicas(3), &absent) else { panic!() };
     assert_eq!(new.assignment, Vec::<Vec<i32>>::new());
 }
 
@@ -305,11 +320,11 @@ fn limits_new_partitions_per_request() {
     let large = placed(|spec| spec["partitions"] = json!(30_000));
     let mut absent = two_pools(0, &[]);
     absent.topics.clear();
-    let Step::Create(new) = plan(&large, &absent) else { panic!() };
+    let TopicStep::Create(new) = plan(&large, &absent) else { panic!() };
     assert_eq!((new.partitions, new.assignment.len()), (9_900, 9_900));
     let large = topic(&json!({"clusterRef": {"name": "events"}, "partitions": 30_000}));
     let next = |has: i32| match plan(&large, &observed(has, &[])) {
-        Step::Change { partitions, .. } => partitions,
+        TopicStep::Change { partitions, .. } => partitions,
         _ => None,
     };
     let totals: Vec<i32> = std::iter::successors(Some(9_900), |has| next(*has)).collect();
@@ -320,7 +335,9 @@ fn limits_new_partitions_per_request() {
 fn throttles_reassignment_until_complete() {
     let mut found = two_pools(3, &[]);
     found.layout.throttled = true;
-    let Step::Change { configs, replicas, .. } = plan(&placed(|_| {}), &found) else { panic!() };
+    let TopicStep::Change { configs, replicas, .. } = plan(&placed(|_| {}), &found) else {
+        panic!()
+    };
     assert_eq!(
         replicas,
         Assignment::from([(0, vec![10, 11]), (1, vec![12, 10]), (2, vec![11, 10])])
@@ -334,7 +351,7 @@ fn throttles_reassignment_until_complete() {
     found = two_pools(3, &THROTTLED.map(|name| (name, "*")));
     found.layout.throttled = true;
     found.moves = BTreeMap::from([("orders".to_owned(), replicas.clone())]);
-    assert_eq!(plan(&placed(|_| {}), &found), Step::Nothing);
+    assert_eq!(plan(&placed(|_| {}), &found), TopicStep::Nothing);
     found.moves.clear();
     if let Some(Ok(state)) = found.topics.get_mut("orders") {
         for partition in &mut state.partitions {
@@ -344,7 +361,7 @@ fn throttles_reassignment_until_complete() {
     }
     let end = plan(&placed(|_| {}), &found);
     assert!(only_throttles(&end), "{end:?}");
-    let Step::Change { configs, .. } = end else { panic!() };
+    let TopicStep::Change { configs, .. } = end else { panic!() };
     assert_eq!(
         configs,
         THROTTLED.iter().map(|name| ((*name).to_owned(), None)).collect::<ConfigChange>()
@@ -354,13 +371,13 @@ fn throttles_reassignment_until_complete() {
 #[test]
 fn external_throttle_is_not_drift() {
     let by_hand = [(THROTTLED[0], "0:1,1:2"), ("retention.ms", "1000")];
-    assert_eq!(plan(&topic(&spec()), &observed(3, &by_hand)), Step::Nothing);
+    assert_eq!(plan(&topic(&spec()), &observed(3, &by_hand)), TopicStep::Nothing);
 }
 
 #[test]
 fn placement_racks_restrict_brokers() {
     let in_b = placed(|spec| spec["placement"] = json!({"pools": ["large"], "racks": ["b"]}));
-    let Step::Change { replicas, .. } = plan(&in_b, &two_pools(3, &[])) else { panic!() };
+    let TopicStep::Change { replicas, .. } = plan(&in_b, &two_pools(3, &[])) else { panic!() };
     let mut used: Vec<i32> = replicas.into_values().flatten().collect();
     used.sort_unstable();
     used.dedup();
@@ -369,7 +386,7 @@ fn placement_racks_restrict_brokers() {
     let mut unknown = two_pools(0, &[]);
     unknown.topics.clear();
     unknown.brokers.insert(12, None);
-    let Step::Wait { reason, message } = plan(&in_b, &unknown) else { panic!() };
+    let TopicStep::Wait { reason, message } = plan(&in_b, &unknown) else { panic!() };
     assert_eq!(reason, "WaitingForRacks");
     assert!(message.contains("the racks of brokers 12 are unknown"), "{message}");
 }
@@ -377,7 +394,7 @@ fn placement_racks_restrict_brokers() {
 #[test]
 fn invalid_placement_stalls() {
     let stalled = |topic: &Topic| match plan(topic, &two_pools(3, &[])) {
-        Step::Stall { reason, message } => (reason, message),
+        TopicStep::Stall { reason, message } => (reason, message),
         other => panic!("{other:?}"),
     };
     let (reason, message) = stalled(&placed(|spec| spec["placement"]["pools"] = json!(["huge"])));
@@ -407,17 +424,17 @@ fn only_deletion_policy_delete_deletes() {
         let topic = deleted(&json!({"deletionPolicy": policy}));
         Topic { adopted: Some(Uuid([7; 16]).to_string()), ..topic }
     };
-    assert_eq!(plan(&with_policy("Retain"), &found), Step::Release);
-    assert_eq!(plan(&with_policy("Delete"), &found), Step::Delete(Uuid([7; 16])));
-    assert_eq!(plan(&with_policy("Delete"), &Observed::default()), Step::Release);
+    assert_eq!(plan(&with_policy("Retain"), &found), TopicStep::Release);
+    assert_eq!(plan(&with_policy("Delete"), &found), TopicStep::Delete(Uuid([7; 16])));
+    assert_eq!(plan(&with_policy("Delete"), &ObservedTopics::default()), TopicStep::Release);
 }
 
 #[test]
 fn a_topic_that_was_never_adopted_outlives_its_resource() {
     let matching = observed(3, &[("retention.ms", "1000")]);
-    let planned = |change: Value, observed: &Observed| plan(&deleted(&change), observed);
+    let planned = |change: Value, observed: &ObservedTopics| plan(&deleted(&change), observed);
     // Created by an operator that exited before writing the status.
-    assert_eq!(planned(json!({"replicas": 1}), &matching), Step::Delete(Uuid([7; 16])));
+    assert_eq!(planned(json!({"replicas": 1}), &matching), TopicStep::Delete(Uuid([7; 16])));
     for (why, change, found) in [
         ("more partitions", json!({"partitions": 2}), &matching),
         ("fewer partitions", json!({"partitions": 4}), &matching),
@@ -427,26 +444,26 @@ fn a_topic_that_was_never_adopted_outlives_its_resource() {
         ("no such pool", json!({"replicas": 1, "placement": {"pools": ["huge"]}}), &matching),
         ("too few brokers", json!({"replicas": 4}), &matching),
     ] {
-        assert_eq!(planned(change, found), Step::Release, "{why}");
+        assert_eq!(planned(change, found), TopicStep::Release, "{why}");
     }
     // Without the finalizer, the operator cannot have created the topic.
     let mut topic = deleted(&json!({}));
     Arc::make_mut(&mut topic.resource).metadata.finalizers = None;
-    assert_eq!(plan(&topic, &matching), Step::Release);
+    assert_eq!(plan(&topic, &matching), TopicStep::Release);
 }
 
 #[test]
 fn deletion_waits_for_configs_to_decide_ownership() {
     let mut found = observed(3, &[("retention.ms", "1000")]);
     let mut with = |code: ErrorCode| {
-        let rejection = Refusal { code, message: String::new() };
+        let rejection = ApiError { code, message: String::new() };
         found.configs.insert("orders".to_owned(), Err(rejection));
         plan(&deleted(&json!({})), &found)
     };
-    assert!(matches!(with(ErrorCode::REQUEST_TIMED_OUT), Step::Wait { .. }));
-    assert_eq!(with(ErrorCode::TOPIC_AUTHORIZATION_FAILED), Step::Release);
+    assert!(matches!(with(ErrorCode::REQUEST_TIMED_OUT), TopicStep::Wait { .. }));
+    assert_eq!(with(ErrorCode::TOPIC_AUTHORIZATION_FAILED), TopicStep::Release);
     found.configs.clear();
-    assert_eq!(plan(&deleted(&json!({})), &found), Step::Nothing);
+    assert_eq!(plan(&deleted(&json!({})), &found), TopicStep::Nothing);
 }
 
 #[test]
@@ -490,17 +507,17 @@ fn the_oldest_of_two_resources_has_the_topic() {
 
 #[test]
 fn many_steps_make_one_request_of_each_kind() {
-    let grown = |partitions: i32| Step::Change {
+    let grown = |partitions: i32| TopicStep::Change {
         partitions: Some(partitions),
         placed: Vec::new(),
         configs: BTreeMap::new(),
         replicas: Assignment::new(),
     };
     let steps = BTreeMap::from([
-        ("a".to_owned(), Step::Delete(Uuid([1; 16]))),
+        ("a".to_owned(), TopicStep::Delete(Uuid([1; 16]))),
         ("b".to_owned(), grown(2)),
         ("c".to_owned(), grown(5)),
-        ("d".to_owned(), Step::Nothing),
+        ("d".to_owned(), TopicStep::Nothing),
     ]);
     let expected = Requests {
         delete: vec![("a".to_owned(), Uuid([1; 16]))],
@@ -516,7 +533,7 @@ fn a_drained_broker_gets_no_more_replicas() {
     found.layout.drained = [1].into();
     let mut spec = spec();
     spec["replicas"] = json!(2);
-    let Step::Change { replicas, .. } = plan(&topic(&spec), &found) else { panic!() };
+    let TopicStep::Change { replicas, .. } = plan(&topic(&spec), &found) else { panic!() };
     assert_eq!(replicas.len(), 3);
     assert!(replicas.values().all(|ids| ids[1] != 1), "{replicas:?}");
 }

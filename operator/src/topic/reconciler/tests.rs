@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use warp::Filter;
 
 use super::*;
-use crate::connections::Reach;
+use crate::connections::Connections;
 use crate::event::Events;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
@@ -59,7 +59,7 @@ fn in_sync() -> Value {
 /// A reconciler for a serving cluster that the operator cannot reach.
 async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let (worker, written) = early_worker(topics).await;
-    worker.context.reach.set_trust(&worker.key, Some(Arc::default()));
+    worker.context.connections.set_trust(&worker.key, Some(Arc::default()));
     (worker, written)
 }
 
@@ -70,16 +70,16 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     let (clusters, mut cluster_writer) = reflector::store();
     let (store, mut topic_writer) = reflector::store();
     let status = KafkaClusterStatus { brokers: Some("3/3".to_owned()), ..Default::default() };
-    let key = Key { namespace: cluster.namespace().unwrap(), cluster: cluster.name_any() };
+    let key = ClusterKey { namespace: cluster.namespace().unwrap(), cluster: cluster.name_any() };
     cluster_writer
         .apply_watcher_event(&Event::Apply(KafkaCluster { status: Some(status), ..cluster }));
     for topic in topics {
         topic_writer.apply_watcher_event(&Event::Apply(topic));
     }
-    let context = Context {
+    let context = WorkerContext {
         events: Events::new(client.clone(), "test"),
         metrics: Metrics::new().unwrap(),
-        reach: Arc::new(Reach::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
+        connections: Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
         tenants: Tenants::new().0,
         client,
         members: store,
@@ -91,7 +91,7 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
 /// The `Ready` statuses written by one full resync.
 async fn reported(worker: &mut TopicReconciler, written: &Written) -> Vec<Value> {
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Kafka(_))));
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
     let written = std::mem::take(&mut *written.lock().unwrap());
     written.iter().map(|body| body[1]["value"]["conditions"][0]["status"].clone()).collect()
 }
@@ -101,9 +101,9 @@ async fn topics_stay_ready_during_unreachable_grace_period() {
     let (mut worker, written) =
         worker(vec![topic("a", &in_sync()), topic("new", &json!({}))]).await;
     assert_eq!(reported(&mut worker, &written).await, ["False"], "the new one only");
-    tokio::time::advance(UNSEEN_MAX / 2).await;
+    tokio::time::advance(UNOBSERVED_MAX / 2).await;
     assert!(reported(&mut worker, &written).await.is_empty());
-    tokio::time::advance(UNSEEN_MAX / 2).await;
+    tokio::time::advance(UNOBSERVED_MAX / 2).await;
     assert_eq!(reported(&mut worker, &written).await, ["Unknown"]);
     assert!(reported(&mut worker, &written).await.is_empty(), "written only once");
 }
@@ -113,7 +113,7 @@ async fn thousands_of_topics_are_not_written_at_once() {
     let many = (0..REPORTED_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &in_sync()));
     let (mut worker, written) = worker(many.collect()).await;
     assert!(reported(&mut worker, &written).await.is_empty());
-    tokio::time::advance(UNSEEN_MAX).await;
+    tokio::time::advance(UNOBSERVED_MAX).await;
     for expected in [REPORTED_MAX, REPORTED_MAX, 1, 0] {
         assert_eq!(reported(&mut worker, &written).await.len(), expected);
     }
@@ -123,10 +123,10 @@ async fn thousands_of_topics_are_not_written_at_once() {
 async fn sends_no_requests_before_tls_config_is_loaded() {
     let (mut worker, written) = early_worker(vec![topic("a", &in_sync())]).await;
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Early)));
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::TrustNotLoaded)));
     assert!(written.lock().unwrap().is_empty());
-    worker.context.reach.set_trust(&worker.key, Some(Arc::default()));
-    assert!(matches!(worker.reconcile(&topics, true).await, Err(Failure::Kafka(_))));
+    worker.context.connections.set_trust(&worker.key, Some(Arc::default()));
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
 }
 
 #[tokio::test]
@@ -153,7 +153,7 @@ async fn admission_checks_the_reconciled_generation() {
     };
     let (worker, _) = worker(vec![(*foreign(2)).clone(), topic("b", &json!({}))]).await;
     let checked = |taken: &[Arc<KafkaTopic>]| -> Vec<Option<i64>> {
-        let checked = worker.context.elsewhere(&worker.key, taken.iter());
+        let checked = worker.context.cross_namespace(&worker.key, taken.iter());
         checked.iter().map(|topic| topic.metadata.generation).collect()
     };
     assert_eq!(checked(&[]), [Some(2)]);

@@ -5,18 +5,18 @@ use barnabas_wire::ErrorCode;
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::super::observe::Observed;
+use super::super::observe::ObservedTopics;
 use super::super::plan::plan;
 use super::super::plan::tests::{observed, resource};
-use super::super::step::Step;
+use super::super::step::TopicStep;
 use super::super::validate::{Topic, validate};
 use super::status;
-use crate::kafka::Refusal;
+use crate::kafka::ApiError;
 
 #[test]
 fn topic_in_sync_is_ready() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
-    let status = status(&topic, &observed(3, &[]), &Step::Nothing, Timestamp::UNIX_EPOCH);
+    let status = status(&topic, &observed(3, &[]), &TopicStep::Nothing, Timestamp::UNIX_EPOCH);
     assert_eq!((status.partitions, status.replicas), (Some(3), Some(1)));
     assert_eq!(status.topic_name.as_deref(), Some("orders"));
     assert!(status.topic_id.is_some());
@@ -30,16 +30,18 @@ fn topic_in_sync_is_ready() {
 fn the_id_of_a_topic_is_kept_from_its_adoption_on() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let observed = observed(3, &[("retention.ms", "-1")]);
-    let id =
-        |topic: &Topic, step: &Step| status(topic, &observed, step, Timestamp::UNIX_EPOCH).topic_id;
+    let id = |topic: &Topic, step: &TopicStep| {
+        status(topic, &observed, step, Timestamp::UNIX_EPOCH).topic_id
+    };
     let stalled = plan(&topic, &observed);
     assert_eq!(id(&topic, &stalled), None);
-    let adopted = id(&topic, &Step::Nothing);
+    let adopted = id(&topic, &TopicStep::Nothing);
     assert!(adopted.is_some());
     topic.adopted.clone_from(&adopted);
     assert_eq!(id(&topic, &stalled), adopted);
     // A broker with stale metadata.
-    let unknown = status(&topic, &Observed::default(), &Step::Nothing, Timestamp::UNIX_EPOCH);
+    let unknown =
+        status(&topic, &ObservedTopics::default(), &TopicStep::Nothing, Timestamp::UNIX_EPOCH);
     assert_eq!(unknown.topic_id, adopted);
 }
 
@@ -51,7 +53,7 @@ fn offline_partitions_keep_a_topic_from_being_ready() {
         state.partitions[0].leader = None;
         state.partitions[2].leader = None;
     }
-    let status = status(&topic, &observed, &Step::Nothing, Timestamp::UNIX_EPOCH);
+    let status = status(&topic, &observed, &TopicStep::Nothing, Timestamp::UNIX_EPOCH);
     assert_eq!(status.conditions[0].status, "False");
     assert_eq!(status.conditions[0].message, "2 of 3 partitions have no leader");
 }
@@ -63,8 +65,9 @@ fn under_replicated_topic_stays_ready() {
     if let Some(Ok(state)) = observed.topics.get_mut("orders") {
         state.partitions[1].replicas = vec![1, 2];
     }
-    let status_of =
-        |observed: &Observed| status(&topic, observed, &Step::Nothing, Timestamp::UNIX_EPOCH);
+    let status_of = |observed: &ObservedTopics| {
+        status(&topic, observed, &TopicStep::Nothing, Timestamp::UNIX_EPOCH)
+    };
     let status = status_of(&observed);
     assert_eq!(status.under_replicated, Some(1));
     assert_eq!(status.conditions[0].status, "True");
@@ -80,10 +83,10 @@ fn under_replicated_topic_stays_ready() {
 fn a_topic_whose_replicas_are_to_move_stays_ready() {
     let spec = json!({"clusterRef": {"name": "events"}, "replicas": 2});
     let topic = validate(&resource(&spec));
-    let ready = |observed: &Observed, partitions: Option<i32>| {
+    let ready = |observed: &ObservedTopics, partitions: Option<i32>| {
         let replicas = [(0, vec![0, 1])].into();
         let (placed, configs) = (Vec::new(), BTreeMap::new());
-        let step = Step::Change { partitions, placed, configs, replicas };
+        let step = TopicStep::Change { partitions, placed, configs, replicas };
         let status = status(&topic, observed, &step, Timestamp::UNIX_EPOCH);
         assert_eq!(status.conditions[1].reason, "Changing");
         status.conditions[0].status == "True"
@@ -100,7 +103,7 @@ fn a_topic_whose_replicas_are_to_move_stays_ready() {
 #[test]
 fn a_topic_that_waits_for_moving_replicas_stays_ready() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
-    let step = Step::Wait { reason: "MovingReplicas", message: String::new() };
+    let step = TopicStep::Wait { reason: "MovingReplicas", message: String::new() };
     let status = status(&topic, &observed(3, &[]), &step, Timestamp::UNIX_EPOCH);
     assert_eq!(status.conditions[0].status, "True");
     assert_eq!(status.conditions[1].reason, "MovingReplicas");
@@ -110,8 +113,8 @@ fn a_topic_that_waits_for_moving_replicas_stays_ready() {
 fn unobserved_topic_keeps_readiness() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let at = Timestamp::UNIX_EPOCH;
-    let ready = status(&topic, &observed(3, &[]), &Step::Nothing, at);
-    let rejection = Refusal { code: ErrorCode::NOT_CONTROLLER, message: String::new() };
+    let ready = status(&topic, &observed(3, &[]), &TopicStep::Nothing, at);
+    let rejection = ApiError { code: ErrorCode::NOT_CONTROLLER, message: String::new() };
     let mut silent = observed(3, &[]);
     silent.topics.insert("orders".to_owned(), Err(rejection));
     let reported = |topic: &Topic| {

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use super::super::FINALIZER;
 use super::super::validate::{users, validate};
 use super::*;
-use crate::user::ownership::{Lost, claims};
+use crate::user::ownership::{LostClaims, claims};
 
-const PASSWORD: Expected =
-    Expected { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
+const PASSWORD: ExpectedPassword =
+    ExpectedPassword { iterations: 5000, is_chosen: false, is_swapped: false, last: None };
 
 pub(crate) fn resource(metadata: &Value, spec: &Value) -> Arc<KafkaUser> {
     let mut user = json!({
@@ -44,24 +44,24 @@ fn acls() -> Value {
 }
 
 /// Kafka's state once the user `app` matches its spec.
-fn converged(user: &User) -> Observed {
+fn converged(user: &User) -> ObservedUsers {
     let mechanism = ScramMechanism::Sha512;
     let credential = BTreeMap::from([(mechanism, PASSWORD.iterations)]);
-    Observed {
+    ObservedUsers {
         acls: Some(BTreeMap::from([("app".to_owned(), user.acls.clone())])),
         credentials: BTreeMap::from([("app".to_owned(), credential)]),
         quotas: BTreeMap::from([("app".to_owned(), user.quotas.clone())]),
-        groups: Answers::new(),
+        groups: ResultsByName::new(),
     }
 }
 
-fn empty() -> Observed {
-    Observed { acls: Some(BTreeMap::new()), ..Observed::default() }
+fn empty() -> ObservedUsers {
+    ObservedUsers { acls: Some(BTreeMap::new()), ..ObservedUsers::default() }
 }
 
-fn changed(step: Step) -> Change {
+fn changed(step: UserStep) -> UserChange {
     match step {
-        Step::Change(change) => change,
+        UserStep::Change(change) => change,
         other => panic!("{other:?}"),
     }
 }
@@ -71,16 +71,19 @@ fn new_user_converges_in_one_step() {
     let spec = json!({"acls": acls(), "quotas": {"producerByteRate": 1000}});
     let user = user(&spec);
     let change = changed(plan(&user, &empty(), Some(PASSWORD)));
-    let names: BTreeSet<(String, i8)> =
-        change.given.iter().map(|acl| (acl.resource_name.clone(), acl.pattern_type)).collect();
+    let names: BTreeSet<(String, i8)> = change
+        .create_acls
+        .iter()
+        .map(|acl| (acl.resource_name.clone(), acl.pattern_type))
+        .collect();
     let expected = [("*", 3), ("bills", 3), ("orders-", 4)];
     assert_eq!(names, BTreeSet::from(expected.map(|(name, code)| (name.to_owned(), code))));
-    assert_eq!(change.given.len(), 5);
+    assert_eq!(change.create_acls.len(), 5);
     assert_eq!(change.password, Some(ScramMechanism::Sha512));
-    assert!(change.taken.is_empty() && change.dropped.is_empty());
+    assert!(change.delete_acls.is_empty() && change.dropped.is_empty());
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), Some(1000.0))]);
     assert_eq!(change.quotas, quotas);
-    assert_eq!(plan(&adopted(&spec), &converged(&user), Some(PASSWORD)), Step::Nothing);
+    assert_eq!(plan(&adopted(&spec), &converged(&user), Some(PASSWORD)), UserStep::Nothing);
 }
 
 #[test]
@@ -98,9 +101,9 @@ fn reverts_drift() {
     let credential = BTreeMap::from([(ScramMechanism::Sha512, 4096)]);
     observed.credentials.insert("app".to_owned(), credential);
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
-    let expected = Change {
-        given: [lost].into(),
-        taken: [foreign].into(),
+    let expected = UserChange {
+        create_acls: [lost].into(),
+        delete_acls: [foreign].into(),
         password: Some(ScramMechanism::Sha512),
         dropped: BTreeSet::new(),
         quotas: [("request_percentage".to_owned(), None)].into(),
@@ -117,7 +120,7 @@ fn ignores_unmanaged_users() {
     observed.acls.as_mut().unwrap().insert("other".to_owned(), others);
     let credential = BTreeMap::from([(ScramMechanism::Sha256, 4096)]);
     observed.credentials.insert("other".to_owned(), credential);
-    assert_eq!(plan(&user, &observed, Some(PASSWORD)), Step::Nothing);
+    assert_eq!(plan(&user, &observed, Some(PASSWORD)), UserStep::Nothing);
 }
 
 #[test]
@@ -130,17 +133,17 @@ fn removed_service_account_loses_its_acls() {
     let status = json!({"serviceAccounts": ["web", "old"]});
     resource.status = Some(serde_json::from_value(status).unwrap());
     let claims = claims(&resource, resource.status.as_ref(), true);
-    let users = users(&Arc::new(resource), &claims, &Lost::new());
+    let users = users(&Arc::new(resource), &claims, &LostClaims::new());
     let name = |account: &str| format!("system:serviceaccount:kafka:{account}");
     let found = ["web", "old", "other"].map(|account| (name(account), users[0].acls.clone()));
-    let observed = Observed { acls: Some(found.into()), ..Observed::default() };
+    let observed = ObservedUsers { acls: Some(found.into()), ..ObservedUsers::default() };
     let step = |user: &User| (user.name.clone(), plan(user, &observed, None));
     let requests = gather(&users.iter().map(step).collect());
     let names = |acls: &UserAcls| -> BTreeSet<String> {
         acls.iter().map(|(user, _)| user.clone()).collect()
     };
-    assert_eq!(names(&requests.given), BTreeSet::from([name("new")]));
-    assert_eq!(names(&requests.taken), BTreeSet::from([name("old")]));
+    assert_eq!(names(&requests.create_acls), BTreeSet::from([name("new")]));
+    assert_eq!(names(&requests.delete_acls), BTreeSet::from([name("old")]));
 }
 
 #[test]
@@ -155,24 +158,24 @@ fn reconciles_and_releases_group_configs() {
     let drifted = configs(&[("share.isolation.level", "read_committed"), ("share.x", "1")]);
     let former = configs(&[("share.isolation.level", "read_committed")]);
     let groups = [("own", drifted), ("former", former.clone()), ("other", former)];
-    let groups = Answers::from(groups.map(|(id, configs)| (id.to_owned(), Ok(configs))));
+    let groups = ResultsByName::from(groups.map(|(id, configs)| (id.to_owned(), Ok(configs))));
     let of = |resource: &KafkaUser| {
         let claims = claims(resource, resource.status.as_ref(), true);
-        users(&Arc::new(resource.clone()), &claims, &Lost::new()).remove(0)
+        users(&Arc::new(resource.clone()), &claims, &LostClaims::new()).remove(0)
     };
     let user = of(&resource);
-    let observed = Observed { groups, ..converged(&user) };
+    let observed = ObservedUsers { groups, ..converged(&user) };
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
     let set = |name: &str, value: Option<&str>| (name.to_owned(), value.map(str::to_owned));
     let own =
         ConfigChange::from([set("share.session.timeout.ms", Some("50000")), set("share.x", None)]);
     let former = ConfigChange::from([set("share.isolation.level", None)]);
     let groups = BTreeMap::from([("own".to_owned(), own), ("former".to_owned(), former)]);
-    assert_eq!(change, Change { groups, ..Change::default() });
+    assert_eq!(change, UserChange { groups, ..UserChange::default() });
     // Without an ACL for the group, its configs are reset too.
     resource.spec.acls.clear();
     let user = of(&resource);
-    let Some(Step::Stall { reason, .. }) = obstacle(&user, &observed) else {
+    let Some(UserStep::Stall { reason, .. }) = obstacle(&user, &observed) else {
         panic!("expected a stall")
     };
     assert_eq!(reason, "GroupNotAllowed");
@@ -182,10 +185,11 @@ fn reconciles_and_releases_group_configs() {
 
 #[test]
 fn a_user_that_exists_is_adopted_only_if_it_loses_nothing() {
-    let reason = |user: &User, observed: &Observed, password| match plan(user, observed, password) {
-        Step::Stall { reason, message } => (reason, message),
-        other => (String::new(), format!("{other:?}")),
-    };
+    let reason =
+        |user: &User, observed: &ObservedUsers, password| match plan(user, observed, password) {
+            UserStep::Stall { reason, message } => (reason, message),
+            other => (String::new(), format!("{other:?}")),
+        };
     let with_acls = user(&json!({"acls": acls()}));
     let (why, message) = reason(&user(&json!({})), &converged(&with_acls), Some(PASSWORD));
     assert_eq!(why, "UserExists");
@@ -196,7 +200,7 @@ fn a_user_that_exists_is_adopted_only_if_it_loses_nothing() {
     observed.credentials.insert("app".to_owned(), credential);
     let (why, message) = reason(&with_acls, &observed, Some(PASSWORD));
     assert!(why == "UserExists" && message.contains("has a password"), "{message}");
-    let chosen = Expected { is_chosen: true, ..PASSWORD };
+    let chosen = ExpectedPassword { is_chosen: true, ..PASSWORD };
     let (why, message) = reason(&with_acls, &observed, Some(chosen));
     assert!(why.is_empty(), "{message}");
 }
@@ -206,29 +210,29 @@ fn deletion_revokes_everything() {
     let with_acls = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
     let observed = converged(&with_acls);
     let change = changed(plan(&leaving(&[FINALIZER]), &observed, None));
-    assert_eq!(change.taken, with_acls.acls);
+    assert_eq!(change.delete_acls, with_acls.acls);
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
     let quotas = QuotaChange::from([("producer_byte_rate".to_owned(), None)]);
     assert_eq!(change.quotas, quotas);
-    assert_eq!(plan(&leaving(&[FINALIZER]), &empty(), None), Step::Release);
+    assert_eq!(plan(&leaving(&[FINALIZER]), &empty(), None), UserStep::Release);
     // The resource never adopted the user.
-    assert_eq!(plan(&leaving(&["other"]), &observed, None), Step::Release);
+    assert_eq!(plan(&leaving(&["other"]), &observed, None), UserStep::Release);
 }
 
 #[test]
 fn acls_wait_for_broker_authorizer() {
     let with_acls = user(&json!({"acls": acls()}));
-    let step = plan(&with_acls, &Observed::default(), Some(PASSWORD));
-    assert!(matches!(step, Step::Wait { reason: "WaitingForCluster", .. }), "{step:?}");
-    let change = changed(plan(&user(&json!({})), &Observed::default(), Some(PASSWORD)));
+    let step = plan(&with_acls, &ObservedUsers::default(), Some(PASSWORD));
+    assert!(matches!(step, UserStep::Wait { reason: "WaitingForCluster", .. }), "{step:?}");
+    let change = changed(plan(&user(&json!({})), &ObservedUsers::default(), Some(PASSWORD)));
     assert!(change.password.is_some());
 }
 
 #[test]
 fn waits_for_controller_authorizer() {
-    let reason = |code: ErrorCode| match refused(&Refusal { code, message: String::new() }) {
-        Step::Wait { reason, .. } => reason.to_owned(),
-        Step::Stall { reason, .. } => reason,
+    let reason = |code: ErrorCode| match rejected(&ApiError { code, message: String::new() }) {
+        UserStep::Wait { reason, .. } => reason.to_owned(),
+        UserStep::Stall { reason, .. } => reason,
         other => panic!("{other:?}"),
     };
     assert_eq!(reason(ErrorCode::SECURITY_DISABLED), TRYING_AGAIN);
@@ -246,13 +250,16 @@ fn another_mechanism_replaces_the_credential() {
 #[test]
 fn previous_password_stays_until_overlap_ends() {
     let user = adopted(&json!({}));
-    let new = Expected { iterations: 4500, is_swapped: true, last: Some(5000), ..PASSWORD };
+    let new = ExpectedPassword { iterations: 4500, is_swapped: true, last: Some(5000), ..PASSWORD };
     let mut observed = converged(&user);
     let change = changed(plan(&user, &observed, Some(new)));
-    assert_eq!(change, Change { password: Some(ScramMechanism::Sha256), ..Change::default() });
+    assert_eq!(
+        change,
+        UserChange { password: Some(ScramMechanism::Sha256), ..UserChange::default() }
+    );
     observed.credentials.get_mut("app").unwrap().insert(ScramMechanism::Sha256, 4500);
-    assert_eq!(plan(&user, &observed, Some(new)), Step::Nothing);
-    let alone = Some(Expected { last: None, ..new });
+    assert_eq!(plan(&user, &observed, Some(new)), UserStep::Nothing);
+    let alone = Some(ExpectedPassword { last: None, ..new });
     let change = changed(plan(&user, &observed, alone));
     assert_eq!(change.dropped, BTreeSet::from([ScramMechanism::Sha512]));
     // The previous password was replaced externally.
@@ -266,10 +273,10 @@ fn many_users_make_one_request_of_each_kind() {
     let with_acls = user(&json!({"acls": acls(), "quotas": {"producerByteRate": 1000}}));
     let given = plan(&with_acls, &empty(), Some(PASSWORD));
     let taken = plan(&leaving(&[FINALIZER]), &converged(&with_acls), None);
-    let steps = [("a", given.clone()), ("b", given), ("c", taken), ("d", Step::Nothing)];
+    let steps = [("a", given.clone()), ("b", given), ("c", taken), ("d", UserStep::Nothing)];
     let steps = BTreeMap::from(steps.map(|(name, step)| (name.to_owned(), step)));
     let requests = gather(&steps);
-    assert_eq!((requests.given.len(), requests.taken.len()), (10, 5));
+    assert_eq!((requests.create_acls.len(), requests.delete_acls.len()), (10, 5));
     let mechanism = ScramMechanism::Sha512;
     let passwords = ["a", "b"].map(|name| (name.to_owned(), mechanism));
     assert_eq!(requests.passwords, passwords);

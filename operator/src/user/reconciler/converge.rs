@@ -13,25 +13,27 @@ use rand::seq::SliceRandom;
 use super::super::apply::apply;
 use super::super::credentials::{Credentials, compute};
 use super::super::observe::observe;
-use super::super::plan::{self, Observed, Requests};
+use super::super::plan::{self, ObservedUsers, Requests};
 use super::super::restriction::restriction;
-use super::super::secrets::{AllPrepared, CHECKED, Known, Site, valid_passwords};
-use super::super::step::{Change, Step, TRYING_AGAIN, gives};
+use super::super::secrets::{
+    CachedSecret, ClusterInfo, PreparedSecrets, RECHECK_MAX, valid_passwords,
+};
+use super::super::step::{TRYING_AGAIN, UserChange, UserStep, applies_spec};
 use super::super::validate::User;
 use super::records::{has_finalizer, is_deleted};
-use super::report::{Report, taken};
+use super::report::{UserReport, taken};
 use super::{UserReconciler, WRITES};
 use crate::condition::Health;
-use crate::failure::Failure;
+use crate::failure::ReconcileError;
 use crate::k8s::patch;
-use crate::managed::Member;
-use crate::tenant::Rulings;
+use crate::managed::ManagedResource;
+use crate::tenant::Admissions;
 use crate::user::ownership::{self, Entity};
-use crate::user::password_update::{hand_over, password_updates};
+use crate::user::password_update::{password_updates, publish_secrets};
 use crate::user::{FINALIZER, client_config, groups, tenancy};
 
 /// By name in Kafka.
-type Steps = BTreeMap<String, Step>;
+type Steps = BTreeMap<String, UserStep>;
 
 impl UserReconciler {
     /// Reconciles the users in Kafka, and returns their statuses. Users that cannot get their
@@ -40,10 +42,10 @@ impl UserReconciler {
     pub(super) async fn converge(
         &mut self,
         users: &[User],
-        admissions: &Rulings,
+        admissions: &Admissions,
         loaded: kube::Result<()>,
         full: bool,
-    ) -> Result<Vec<Report>, Failure> {
+    ) -> Result<Vec<UserReport>, ReconcileError> {
         let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
         for user in users {
             let is_owned = self.excluded(user, admissions).is_none();
@@ -55,17 +57,17 @@ impl UserReconciler {
                 (is_owned && tenancy::rejection(user, admissions).is_none()).then_some(user),
             );
         }
-        let cluster = self.context.cluster(&self.key).ok_or(Failure::Early)?;
+        let cluster = self.context.cluster(&self.key).ok_or(ReconcileError::TrustNotLoaded)?;
         let trust = self.context.trust(&self.key)?;
-        let site = Site { cluster: &cluster, trust: &trust };
+        let site = ClusterInfo { cluster: &cluster, trust: &trust };
         let observed = observe(&self.admin, &watched).await?;
         let prepared = match loaded {
             Ok(()) => self.prepare(&granted, (&observed, admissions), site, full).await,
-            Err(error) => Err(Failure::Kube(error)),
+            Err(error) => Err(ReconcileError::Kube(error)),
         };
         match &prepared {
             Ok((steps, ..)) => managed.retain(|user| is_blocked(steps.get(&user.name))),
-            Err(Failure::Kube(_)) => {}
+            Err(ReconcileError::Kube(_)) => {}
             Err(_) => managed.clear(),
         }
         let restricted = self.restrict(&managed, &observed, admissions).await?;
@@ -74,9 +76,9 @@ impl UserReconciler {
         self.change(&granted, &mut steps, credentials).await?;
         for user in &granted {
             match (steps.get(&user.name), known.get(&user.name)) {
-                (Some(Step::Nothing), Some(known)) => self.secrets.remember(user, *known),
+                (Some(UserStep::Nothing), Some(known)) => self.secrets.cache(user, *known),
                 (step, _) if is_blocked(step) && !user.is_leaving => {
-                    self.secrets.forget(&user.resource.uid().unwrap_or_default());
+                    self.secrets.invalidate(&user.resource.uid().unwrap_or_default());
                 }
                 _ => {}
             }
@@ -87,7 +89,7 @@ impl UserReconciler {
     }
 
     /// The health of a user that its resource may not change, such as one that another owns.
-    fn excluded(&self, user: &User, admissions: &Rulings) -> Option<Health> {
+    fn excluded(&self, user: &User, admissions: &Admissions) -> Option<Health> {
         let uid = user.resource.uid().unwrap_or_default();
         let unknown = admissions.unknown(&uid).filter(|_| !user.is_leaving);
         let never_admitted =
@@ -102,10 +104,10 @@ impl UserReconciler {
     async fn prepare(
         &mut self,
         users: &[&User],
-        (observed, admissions): (&Observed, &Rulings),
-        site: Site<'_>,
+        (observed, admissions): (&ObservedUsers, &Admissions),
+        site: ClusterInfo<'_>,
         full: bool,
-    ) -> Result<(Steps, BTreeMap<String, Known>, Credentials), Failure> {
+    ) -> Result<(Steps, BTreeMap<String, CachedSecret>, Credentials), ReconcileError> {
         let client = &self.context.client;
         let prepared = self
             .secrets
@@ -122,15 +124,17 @@ impl UserReconciler {
         self.adopt(users, &mut steps).await?;
         self.record_in_status(users, observed, &mut steps).await?;
         for user in users {
-            if !user.is_leaving && gives(steps.get(&user.name)) {
+            if !user.is_leaving && applies_spec(steps.get(&user.name)) {
                 self.record(&user.resource);
             }
         }
         self.ledger.save().await?;
-        hand_over((&self.context.client, &self.admin), &prepared, &mut steps).await?;
+        publish_secrets((&self.context.client, &self.admin), &prepared, &mut steps).await?;
         let known = prepared
             .iter()
-            .filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?.known())))
+            .filter_map(|(name, prepared)| {
+                Some((name.clone(), prepared.as_ref().ok()?.cache_entry()))
+            })
             .collect();
         Ok((steps, known, credentials.await))
     }
@@ -140,9 +144,9 @@ impl UserReconciler {
     async fn restrict(
         &self,
         users: &[&User],
-        observed: &Observed,
-        admissions: &Rulings,
-    ) -> Result<BTreeSet<String>, Failure> {
+        observed: &ObservedUsers,
+        admissions: &Admissions,
+    ) -> Result<BTreeSet<String>, ReconcileError> {
         let mut reads = Vec::new();
         for user in self.sample_passwords(users, observed) {
             let client = &self.context.client;
@@ -155,7 +159,7 @@ impl UserReconciler {
             let valid = valid.get(&user.name).and_then(Option::as_deref);
             let change = restriction(user, observed, valid);
             let change = tenancy::confine(change, user, observed, admissions);
-            steps.insert(user.name.clone(), Step::Change(change));
+            steps.insert(user.name.clone(), UserStep::Change(change));
         }
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
         Ok(steps.into_keys().filter(|name| !rejections.contains_key(name)).collect())
@@ -163,7 +167,7 @@ impl UserReconciler {
 
     /// Samples blocked users whose passwords are compared with their Secrets. The operator revokes
     /// a password only after it has written the Secret.
-    fn sample_passwords<'a>(&self, users: &[&'a User], observed: &Observed) -> Vec<&'a User> {
+    fn sample_passwords<'a>(&self, users: &[&'a User], observed: &ObservedUsers) -> Vec<&'a User> {
         let mut sample = users.to_vec();
         sample.retain(|user| {
             user.mechanism.is_some()
@@ -171,7 +175,7 @@ impl UserReconciler {
                 && self.has_secret(&user.resource)
         });
         sample.shuffle(&mut rand::rng());
-        sample.truncate(CHECKED);
+        sample.truncate(RECHECK_MAX);
         sample
     }
 
@@ -179,9 +183,9 @@ impl UserReconciler {
         &self,
         users: &[User],
         (steps, restricted): (&Steps, &BTreeSet<String>),
-        (observed, admissions): (&Observed, &Rulings),
+        (observed, admissions): (&ObservedUsers, &Admissions),
         cluster: &KafkaCluster,
-    ) -> Vec<Report> {
+    ) -> Vec<UserReport> {
         let now = Timestamp::now();
         let mut listeners = cluster.spec.listeners.iter();
         let open = listeners.find(|listener| listener.authentication.is_none());
@@ -192,22 +196,22 @@ impl UserReconciler {
             let excluded = self.excluded(user, admissions);
             if let Some(health) = excluded.filter(|it| it.stalled.is_some() || rejection.is_none())
             {
-                let keeps_status = admissions.leaves(&*user.resource, user.is_known);
-                return (!keeps_status).then(|| Report::excluded(user, &health, now));
+                let keeps_status = admissions.keeps_status(&*user.resource, user.is_known);
+                return (!keeps_status).then(|| UserReport::excluded(user, &health, now));
             }
             let step = rejection.or_else(|| steps.get(&user.name).cloned());
-            let mut step = step.unwrap_or(Step::Nothing);
+            let mut step = step.unwrap_or(UserStep::Nothing);
             // The status has to name a removed ServiceAccount until its ACLs can be deleted.
-            if step == Step::Release && observed.acls.is_none() && !is_deleted(&user.resource) {
+            if step == UserStep::Release && observed.acls.is_none() && !is_deleted(&user.resource) {
                 let message = format!(
                     "the ACLs of {} are deleted when the cluster has a listener with \
                      authentication again",
                     user.name
                 );
-                step = Step::Wait { reason: "WaitingForCluster", message };
+                step = UserStep::Wait { reason: "WaitingForCluster", message };
             }
             let facts = (open, self.secrets.expires(user));
-            let mut report = Report::after(user, &step, observed, facts, now);
+            let mut report = UserReport::after(user, &step, observed, facts, now);
             if restricted.contains(&user.name) {
                 report.release_groups();
             }
@@ -219,20 +223,21 @@ impl UserReconciler {
     fn plan(
         &self,
         users: &[&User],
-        observed: &Observed,
-        prepared: &AllPrepared,
+        observed: &ObservedUsers,
+        prepared: &PreparedSecrets,
         cluster: &KafkaCluster,
-    ) -> BTreeMap<String, Step> {
+    ) -> BTreeMap<String, UserStep> {
         let step = |user: &User| {
             // A tenant can write the finalizer, so it does not skip the check for an existing user.
-            let is_unproven =
-                user.is_adopted && user.resource.is_elsewhere() && !self.had_access(&user.resource);
+            let is_unproven = user.is_adopted
+                && user.resource.is_cross_namespace()
+                && !self.had_access(&user.resource);
             let unadopted = is_unproven.then(|| User { is_adopted: false, ..user.clone() });
             let user = unadopted.as_ref().unwrap_or(user);
             let type_ = user.resource.spec.authentication.type_;
             match (client_config::listener(cluster, type_), prepared.get(&user.name)) {
                 (Err(message), _) if !user.is_leaving => {
-                    Step::stall(client_config::NO_LISTENER, message)
+                    UserStep::stall(client_config::NO_LISTENER, message)
                 }
                 (_, Some(Err(step))) => step.clone(),
                 (_, Some(Ok(prepared))) => plan::plan(user, observed, prepared.expected()),
@@ -244,8 +249,13 @@ impl UserReconciler {
 
     /// Adds the finalizer to resources before their users get access, so that a deletion waits for
     /// the revocation.
-    async fn adopt(&self, users: &[&User], steps: &mut BTreeMap<String, Step>) -> kube::Result<()> {
-        let adopts = |user: &&User| gives(steps.get(&user.name)) && !has_finalizer(&user.resource);
+    async fn adopt(
+        &self,
+        users: &[&User],
+        steps: &mut BTreeMap<String, UserStep>,
+    ) -> kube::Result<()> {
+        let adopts =
+            |user: &&User| applies_spec(steps.get(&user.name)) && !has_finalizer(&user.resource);
         let due: Vec<&User> = users.iter().copied().filter(adopts).collect();
         let writes = first_per_resource(&due).into_iter().map(|user| {
             let resource = Arc::clone(&user.resource);
@@ -261,14 +271,14 @@ impl UserReconciler {
             let step = match written {
                 Ok(true) => continue,
                 // The resource is gone.
-                Ok(false) => Step::Release,
+                Ok(false) => UserStep::Release,
                 Err(error) => {
-                    let cause = patch::lasting(error)?;
+                    let cause = patch::permanent_rejection(error)?;
                     let message = format!(
                         "the API server rejected the finalizer, without which the user would \
                          outlive the resource: {cause}. Allow the finalizer"
                     );
-                    Step::stall("FinalizerRefused", message)
+                    UserStep::stall("FinalizerRefused", message)
                 }
             };
             let own = due.iter().filter(|user| user.resource.uid() == uid && !user.is_leaving);
@@ -282,13 +292,13 @@ impl UserReconciler {
     async fn record_in_status(
         &mut self,
         users: &[&User],
-        observed: &Observed,
-        steps: &mut BTreeMap<String, Step>,
+        observed: &ObservedUsers,
+        steps: &mut BTreeMap<String, UserStep>,
     ) -> kube::Result<()> {
         let mut all: BTreeMap<String, (Arc<KafkaUser>, BTreeSet<Entity>)> = BTreeMap::new();
         let stays = |user: &&&User| user.resource.metadata.deletion_timestamp.is_none();
         for user in users.iter().filter(stays) {
-            let gives = !user.is_leaving && gives(steps.get(&user.name));
+            let gives = !user.is_leaving && applies_spec(steps.get(&user.name));
             let uid = user.resource.uid().unwrap_or_default();
             let (_, has) =
                 all.entry(uid).or_insert_with(|| (Arc::clone(&user.resource), BTreeSet::new()));
@@ -301,7 +311,8 @@ impl UserReconciler {
             }
         }
         let writes = all.into_iter().filter_map(|(uid, (resource, has))| {
-            let status = ownership::ahead(&resource, self.last_status(&resource), &has)?;
+            let status =
+                ownership::write_ahead_status(&resource, self.last_status(&resource), &has)?;
             let api = self.context.api_of(&resource);
             Some(async move {
                 let written = patch::status(&api, &*resource, &status).await;
@@ -319,9 +330,9 @@ impl UserReconciler {
                 Err(error) => error,
             };
             // A rejected status blocks only its own resource.
-            let cause = patch::lasting(error)?;
+            let cause = patch::permanent_rejection(error)?;
             let message = format!("the API server rejected the status update: {cause}");
-            let wait = Step::Wait { reason: TRYING_AGAIN, message };
+            let wait = UserStep::Wait { reason: TRYING_AGAIN, message };
             let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
             let own = own.filter(|user| !user.is_leaving);
             steps.extend(own.map(|user| (user.name.clone(), wait.clone())));
@@ -333,9 +344,9 @@ impl UserReconciler {
     async fn change(
         &self,
         users: &[&User],
-        steps: &mut BTreeMap<String, Step>,
+        steps: &mut BTreeMap<String, UserStep>,
         credentials: Credentials,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ReconcileError> {
         let requests = plan::gather(steps);
         if requests == Requests::default() {
             return Ok(());
@@ -343,29 +354,29 @@ impl UserReconciler {
         let rejections = apply(&self.admin, requests, credentials).await?;
         for user in users {
             let Some(step) = steps.get_mut(&user.name) else { continue };
-            if !matches!(step, Step::Change(_)) {
+            if !matches!(step, UserStep::Change(_)) {
                 continue;
             }
             // Accepted changes count as applied. The next full reconciliation verifies them.
             *step = match rejections.get(&user.name) {
-                Some(rejection) => plan::refused(rejection),
-                None if user.is_leaving => Step::Release,
-                None => Step::Nothing,
+                Some(rejection) => plan::rejected(rejection),
+                None if user.is_leaving => UserStep::Release,
+                None => UserStep::Nothing,
             };
         }
         Ok(())
     }
 
     /// Publishes an Event for each user whose drift is about to be reverted.
-    async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, Step>) {
+    async fn report_drift(&self, users: &[&User], steps: &BTreeMap<String, UserStep>) {
         let drifted = users.iter().filter(|user| {
-            let Some(Step::Change(change)) = steps.get(&user.name) else { return false };
+            let Some(UserStep::Change(change)) = steps.get(&user.name) else { return false };
             // Password changes from `passwordFrom` or a rotation are not drift.
             let authentication = &user.resource.spec.authentication;
             let rotates =
                 authentication.rotation.is_some() || authentication.password_from.is_some();
             let dropped = if rotates { change.dropped.clone() } else { BTreeSet::new() };
-            let own = Change { password: change.password, dropped, ..Change::default() };
+            let own = UserChange { password: change.password, dropped, ..UserChange::default() };
             self.was_in_sync(user) && *change != own
         });
         let events = drifted.map(|user| {
@@ -382,8 +393,8 @@ impl UserReconciler {
 }
 
 /// Whether the user's spec cannot be fully applied in this reconciliation.
-fn is_blocked(step: Option<&Step>) -> bool {
-    !gives(step) && step != Some(&Step::Release)
+fn is_blocked(step: Option<&UserStep>) -> bool {
+    !applies_spec(step) && step != Some(&UserStep::Release)
 }
 
 /// The first user of each resource that is not being removed.

@@ -13,13 +13,13 @@ use tokio::time::Instant;
 use super::super::FINALIZER;
 use super::super::ledger::{Entry, REJECTED_RETRY};
 use super::super::validate::User;
-use super::report::Report;
+use super::report::UserReport;
 use super::{UserReconciler, WRITES};
 use crate::condition::Health;
-use crate::failure::Failure;
-use crate::k8s::api_server::may_pass;
-use crate::managed::Member;
-use crate::tenant::{Rulings, Warning, warn};
+use crate::failure::ReconcileError;
+use crate::k8s::api_server::is_retriable;
+use crate::managed::ManagedResource;
+use crate::tenant::{Admissions, Warning, warn};
 use crate::user::ownership::{self, Claimant};
 
 /// Maximum number of deletions confirmed per reconciliation.
@@ -57,7 +57,7 @@ impl UserReconciler {
 
     /// Updates the entries of resources that have access, and adds those of earlier releases.
     pub(super) fn record_all(&mut self, resources: &[Arc<KafkaUser>]) {
-        let cluster_lives = self.context.cluster_lives(&self.key);
+        let cluster_lives = self.context.cluster_exists(&self.key);
         for resource in resources {
             // A deleted resource may already be revoked while the watch cache lags.
             if self.had_access(resource) && !(cluster_lives && is_deleted(resource)) {
@@ -69,7 +69,7 @@ impl UserReconciler {
     /// The ID of the Kafka cluster, while it serves.
     fn cluster_id(&self) -> Option<String> {
         let cluster = self.context.cluster(&self.key)?;
-        cluster.status.as_ref().filter(|status| status.serves())?.cluster_id.clone()
+        cluster.status.as_ref().filter(|status| status.has_ready_broker())?.cluster_id.clone()
     }
 
     /// Placeholders for the resources that no longer exist and still have access.
@@ -125,7 +125,7 @@ impl UserReconciler {
                     self.record(&found);
                 }
                 Ok(found) if !found.as_ref().is_some_and(is_same) => self.ledger.mark_deleted(&uid),
-                Err(error) if may_pass(&error) => {}
+                Err(error) if is_retriable(&error) => {}
                 _ => {
                     self.unconfirmed.insert(uid, Instant::now());
                 }
@@ -155,8 +155,8 @@ impl UserReconciler {
 
     /// Removes the entries of deleted resources whose users are revoked. A cluster without access
     /// control keeps ACLs but does not show them, so the entries stay until it has `acls` again.
-    pub(super) fn record_revoked(&mut self, reports: &[Report], acls: bool) {
-        let uid = |report: &Report| report.user.resource.uid();
+    pub(super) fn record_revoked(&mut self, reports: &[UserReport], acls: bool) {
+        let uid = |report: &UserReport| report.user.resource.uid();
         let deleted = || reports.iter().filter(|report| is_deleted(&report.user.resource));
         let pending: BTreeSet<String> =
             deleted().filter(|it| !it.release).filter_map(uid).collect();
@@ -170,7 +170,7 @@ impl UserReconciler {
     }
 
     /// Adds the `Warning` condition to a user whose entry would not survive a restart.
-    pub(super) fn warn_if_unrecorded(&self, report: &mut Report, now: Timestamp) {
+    pub(super) fn warn_if_unrecorded(&self, report: &mut UserReport, now: Timestamp) {
         let resource = &report.user.resource;
         if !resource.metadata.uid.as_ref().is_some_and(|uid| self.ledger.is_rejected(uid)) {
             return;
@@ -191,8 +191,8 @@ impl UserReconciler {
     pub(super) async fn report_without_cluster(
         &mut self,
         users: &[User],
-        admissions: &Rulings,
-    ) -> Result<(), Failure> {
+        admissions: &Admissions,
+    ) -> Result<(), ReconcileError> {
         self.ledger.save().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
@@ -210,11 +210,12 @@ impl UserReconciler {
             let (resource, uid) = (&*user.resource, user.resource.uid().unwrap_or_default());
             let is_lost = self.had_access(resource) && !self.ledger.is_stored(&uid);
             let blocked = blocked.as_ref().filter(|_| is_lost && is_deleted(resource));
-            let report = Report::unasked(user, admissions, blocked.unwrap_or(&waiting), now);
+            let report =
+                UserReport::without_kafka(user, admissions, blocked.unwrap_or(&waiting), now);
             let release = user.is_leaving && blocked.is_none();
-            reports.extend(report.map(|report| Report { release, ..report }));
+            reports.extend(report.map(|report| UserReport { release, ..report }));
         }
-        let reports = Report::by_resource(reports);
+        let reports = UserReport::by_resource(reports);
         for report in &reports {
             let resource = &*report.user.resource;
             if report.release && has_finalizer(resource) && self.had_access(resource) {

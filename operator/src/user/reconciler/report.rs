@@ -7,16 +7,16 @@ use barnabas_crds::{KafkaUser, KafkaUserStatus};
 use jiff::Timestamp;
 use kube::ResourceExt;
 
-use super::super::plan::{self, Observed};
+use super::super::plan::{self, ObservedUsers};
 use super::super::status;
-use super::super::step::{Step, TRYING_AGAIN};
+use super::super::step::{TRYING_AGAIN, UserStep};
 use super::super::validate::User;
 use crate::condition::{self, Health};
-use crate::tenant::Rulings;
+use crate::tenant::Admissions;
 use crate::user::ownership::{Entity, Owner};
 
 /// The result for one user, or merged for all users of a resource.
-pub(super) struct Report {
+pub(super) struct UserReport {
     pub user: User,
     /// Whether to remove the finalizer so that deletion can complete.
     pub release: bool,
@@ -26,7 +26,7 @@ pub(super) struct Report {
     pub status: KafkaUserStatus,
 }
 
-impl Report {
+impl UserReport {
     /// A report that releases nothing.
     pub(super) fn new(user: &User, status: KafkaUserStatus) -> Self {
         Self { user: user.clone(), release: false, released: BTreeSet::new(), status }
@@ -35,21 +35,21 @@ impl Report {
     /// The report for a user whose remaining work is `step`. See [`status::status`] for `facts`.
     pub(super) fn after(
         user: &User,
-        step: &Step,
-        observed: &Observed,
+        step: &UserStep,
+        observed: &ObservedUsers,
         facts: (Option<&str>, Option<Timestamp>),
         now: Timestamp,
     ) -> Self {
         let mut status = status::status(user, step, facts, now);
-        if *step == Step::Nothing
+        if *step == UserStep::Nothing
             && let Some(obstacle) = plan::obstacle(user, observed)
         {
             status.conditions = status::status(user, &obstacle, facts, now).conditions;
         }
-        let release = *step == Step::Release;
+        let release = *step == UserStep::Release;
         let released = release.then(|| Entity::User(user.name.clone())).into_iter().collect();
         let mut report = Self { release, released, ..Self::new(user, status) };
-        if matches!(step, Step::Nothing | Step::Release) {
+        if matches!(step, UserStep::Nothing | UserStep::Release) {
             report.release_groups();
         }
         report
@@ -70,13 +70,13 @@ impl Report {
     }
 
     /// The report without querying Kafka. `None` keeps the current status.
-    pub(super) fn unasked(
+    pub(super) fn without_kafka(
         user: &User,
-        admissions: &Rulings,
+        admissions: &Admissions,
         health: &Health,
         now: Timestamp,
     ) -> Option<Self> {
-        let health = admissions.unasked(&*user.resource, user.is_known, health)?;
+        let health = admissions.health_without_kafka(&*user.resource, user.is_known, health)?;
         Some(Self::new(user, status::with_health(user, &health, now)))
     }
 
@@ -138,7 +138,7 @@ pub(super) fn taken(user: &User, owner: &Owner) -> Health {
 /// Whether two statuses are equal, ignoring transition times.
 pub(super) fn same(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
     let timeless = |status: &KafkaUserStatus| {
-        let conditions = condition::timeless(&status.conditions);
+        let conditions = condition::without_transition_times(&status.conditions);
         KafkaUserStatus { conditions, ..status.clone() }
     };
     timeless(a) == timeless(b)

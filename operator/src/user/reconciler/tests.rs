@@ -24,7 +24,7 @@ use warp::http::{Method, StatusCode};
 
 use super::super::plan::tests::resource;
 use super::*;
-use crate::connections::{Reach, Trust};
+use crate::connections::{ClusterTrust, Connections};
 use crate::event::Events;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
@@ -174,19 +174,19 @@ async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Us
     cluster.spec.listeners = serde_json::from_value(json!(listeners)).unwrap();
     cluster.status =
         Some(KafkaClusterStatus { brokers: Some("1/1".to_owned()), ..Default::default() });
-    let key = Key { namespace: "kafka".to_owned(), cluster: cluster.name_any() };
-    let reach = Arc::new(Reach::new(Box::new(move |_| address.clone())));
-    reach.set_trust(&key, Some(Arc::new(Trust::default())));
+    let key = ClusterKey { namespace: "kafka".to_owned(), cluster: cluster.name_any() };
+    let reach = Arc::new(Connections::new(Box::new(move |_| address.clone())));
+    reach.set_trust(&key, Some(Arc::new(ClusterTrust::default())));
     let (clusters, mut cluster_writer) = reflector::store();
     let (members, mut user_writer) = reflector::store();
     cluster_writer.apply_watcher_event(&Event::Apply(cluster));
     for user in users {
         user_writer.apply_watcher_event(&Event::Apply((*user).clone()));
     }
-    let context = Context {
+    let context = WorkerContext {
         events: Events::new(client.clone(), "test"),
         metrics: Metrics::new().unwrap(),
-        reach,
+        connections: reach,
         tenants: Tenants::new().0,
         client,
         members,
@@ -302,7 +302,7 @@ async fn users_stay_ready_during_unreachable_grace_period() {
     let log = Log::default();
     let mut worker = worker_of(&log, address, vec![Arc::new(in_sync), new]).await;
     let users = worker.next_batch(&mut BTreeSet::new(), true);
-    assert!(matches!(worker.reconcile(&users, true).await, Err(Failure::Kafka(_))));
+    assert!(matches!(worker.reconcile(&users, true).await, Err(ReconcileError::Kafka(_))));
     let log = log.lock().unwrap();
     let paths: Vec<&str> = log.iter().map(|(written, _)| written.as_str()).collect();
     assert_eq!(paths, ["kafkausers/new/status"]);

@@ -16,7 +16,7 @@ use barnabas_wire::api::alter_client_quotas::{
 
 use crate::duplicates::duplicates;
 use crate::record_budget::RecordBudget;
-use crate::{ApiError, Controller, Outcome};
+use crate::{ApiError, Controller, ControllerResult};
 
 /// The largest fractional part tolerated in an integer quota.
 const FRACTION_MAX: f64 = 1e-6;
@@ -25,7 +25,7 @@ impl Controller {
     pub(crate) fn alter_client_quotas(
         &mut self,
         request: &AlterClientQuotasRequest,
-    ) -> Outcome<AlterClientQuotasResponse> {
+    ) -> ControllerResult<AlterClientQuotasResponse> {
         let mut budget = RecordBudget::default();
         let named: Vec<_> = request.entries.iter().map(|entry| entity(&entry.entity)).collect();
         let duplicated = duplicates(named.iter().flatten());

@@ -13,7 +13,7 @@ pub struct Quorum {
     /// The ids of the voters.
     pub voters: Vec<i32>,
     /// The reason that kraft.version cannot be upgraded now, if any.
-    pub obstacle: Option<String>,
+    pub upgrade_blocker: Option<String>,
 }
 
 /// `delegation.token.*`.

@@ -22,7 +22,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 
 use crate::duplicates::duplicates;
 use crate::record_budget::RecordBudget;
-use crate::{ApiError, Controller, Outcome};
+use crate::{ApiError, Controller, ControllerResult};
 
 /// The one topic config that leaders and the controller have to agree on.
 pub(crate) const MIN_ISR: &str = "min.insync.replicas";
@@ -35,7 +35,7 @@ impl Controller {
     pub(crate) fn incremental_alter_configs(
         &mut self,
         request: &IncrementalAlterConfigsRequest,
-    ) -> Outcome<IncrementalAlterConfigsResponse> {
+    ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         let mut budget = RecordBudget::default();
         let resources = request.resources.iter();
         let duplicated =
@@ -76,7 +76,7 @@ impl Controller {
     pub(crate) fn alter_configs(
         &mut self,
         request: &AlterConfigsRequest,
-    ) -> Outcome<AlterConfigsResponse> {
+    ) -> ControllerResult<AlterConfigsResponse> {
         let mut budget = RecordBudget::default();
         let resources = request.resources.iter();
         let duplicated =

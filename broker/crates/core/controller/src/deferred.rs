@@ -4,17 +4,17 @@ use std::collections::VecDeque;
 
 /// Deferred responses in offset order.
 #[derive(Debug)]
-pub struct DeferredAnswers<T> {
+pub struct DeferredResponses<T> {
     waiting: VecDeque<(i64, T)>,
 }
 
-impl<T> Default for DeferredAnswers<T> {
+impl<T> Default for DeferredResponses<T> {
     fn default() -> Self {
         Self { waiting: VecDeque::new() }
     }
 }
 
-impl<T> DeferredAnswers<T> {
+impl<T> DeferredResponses<T> {
     /// The end offset of the last deferred response, or -1 if there is none. A response without
     /// records must also wait for this offset, because it was computed from uncommitted state.
     #[must_use]
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn response_waits_for_its_own_and_earlier_records() {
-        let mut responses = DeferredAnswers::default();
+        let mut responses = DeferredResponses::default();
         assert_eq!(responses.defer(5, 5, "committed"), Some("committed"));
         assert_eq!(responses.defer(7, 5, "first"), None);
         assert_eq!(responses.defer(responses.end_offset(), 5, "depends on first"), None);

@@ -23,9 +23,9 @@ const BACKOFF: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProbeEvent {
     /// The broker responded on a new connection.
-    Answered,
+    Responded,
     /// The probe timed out. The host may have accepted the connection.
-    Silent,
+    TimedOut,
     /// The connection was refused.
     Refused,
     /// The connection broke or failed in the network.
@@ -45,7 +45,7 @@ pub enum ProbeAction {
         limit: Duration,
     },
     /// Send probes on the connection until it breaks or a response times out.
-    Attend {
+    Poll {
         /// The interval between probes.
         interval: Duration,
         /// The response timeout.
@@ -137,13 +137,13 @@ impl FailureDetector {
     /// Returns the next action after `event`.
     pub fn step(&mut self, probe: &mut BrokerProbe, event: ProbeEvent) -> ProbeAction {
         let was_connected = probe.is_connected;
-        probe.is_connected = event == ProbeEvent::Answered;
+        probe.is_connected = event == ProbeEvent::Responded;
         match event {
-            ProbeEvent::Answered => {
+            ProbeEvent::Responded => {
                 probe.refused_count = 0;
                 probe.has_responded = true;
                 self.never_reached.remove(&probe.id);
-                ProbeAction::Attend { interval: INTERVAL, limit: self.timeout }
+                ProbeAction::Poll { interval: INTERVAL, limit: self.timeout }
             }
             ProbeEvent::Lost | ProbeEvent::Refused if was_connected => {
                 self.connect(probe, Duration::ZERO)
@@ -155,7 +155,7 @@ impl FailureDetector {
                 }
                 self.report(probe)
             }
-            ProbeEvent::Silent => self.report(probe),
+            ProbeEvent::TimedOut => self.report(probe),
             // Network failures are left to the session timeout.
             ProbeEvent::Lost | ProbeEvent::Reported => self.connect(probe, BACKOFF),
         }
@@ -200,8 +200,8 @@ mod tests {
     fn reports_broker_after_two_refused_connections() {
         let mut detector = leading();
         let (mut probe, _) = detector.watch(2, 7);
-        let attend = ProbeAction::Attend { interval: INTERVAL, limit: TIMEOUT };
-        assert_eq!(detector.step(&mut probe, ProbeEvent::Answered), attend);
+        let attend = ProbeAction::Poll { interval: INTERVAL, limit: TIMEOUT };
+        assert_eq!(detector.step(&mut probe, ProbeEvent::Responded), attend);
         assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(NOW, TIMEOUT));
         let refused = detector.step(&mut probe, ProbeEvent::Refused);
         assert_eq!(refused, connect(REFUSED_BACKOFF, TIMEOUT));
@@ -215,8 +215,8 @@ mod tests {
         let mut detector = leading();
         let (mut probe, _) = detector.watch(2, 7);
         assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(BACKOFF, STARTUP_TIMEOUT));
-        detector.step(&mut probe, ProbeEvent::Answered);
-        let silent = detector.step(&mut probe, ProbeEvent::Silent);
+        detector.step(&mut probe, ProbeEvent::Responded);
+        let silent = detector.step(&mut probe, ProbeEvent::TimedOut);
         assert_eq!(silent, ProbeAction::Report { refused: false });
     }
 
@@ -225,14 +225,14 @@ mod tests {
         let mut detector = leading();
         let is_reported = |detector: &mut FailureDetector, epoch| {
             let (mut probe, _) = detector.watch(2, epoch);
-            let action = detector.step(&mut probe, ProbeEvent::Silent);
+            let action = detector.step(&mut probe, ProbeEvent::TimedOut);
             matches!(action, ProbeAction::Report { .. })
         };
         assert!(is_reported(&mut detector, 7));
         assert!(!is_reported(&mut detector, 7));
         assert!(is_reported(&mut detector, 8));
         let (mut probe, _) = detector.watch(2, 8);
-        detector.step(&mut probe, ProbeEvent::Answered);
+        detector.step(&mut probe, ProbeEvent::Responded);
         assert!(is_reported(&mut detector, 8));
     }
 

@@ -4,7 +4,7 @@ use barnabas_metadata::record::MetadataRecord;
 
 use crate::configs::UNCLEAN;
 use crate::error::Fault;
-use crate::{Controller, Outcome, Request, Response};
+use crate::{Controller, ControllerResult, Request, Response};
 
 impl Controller {
     /// Returns the first records of a newly active controller: the bootstrap records if the log has
@@ -27,7 +27,11 @@ impl Controller {
     /// # Errors
     ///
     /// Fails if the records cannot be replayed. The controller must then resign.
-    pub fn handle(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
+    pub fn handle(
+        &mut self,
+        now_ms: u64,
+        request: &Request,
+    ) -> Result<ControllerResult<Response>, Fault> {
         let outcome = self.dispatch(now_ms, request)?;
         self.apply(&outcome.records)?;
         match request {
@@ -44,7 +48,11 @@ impl Controller {
         Ok(outcome)
     }
 
-    fn dispatch(&mut self, now_ms: u64, request: &Request) -> Result<Outcome<Response>, Fault> {
+    fn dispatch(
+        &mut self,
+        now_ms: u64,
+        request: &Request,
+    ) -> Result<ControllerResult<Response>, Fault> {
         Ok(match request {
             Request::AllocateProducerIds(request) => {
                 self.allocate_producer_ids(request).map(Response::AllocateProducerIds)

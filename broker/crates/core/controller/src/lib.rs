@@ -43,11 +43,11 @@ pub use acl::{acl_filter, matching_acl};
 pub use bootstrap::bootstrap_records;
 pub use config::{ControllerConfig, Quorum, TokenConfig};
 pub use controller::Controller;
-pub use deferred::DeferredAnswers;
+pub use deferred::DeferredResponses;
 pub use error::{ApiError, Fault};
 pub use failure_detector::{BrokerProbe, FailureDetector, ProbeAction, ProbeEvent};
-pub use outcome::Outcome;
-pub use request::{ByUser, Question, Request, Response};
+pub use outcome::ControllerResult;
+pub use request::{Request, Response, TypedRequest, WithPrincipal};
 pub use tokens::TokenPrincipal;
 pub use topic::validate_name as validate_topic_name;
 

@@ -5,7 +5,7 @@ use barnabas_metadata::record::MetadataRecord;
 /// Records to append as one batch, and the response to send once they are committed. The response
 /// is sent immediately if there are no records and no earlier writes are pending.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Outcome<T> {
+pub struct ControllerResult<T> {
     /// The records in log order. Empty if nothing changes.
     pub records: Vec<MetadataRecord>,
     /// The new kraft.version, if any. The quorum must set it before the records are appended.
@@ -14,13 +14,13 @@ pub struct Outcome<T> {
     pub response: T,
 }
 
-impl<T> Outcome<T> {
+impl<T> ControllerResult<T> {
     pub(crate) fn new(records: Vec<MetadataRecord>, response: T) -> Self {
         Self { records, kraft_version: None, response }
     }
 
-    pub(crate) fn map<U>(self, wrap: impl FnOnce(T) -> U) -> Outcome<U> {
+    pub(crate) fn map<U>(self, wrap: impl FnOnce(T) -> U) -> ControllerResult<U> {
         let Self { records, kraft_version, response } = self;
-        Outcome { records, kraft_version, response: wrap(response) }
+        ControllerResult { records, kraft_version, response: wrap(response) }
     }
 }

@@ -12,6 +12,6 @@ mod reassignments;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use change::{Change, Election, Rules, Target};
+pub(crate) use change::{Election, ElectionRules, PartitionChangeBuilder, TargetAssignment};
 pub(crate) use directories::default_directory;
 pub(crate) use effect::{Departure, is_acceptable};

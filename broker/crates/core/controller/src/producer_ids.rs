@@ -7,7 +7,7 @@ use barnabas_wire::api::allocate_producer_ids::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse,
 };
 
-use crate::{Controller, Outcome};
+use crate::{Controller, ControllerResult};
 
 /// Ids in a block.
 const BLOCK_LEN: i32 = 1_000;
@@ -16,9 +16,9 @@ impl Controller {
     pub(crate) fn allocate_producer_ids(
         &mut self,
         request: &AllocateProducerIdsRequest,
-    ) -> Outcome<AllocateProducerIdsResponse> {
+    ) -> ControllerResult<AllocateProducerIdsResponse> {
         let reject = |error_code| {
-            Outcome::new(
+            ControllerResult::new(
                 Vec::new(),
                 AllocateProducerIdsResponse { error_code, ..Default::default() },
             )
@@ -42,6 +42,6 @@ impl Controller {
             producer_id_len: BLOCK_LEN,
             ..Default::default()
         };
-        Outcome::new(vec![record.into()], response)
+        ControllerResult::new(vec![record.into()], response)
     }
 }

@@ -4,7 +4,7 @@
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::ErrorCode;
 
-use crate::{ApiError, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 /// Maximum size of a request's records (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`).
 pub(crate) const BYTES_PER_OPERATION_MAX: usize = 8 << 20;
@@ -60,8 +60,8 @@ impl RecordBudget {
         }
     }
 
-    pub(crate) fn finish<T>(self, validate_only: bool, response: T) -> Outcome<T> {
-        Outcome::new(if validate_only { Vec::new() } else { self.records }, response)
+    pub(crate) fn finish<T>(self, validate_only: bool, response: T) -> ControllerResult<T> {
+        ControllerResult::new(if validate_only { Vec::new() } else { self.records }, response)
     }
 }
 

@@ -19,13 +19,13 @@ use barnabas_wire::api::{
     UnregisterBrokerResponse, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
-type CreateToken = ByUser<CreateDelegationTokenRequest>;
-type ExpireToken = ByUser<ExpireDelegationTokenRequest>;
-type RenewToken = ByUser<RenewDelegationTokenRequest>;
+type CreateToken = WithPrincipal<CreateDelegationTokenRequest>;
+type ExpireToken = WithPrincipal<ExpireDelegationTokenRequest>;
+type RenewToken = WithPrincipal<RenewDelegationTokenRequest>;
 
 /// A request together with the principal that sent it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ByUser<R> {
+pub struct WithPrincipal<R> {
     /// The authenticated sender.
     pub user: Principal,
     /// The request body.
@@ -65,7 +65,7 @@ pub enum Request {
     /// Adds access control entries.
     CreateAcls(CreateAclsRequest),
     /// Issues a delegation token.
-    CreateDelegationToken(ByUser<CreateDelegationTokenRequest>),
+    CreateDelegationToken(WithPrincipal<CreateDelegationTokenRequest>),
     /// Adds partitions to topics.
     CreatePartitions(CreatePartitionsRequest),
     /// Creates topics.
@@ -77,13 +77,13 @@ pub enum Request {
     /// Triggers preferred or unclean leader elections.
     ElectLeaders(ElectLeadersRequest),
     /// Changes the expiry time of a delegation token, or removes the token.
-    ExpireDelegationToken(ByUser<ExpireDelegationTokenRequest>),
+    ExpireDelegationToken(WithPrincipal<ExpireDelegationTokenRequest>),
     /// Changes configs one by one.
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
     /// Lists ongoing reassignments.
     ListPartitionReassignments(ListPartitionReassignmentsRequest),
     /// Renews a delegation token.
-    RenewDelegationToken(ByUser<RenewDelegationTokenRequest>),
+    RenewDelegationToken(WithPrincipal<RenewDelegationTokenRequest>),
     /// Removes a broker's registration.
     UnregisterBroker(UnregisterBrokerRequest),
     /// Raises or lowers feature levels.
@@ -144,15 +144,15 @@ pub enum Response {
 }
 
 /// A typed controller request and its response type.
-pub trait Question: Into<Request> {
+pub trait TypedRequest: Into<Request> {
     /// The matching response type.
-    type Answer: Into<Response>;
+    type Response: Into<Response>;
 
     /// Extracts the typed request. Returns `None` for another API.
-    fn question(request: Request) -> Option<Self>;
+    fn from_request(request: Request) -> Option<Self>;
 
     /// Extracts the typed response. Returns `None` for another API.
-    fn answer(response: Response) -> Option<Self::Answer>;
+    fn extract_response(response: Response) -> Option<Self::Response>;
 }
 
 macro_rules! typed_requests {
@@ -169,17 +169,17 @@ macro_rules! typed_requests {
             }
         }
 
-        impl Question for $request {
-            type Answer = $response;
+        impl TypedRequest for $request {
+            type Response = $response;
 
-            fn question(request: Request) -> Option<Self> {
+            fn from_request(request: Request) -> Option<Self> {
                 match request {
                     Request::$api(request) => Some(request),
                     _ => None,
                 }
             }
 
-            fn answer(response: Response) -> Option<$response> {
+            fn extract_response(response: Response) -> Option<$response> {
                 match response {
                     Response::$api(response) => Some(response),
                     _ => None,

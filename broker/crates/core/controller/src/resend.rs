@@ -24,7 +24,7 @@ use crate::{acl_filter, matching_acl};
 /// Makes a request safe to retry. Deletions are rewritten to use topic ids, so that a retry cannot
 /// delete a new topic with the same name.
 #[must_use]
-pub fn again(mut request: Request, before: &Image) -> Request {
+pub fn prepare_retry(mut request: Request, before: &Image) -> Request {
     if let Request::DeleteTopics(request) = &mut request {
         for name in std::mem::take(&mut request.topic_names) {
             request.topics.push(barnabas_wire::api::delete_topics::DeleteTopicState {
@@ -46,7 +46,12 @@ pub fn again(mut request: Request, before: &Image) -> Request {
 /// Adjusts the response to a retried request. `before` is the metadata at the first attempt, and
 /// `now` is the metadata after the response.
 #[must_use]
-pub fn settle(request: &Request, response: Response, before: &Image, now: &Image) -> Response {
+pub fn adjust_response(
+    request: &Request,
+    response: Response,
+    before: &Image,
+    now: &Image,
+) -> Response {
     match (request, response) {
         (Request::CreateTopics(request), Response::CreateTopics(response)) => {
             Response::CreateTopics(adjust_create_topics(request, response, before, now))

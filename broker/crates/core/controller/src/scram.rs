@@ -13,7 +13,7 @@ use barnabas_wire::api::alter_user_scram_credentials::{
     AlterUserScramCredentialsResult, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 
-use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 /// Maximum length of a name, salt or salted password, in bytes. Every node keeps all credentials in
 /// memory.
@@ -23,7 +23,7 @@ impl Controller {
     pub(crate) fn alter_user_scram_credentials(
         &self,
         request: &AlterUserScramCredentialsRequest,
-    ) -> Outcome<AlterUserScramCredentialsResponse> {
+    ) -> ControllerResult<AlterUserScramCredentialsResponse> {
         let mut records: Vec<MetadataRecord> = Vec::new();
         let mut results = Vec::new();
         let deletions = request.deletions.iter().map(CredentialChange::Delete);
@@ -60,7 +60,10 @@ impl Controller {
         if is_seeded(Bug::KeepCredentials) {
             records.retain(|it| !matches!(it, MetadataRecord::RemoveUserScramCredential(_)));
         }
-        Outcome::new(records, AlterUserScramCredentialsResponse { throttle_time_ms: 0, results })
+        ControllerResult::new(
+            records,
+            AlterUserScramCredentialsResponse { throttle_time_ms: 0, results },
+        )
     }
 
     fn credential_record(&self, change: &CredentialChange<'_>) -> Result<MetadataRecord, ApiError> {

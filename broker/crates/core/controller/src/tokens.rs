@@ -18,7 +18,7 @@ use barnabas_wire::{ErrorCode, SecretBytes, Uuid};
 use rand::RngCore;
 
 use crate::token_index::TokenIndex;
-use crate::{ByUser, Controller, Outcome};
+use crate::{Controller, ControllerResult, WithPrincipal};
 
 pub use principal::TokenPrincipal;
 
@@ -36,8 +36,8 @@ type TokenUpdate = (MetadataRecord, i64);
 impl Controller {
     pub(crate) fn create_token(
         &mut self,
-        call: &ByUser<CreateDelegationTokenRequest>,
-    ) -> Outcome<CreateDelegationTokenResponse> {
+        call: &WithPrincipal<CreateDelegationTokenRequest>,
+    ) -> ControllerResult<CreateDelegationTokenResponse> {
         let requester = TokenPrincipal::user(call.user.name());
         let owner = TokenPrincipal::owner(&call.user, &call.request);
         let created = self.new_token(&owner, &requester, &call.request);
@@ -55,34 +55,35 @@ impl Controller {
                 response.max_timestamp_ms = token.max_timestamp;
                 response.token_id.clone_from(&token.token_id);
                 response.hmac = hmac;
-                Outcome::new(vec![token.into()], response)
+                ControllerResult::new(vec![token.into()], response)
             }
-            Err(error_code) => {
-                Outcome::new(Vec::new(), CreateDelegationTokenResponse { error_code, ..response })
-            }
+            Err(error_code) => ControllerResult::new(
+                Vec::new(),
+                CreateDelegationTokenResponse { error_code, ..response },
+            ),
         }
     }
 
     pub(crate) fn renew_token(
         &mut self,
-        call: &ByUser<RenewDelegationTokenRequest>,
-    ) -> Outcome<RenewDelegationTokenResponse> {
+        call: &WithPrincipal<RenewDelegationTokenRequest>,
+    ) -> ControllerResult<RenewDelegationTokenResponse> {
         let (records, error_code, expiry_timestamp_ms) = unpack(self.renewed(call));
         let throttle_time_ms = 0;
         let response =
             RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     pub(crate) fn expire_token(
         &mut self,
-        call: &ByUser<ExpireDelegationTokenRequest>,
-    ) -> Outcome<ExpireDelegationTokenResponse> {
+        call: &WithPrincipal<ExpireDelegationTokenRequest>,
+    ) -> ControllerResult<ExpireDelegationTokenResponse> {
         let (records, error_code, expiry_timestamp_ms) = unpack(self.expired(call));
         let throttle_time_ms = 0;
         let response =
             ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     /// Returns removal records for up to `max` expired tokens.
@@ -130,7 +131,7 @@ impl Controller {
 
     fn renewed(
         &mut self,
-        call: &ByUser<RenewDelegationTokenRequest>,
+        call: &WithPrincipal<RenewDelegationTokenRequest>,
     ) -> Result<TokenUpdate, ErrorCode> {
         let token = self.token(&call.request.hmac)?;
         if token.has_expired(self.wall_ms) {
@@ -144,7 +145,7 @@ impl Controller {
 
     fn expired(
         &mut self,
-        call: &ByUser<ExpireDelegationTokenRequest>,
+        call: &WithPrincipal<ExpireDelegationTokenRequest>,
     ) -> Result<TokenUpdate, ErrorCode> {
         let token = self.token(&call.request.hmac)?;
         check_renewer(&token, &call.user)?;

@@ -26,7 +26,7 @@ use crate::committed_offset::Expiry;
 use crate::config::Config;
 use crate::error::GroupError;
 use crate::events::Events;
-use crate::output::{Reply, Step};
+use crate::output::{GroupOutput, Reply};
 use crate::timers::{Timer, Timers};
 use member::Member;
 use rebalance::InitialDelay;
@@ -36,7 +36,7 @@ pub(crate) struct Context<'a> {
     pub(crate) config: &'a Config,
     pub(crate) timers: &'a mut Timers,
     pub(crate) events: &'a mut Events,
-    pub(crate) step: &'a mut Step,
+    pub(crate) step: &'a mut GroupOutput,
     pub(crate) now_ms: i64,
 }
 
@@ -190,7 +190,7 @@ impl Group {
     }
 
     /// Fails all pending JoinGroup and SyncGroup requests with `error`.
-    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut Step) {
+    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut GroupOutput) {
         for member in self.members.values_mut() {
             if let Some(ticket) = member.joining.take() {
                 step.replies.push((ticket, Reply::Join(join_error(error, &member.id))));

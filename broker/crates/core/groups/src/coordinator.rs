@@ -16,7 +16,7 @@ mod tests;
 pub use consumer::MemberHeartbeat;
 pub use offsets::GroupOffsets;
 pub use share::{InitialStates, ShareHeartbeat};
-pub use stats::{Census, Progress};
+pub use stats::{GroupProgress, GroupStats};
 pub use streams::StreamsHeartbeat;
 
 use std::collections::BTreeMap;
@@ -31,7 +31,7 @@ use crate::error::GroupError;
 use crate::events::Events;
 use crate::group::Group;
 use crate::offsets::Offsets;
-use crate::output::Step;
+use crate::output::GroupOutput;
 use crate::timers::{Timer, Timers};
 
 /// Maximum number of groups per coordinator. Further groups are rejected with
@@ -65,7 +65,7 @@ impl Coordinator {
     }
 
     /// Starts the timers after log replay. Every member gets a full session timeout.
-    pub fn loaded(&mut self, now_ms: i64, step: &mut Step) {
+    pub fn loaded(&mut self, now_ms: i64, step: &mut GroupOutput) {
         self.offsets.loaded();
         self.schedule_expiry(now_ms);
         for name in self.group_names() {
@@ -97,8 +97,8 @@ impl Coordinator {
 
     /// Resigns as coordinator. Pending requests fail with NOT_COORDINATOR.
     #[must_use]
-    pub fn unload(mut self) -> Step {
-        let mut step = Step::default();
+    pub fn unload(mut self) -> GroupOutput {
+        let mut step = GroupOutput::default();
         for group in self.groups.values_mut() {
             group.fail_waiting(GroupError::NotCoordinator, &mut step);
         }
@@ -112,7 +112,7 @@ impl Coordinator {
     }
 
     /// Runs the timers that are due.
-    pub fn expire(&mut self, now_ms: i64, step: &mut Step) {
+    pub fn expire(&mut self, now_ms: i64, step: &mut GroupOutput) {
         while let Some(timer) = self.timers.pop_due(now_ms) {
             match timer {
                 Timer::ExpireOffsets => self.expire_offsets(now_ms, step),
@@ -221,7 +221,7 @@ impl Coordinator {
         &'a mut self,
         name: &str,
         now_ms: i64,
-        step: &'a mut Step,
+        step: &'a mut GroupOutput,
     ) -> Result<(&'a mut classic::Group, Context<'a>), GroupError> {
         let group = self.groups.get_mut(name).and_then(Group::as_classic_mut);
         let group = group.ok_or(GroupError::UnknownMemberId)?;
@@ -256,7 +256,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
         run: impl FnOnce(&mut classic::Group, &mut Context<'_>),
     ) {
         if let Ok((group, mut context)) = self.classic_and_context(name, now_ms, step) {

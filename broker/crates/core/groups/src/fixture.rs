@@ -20,7 +20,7 @@ use barnabas_wire::{Encoder, Message, Uuid};
 use bytes::Bytes;
 
 use crate::cluster::{Cluster, Topic};
-use crate::{Client, Config, Coordinator, Randomness, Record, Reply, Step, Ticket};
+use crate::{Client, Config, Coordinator, GroupOutput, Randomness, Record, Reply, Ticket};
 
 pub(crate) const GROUP: &str = "g";
 pub(crate) const SESSION_MS: i32 = 10_000;
@@ -41,7 +41,7 @@ impl Fixture {
 
     pub(crate) fn with(config: Config) -> Self {
         let mut coordinator = Coordinator::new(config);
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         coordinator.loaded(0, &mut step);
         Self { coordinator, now_ms: 0, log: vec![], replies: BTreeMap::new(), next_ticket: 0 }
     }
@@ -52,7 +52,7 @@ impl Fixture {
     }
 
     /// Collects records and replies, asserting that no ticket gets two replies.
-    pub(crate) fn take(&mut self, step: Step) {
+    pub(crate) fn take(&mut self, step: GroupOutput) {
         self.log.extend(step.records);
         for (ticket, reply) in step.replies {
             assert!(self.replies.insert(ticket, reply).is_none(), "duplicate reply for {ticket:?}");
@@ -63,7 +63,7 @@ impl Fixture {
         let until = self.now_ms + ms;
         while let Some(deadline) = self.coordinator.next_deadline().filter(|d| *d <= until) {
             self.now_ms = self.now_ms.max(deadline);
-            let mut step = Step::default();
+            let mut step = GroupOutput::default();
             self.coordinator.expire(self.now_ms, &mut step);
             self.take(step);
         }
@@ -75,7 +75,7 @@ impl Fixture {
         let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version };
         let mut random = [0; 16];
         random[..8].copy_from_slice(&ticket.0.to_be_bytes());
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         let now_ms = self.now_ms;
         self.coordinator.join(request, &client, ticket, Randomness(random), now_ms, &mut step);
         self.take(step);
@@ -96,7 +96,7 @@ impl Fixture {
 
     pub(crate) fn send_sync(&mut self, request: &SyncGroupRequest) -> Ticket {
         let ticket = self.ticket();
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         self.coordinator.sync(request, ticket, self.now_ms, &mut step);
         self.take(step);
         ticket
@@ -135,7 +135,7 @@ impl Fixture {
             members: members.collect(),
             ..LeaveGroupRequest::default()
         };
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         let response = self.coordinator.leave(&request, 5, self.now_ms, &mut step);
         self.take(step);
         response
@@ -146,7 +146,7 @@ impl Fixture {
     }
 
     pub(crate) fn commit_in(&mut self, request: &OffsetCommitRequest, version: i16) -> ErrorCode {
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         let client = Client { version, ..Client::default() };
         let response = self.coordinator.commit_offsets(request, &client, self.now_ms, &mut step);
         self.take(step);

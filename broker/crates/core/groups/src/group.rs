@@ -11,7 +11,7 @@ use barnabas_wire::api::txn_offset_commit::TxnOffsetCommitRequest;
 
 use crate::committed_offset::Expiry;
 use crate::error::GroupError;
-use crate::output::Step;
+use crate::output::GroupOutput;
 use crate::record::{self, Record, RecordError};
 use crate::timers::Timers;
 use crate::{classic, consumer, share, streams};
@@ -243,7 +243,7 @@ impl Group {
     }
 
     /// Fails all pending requests. Only classic groups have any.
-    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut Step) {
+    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut GroupOutput) {
         match self {
             Self::Classic(group) => group.fail_waiting(error, step),
             Self::Consumer(_) | Self::Share(_) | Self::Streams(_) => {}

@@ -2,11 +2,11 @@
 //! offsets.
 //!
 //! A [`Coordinator`] is the state of one `__consumer_offsets` partition. Requests and timers update
-//! it immediately and yield a [`Step`] with records and replies. The caller appends the records and
-//! holds each reply until all earlier appends are below the high watermark, so that no reply
-//! exposes state that could be lost. After a failed append, the state is rebuilt from the log. Each
-//! group type has a module: `classic`, `consumer` (KIP-848), `share` (KIP-932) and `streams`
-//! (KIP-1071).
+//! it immediately and yield a [`GroupOutput`] with records and replies. The caller appends the
+//! records and holds each reply until all earlier appends are below the high watermark, so that no
+//! reply exposes state that could be lost. After a failed append, the state is rebuilt from the
+//! log. Each group type has a module: `classic`, `consumer` (KIP-848), `share` (KIP-932) and
+//! `streams` (KIP-1071).
 
 mod assignment;
 mod assignors;
@@ -43,13 +43,13 @@ pub use cluster::{Cluster, Topic};
 pub use committed_offset::CommittedOffset;
 pub use config::{Config, ConsumerConfig, Migration, ShareConfig, StreamsConfig};
 pub use coordinator::{
-    Census, Coordinator, GROUPS_MAX, GroupOffsets, InitialStates, MemberHeartbeat, Progress,
-    ShareHeartbeat, StreamsHeartbeat,
+    Coordinator, GROUPS_MAX, GroupOffsets, GroupProgress, GroupStats, InitialStates,
+    MemberHeartbeat, ShareHeartbeat, StreamsHeartbeat,
 };
 pub use error::GroupError;
 pub use events::Events;
 pub use member_id::Randomness;
-pub use output::{Client, Reply, Step, Ticket};
+pub use output::{Client, GroupOutput, Reply, Ticket};
 pub use pattern::{PatternError, TopicPattern};
-pub use placement::{Evidence, Placement};
+pub use placement::{Placement, PlacementEvidence};
 pub use record::{Decoded, GroupMetadata, MemberMetadata, Record, RecordError, decode};

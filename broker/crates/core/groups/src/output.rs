@@ -32,7 +32,7 @@ pub enum Reply {
 
 /// Records to append in order, and replies to send once the records are committed.
 #[derive(Debug, Default)]
-pub struct Step {
+pub struct GroupOutput {
     /// Records for the coordinator's partition.
     pub records: Vec<Record>,
     /// Responses by ticket.

@@ -67,9 +67,9 @@ impl Placement {
 /// The scheme inferred from records in `__consumer_offsets`. The newest record wins, because the
 /// cluster may have switched implementations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Evidence(Option<(i64, Placement)>);
+pub struct PlacementEvidence(Option<(i64, Placement)>);
 
-impl Evidence {
+impl PlacementEvidence {
     /// Infers the scheme from the key and timestamp of a record found in `partition` of
     /// `partitions`.
     pub fn note(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
@@ -140,9 +140,9 @@ mod tests {
 
     #[test]
     fn infers_placement_from_newest_record() {
-        let mut evidence = Evidence::default();
+        let mut evidence = PlacementEvidence::default();
         let group = "simple";
-        let note = |evidence: &mut Evidence, by: Placement, written_ms| {
+        let note = |evidence: &mut PlacementEvidence, by: Placement, written_ms| {
             evidence.note(&key(group), written_ms, by.partition_of(group, 50), 50);
         };
         evidence.note(&key("console-consumer-1"), 9, 24, 50);

@@ -73,13 +73,13 @@ impl LiveConfig {
     /// The trimmed value of a config for one listener, or `None` if it is null. A listener-prefixed
     /// setting takes precedence.
     #[must_use]
-    pub fn of_listener(&self, listener: &str, name: &str) -> Option<String> {
-        self.set_for_listener(listener, name).or_else(|| self.text(name))
+    pub fn for_listener(&self, listener: &str, name: &str) -> Option<String> {
+        self.listener_override(listener, name).or_else(|| self.text(name))
     }
 
     /// The listener-prefixed value, without fallback.
     #[must_use]
-    pub fn set_for_listener(&self, listener: &str, name: &str) -> Option<String> {
+    pub fn listener_override(&self, listener: &str, name: &str) -> Option<String> {
         self.text(&format!("listener.name.{}.{name}", listener.to_ascii_lowercase()))
     }
 
@@ -111,7 +111,7 @@ mod tests {
             [("listener.name.a.ssl.client.auth", "required "), ("ssl.client.auth", "\trequested")];
         let dynamic = dynamic.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let live = LiveConfig::new(Arc::default()).with_broker(dynamic.into());
-        assert_eq!(live.of_listener("A", "ssl.client.auth").as_deref(), Some("required"));
-        assert_eq!(live.of_listener("B", "ssl.client.auth").as_deref(), Some("requested"));
+        assert_eq!(live.for_listener("A", "ssl.client.auth").as_deref(), Some("required"));
+        assert_eq!(live.for_listener("B", "ssl.client.auth").as_deref(), Some("requested"));
     }
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::{
-    ControlRecord, Election, Endpoint, Epoch, Leadership, LogPosition, NodeId, Peer, Request,
+    ControlRecord, ElectionState, Endpoint, Epoch, Leadership, LogPosition, NodeId, Peer, Request,
     RequestId, Response, Token,
 };
 
@@ -11,7 +11,7 @@ use crate::{
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     /// Store `quorum-state`; durable before any later action.
-    WriteQuorumState(Election),
+    WriteQuorumState(ElectionState),
     /// Send a request to a peer.
     Send {
         /// Correlates the request with its response event.
@@ -61,7 +61,7 @@ pub enum Action {
         batch: Bytes,
     },
     /// Reject a proposal because this node is not the leader of its epoch.
-    Refuse {
+    RejectProposal {
         /// The proposal id from the `Propose` event.
         proposal: u64,
     },
@@ -116,7 +116,7 @@ pub enum Action {
     /// The graceful shutdown is over.
     ShutdownComplete,
     /// Stop the process: continuing would lose or contradict committed data.
-    Fatal(Fault),
+    Fatal(RaftFault),
 }
 
 /// Records to read for a Fetch.
@@ -151,7 +151,7 @@ pub struct SnapshotRead {
 
 /// An unrecoverable error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum RaftFault {
     /// The leader's log lacks records that are committed on this node.
     #[error("the leader's log diverges at {end_offset}, below the high watermark {high_watermark}")]
     DivergedBelowHighWatermark {
@@ -182,7 +182,7 @@ pub enum Fault {
     },
     /// A peer considers a request of this node malformed.
     #[error("node {peer:?} rejected a request as invalid")]
-    RefusedAsInvalid {
+    RejectedAsInvalid {
         /// The peer that rejected the request.
         peer: Peer,
     },

@@ -4,7 +4,7 @@ use crate::{Epoch, NodeId, ReplicaKey};
 
 /// The contents of `quorum-state`, persisted before the node acts on them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Election {
+pub struct ElectionState {
     /// The newest epoch seen.
     pub epoch: Epoch,
     /// The leader of that epoch, when known.

@@ -39,7 +39,7 @@ pub enum Event {
     },
     /// A probe that needs neither disk I/O nor the quorum timed out, so the node is stalled or
     /// partitioned. Ignored unless that node is the leader.
-    Silent {
+    Unresponsive {
         /// The unresponsive node.
         node: crate::NodeId,
     },

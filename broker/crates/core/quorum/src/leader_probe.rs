@@ -15,7 +15,7 @@ const RETRY_TIMEOUT_PERCENT: u32 = 15;
 const BACKOFF: Duration = Duration::from_secs(1);
 
 /// Timing of one probe connection to the leader. Probes repeat until one times out, which is
-/// reported as [`Event::Silent`](crate::Event::Silent).
+/// reported as [`Event::Unresponsive`](crate::Event::Unresponsive).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaderProbe {
     /// Delay before connecting.
@@ -39,7 +39,7 @@ impl LeaderProbe {
     /// The probe after a timeout or a broken connection. A leader that has exited is detected by
     /// Fetch instead, whose connection is refused.
     #[must_use]
-    pub fn again(timeouts: &Timeouts, timed_out: bool) -> Self {
+    pub fn retry(timeouts: &Timeouts, timed_out: bool) -> Self {
         if timed_out {
             Self { first_limit: share(timeouts, RETRY_TIMEOUT_PERCENT), ..Self::first(timeouts) }
         } else {
@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn retries_immediately_with_shorter_timeout() {
         let timeouts = Timeouts::default();
-        let (first, again) = (LeaderProbe::first(&timeouts), LeaderProbe::again(&timeouts, true));
+        let (first, again) = (LeaderProbe::first(&timeouts), LeaderProbe::retry(&timeouts, true));
         assert!(again.after.is_zero() && again.first_limit < first.first_limit);
         assert_eq!(again.limit, first.limit, "normal timeout after a response");
     }
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn backs_off_after_a_broken_connection() {
         let timeouts = Timeouts::default();
-        let again = LeaderProbe::again(&timeouts, false);
+        let again = LeaderProbe::retry(&timeouts, false);
         assert!(!again.after.is_zero());
         assert_eq!(LeaderProbe { after: Duration::ZERO, ..again }, LeaderProbe::first(&timeouts));
     }
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn the_limits_grow_with_the_fetch_timeout() {
         let limits_ms = |fetch_ms| {
-            let probe = LeaderProbe::again(&Timeouts { fetch_ms, ..Timeouts::default() }, true);
+            let probe = LeaderProbe::retry(&Timeouts { fetch_ms, ..Timeouts::default() }, true);
             (probe.first_limit.as_millis(), probe.limit.as_millis())
         };
         assert_eq!(limits_ms(2_000), (300, 900));

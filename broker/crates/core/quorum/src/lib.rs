@@ -38,16 +38,16 @@ mod typed_request;
 mod voter;
 mod voter_history;
 
-pub use action::{Action, Fault, FetchRead, SnapshotRead};
+pub use action::{Action, FetchRead, RaftFault, SnapshotRead};
 pub use config::{Config, Limits, Timeouts};
 pub use connection::{Peer, RequestId};
 pub use control::{ControlError, ControlRecord, ControlType, LeaderChange, SnapshotHeader};
-pub use election::Election;
+pub use election::ElectionState;
 pub use event::{Event, Token};
 pub use id::{Endpoint, Epoch, LogPosition, NodeId, ReplicaKey};
 pub use leader_probe::LeaderProbe;
 pub use log::LogView;
-pub use raft::{Initial, KRAFT_VERSION_MAX, QuorumView, Raft, ReplicaView, UpgradeError};
+pub use raft::{InitialState, KRAFT_VERSION_MAX, QuorumView, Raft, ReplicaView, UpgradeError};
 pub use role::RoleName;
 pub use rpc::{
     AddVoterRequest, BeginQuorumEpochRequest, BeginQuorumEpochResponse, EndQuorumEpochRequest,
@@ -58,6 +58,6 @@ pub use rpc::{
 pub use snapshot_schedule::SnapshotSchedule;
 pub use stall::{FetchProgress, Observation, Stall, StallDetector};
 pub use sync_schedule::SyncSchedule;
-pub use typed_request::Question;
+pub use typed_request::TypedRequest;
 pub use voter::{Voter, VoterSet};
 pub use voter_history::VoterHistory;

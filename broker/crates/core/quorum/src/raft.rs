@@ -27,15 +27,15 @@ use crate::connection::Connections;
 use crate::random::Random;
 use crate::role::{Role, Unattached};
 use crate::{
-    Action, Config, Election, Epoch, Event, Leadership, LogView, NodeId, ReplicaKey, RoleName,
+    Action, Config, ElectionState, Epoch, Event, Leadership, LogView, NodeId, ReplicaKey, RoleName,
     VoterHistory, VoterSet,
 };
 
 /// The persistent state loaded at startup.
 #[derive(Debug)]
-pub struct Initial {
+pub struct InitialState {
     /// `quorum-state`; the default when there is none.
-    pub election: Election,
+    pub election: ElectionState,
     /// Voters from configuration, snapshot and log.
     pub voters: VoterHistory,
     /// The end offset of the latest snapshot, which is known to be committed.
@@ -50,7 +50,7 @@ pub struct Raft {
     epoch: Epoch,
     role: Role,
     /// The state last written to `quorum-state`.
-    durable: Election,
+    durable: ElectionState,
     history: VoterHistory,
     high_watermark: Option<i64>,
     /// The high watermark from the leader's last response. The local one is capped by the log end.
@@ -75,7 +75,7 @@ impl Raft {
     #[must_use]
     pub fn start(
         config: Config,
-        initial: Initial,
+        initial: InitialState,
         now_ms: u64,
         log: &impl LogView,
     ) -> (Self, Vec<Action>) {
@@ -160,7 +160,7 @@ impl Raft {
     /// The candidate that this node voted for in the current epoch.
     #[must_use]
     pub fn vote(&self) -> Option<NodeId> {
-        let Election { epoch, voted, .. } = self.durable;
+        let ElectionState { epoch, voted, .. } = self.durable;
         voted.filter(|_| epoch == self.epoch).map(|voted| voted.id)
     }
 
@@ -218,14 +218,14 @@ impl Raft {
                 }
             }
             Event::Refused { id } => self.on_refused(now_ms, id),
-            Event::Silent { node } => self.on_unresponsive(now_ms, node),
+            Event::Unresponsive { node } => self.on_unresponsive(now_ms, node),
             Event::Unsupported { id } => self.on_unsupported(now_ms, id),
             Event::Propose { proposal, epoch, batch } => {
                 let accepted = self.leading() == Some(epoch) && self.shutdown_at_ms.is_none();
                 self.out.push(if accepted {
                     Action::Append { proposal, epoch, batch }
                 } else {
-                    Action::Refuse { proposal }
+                    Action::RejectProposal { proposal }
                 });
                 if accepted {
                     self.out.push(Action::Flush);
@@ -271,7 +271,7 @@ impl Raft {
         base + self.random.below(base)
     }
 
-    fn fail(&mut self, fault: crate::Fault) {
+    fn fail(&mut self, fault: crate::RaftFault) {
         self.halted = true;
         self.out.push(Action::Fatal(fault));
     }

@@ -10,7 +10,7 @@ const TICKS: u64 = 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stall {
     /// The node has no voter or bootstrap server to fetch from.
-    NobodyToAsk,
+    NoPeers,
     /// The node is still loading its first image and recovering logs. This is not a failure and
     /// does not fence the node.
     Loading,
@@ -27,7 +27,7 @@ impl Stall {
     #[must_use]
     pub fn description(self) -> &'static str {
         match self {
-            Self::NobodyToAsk => {
+            Self::NoPeers => {
                 "no controller to fetch metadata from: this node is not a voter and knows no \
                  other; set controller.quorum.bootstrap.servers or controller.quorum.voters"
             }
@@ -58,8 +58,8 @@ pub struct FetchProgress {
     pub steps: u64,
     /// See [`crate::Raft::is_current`].
     pub is_current: bool,
-    /// See [`crate::Raft::has_nobody_to_ask`].
-    pub has_nobody_to_ask: bool,
+    /// See [`crate::Raft::has_no_peers`].
+    pub has_no_peers: bool,
     /// The end offset of the newest image that was handed to the broker.
     pub published: i64,
 }
@@ -167,7 +167,7 @@ impl StallDetector {
     fn cause(&self) -> Option<Stall> {
         let is_busy = self.blocked >= TICKS || self.unapplied >= TICKS;
         let causes = [
-            (self.last.fetch.has_nobody_to_ask, Stall::NobodyToAsk),
+            (self.last.fetch.has_no_peers, Stall::NoPeers),
             (is_busy && self.last.applied < 0, Stall::Loading),
             (self.blocked >= TICKS, Stall::Blocked),
             (self.unapplied >= TICKS, Stall::Apply),
@@ -290,7 +290,7 @@ mod tests {
 
     #[test]
     fn node_without_peers_stalls_immediately() {
-        let stall = Broker::healthy().run(1, |now| now.fetch.has_nobody_to_ask = true);
-        assert_eq!(stall, Some(Stall::NobodyToAsk));
+        let stall = Broker::healthy().run(1, |now| now.fetch.has_no_peers = true);
+        assert_eq!(stall, Some(Stall::NoPeers));
     }
 }

@@ -8,12 +8,12 @@ use crate::{
 };
 
 /// A typed quorum request and its response type.
-pub trait Question: Into<Request> {
+pub trait TypedRequest: Into<Request> {
     /// The matching response type.
-    type Answer;
+    type Response;
 
     /// Extracts the typed response. Returns `None` for another API.
-    fn answer(response: Response) -> Option<Self::Answer>;
+    fn extract_response(response: Response) -> Option<Self::Response>;
 }
 
 macro_rules! typed_requests {
@@ -24,10 +24,10 @@ macro_rules! typed_requests {
             }
         }
 
-        impl Question for $request {
-            type Answer = $response;
+        impl TypedRequest for $request {
+            type Response = $response;
 
-            fn answer(response: Response) -> Option<$response> {
+            fn extract_response(response: Response) -> Option<$response> {
                 match response {
                     Response::$kind(response) => Some(response),
                     _ => None,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::{Rate, Recent, Window};
+use crate::{Rate, RecentCache, Window};
 
 /// Limits in connections per second. A missing entry means unlimited.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,24 +21,24 @@ pub struct ConnectionRates {
 
 /// The decision on a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Arrival {
+pub enum ConnectionDecision {
     /// Serve the connection after pausing the listener for this duration.
     Admitted(Duration),
     /// Close the connection after this delay, which keeps the client from reconnecting immediately.
-    Refused(Duration),
+    Rejected(Duration),
 }
 
 /// Enforces connection rate limits. Delays are capped at one sample length.
 #[derive(Debug)]
-pub struct Arrivals {
+pub struct ConnectionRateLimiter {
     rates: ConnectionRates,
     window: Window,
     total: Rate,
     by_listener: BTreeMap<String, Rate>,
-    by_address: Recent<IpAddr, Rate>,
+    by_address: RecentCache<IpAddr, Rate>,
 }
 
-impl Arrivals {
+impl ConnectionRateLimiter {
     /// Creates a limiter without limits.
     #[must_use]
     pub fn new(window: Window) -> Self {
@@ -47,7 +47,7 @@ impl Arrivals {
             window,
             total: Rate::default(),
             by_listener: BTreeMap::new(),
-            by_address: Recent::default(),
+            by_address: RecentCache::default(),
         }
     }
 
@@ -59,10 +59,15 @@ impl Arrivals {
 
     /// Records a new connection. `client` is its address, or `None` on an inter-node listener,
     /// where only the listener's own limit applies.
-    pub fn add(&mut self, listener: &str, client: Option<IpAddr>, now_ms: i64) -> Arrival {
+    pub fn add(
+        &mut self,
+        listener: &str,
+        client: Option<IpAddr>,
+        now_ms: i64,
+    ) -> ConnectionDecision {
         let wait = client.map(|address| self.add_address(address, now_ms)).unwrap_or_default();
         if !wait.is_zero() {
-            return Arrival::Refused(wait);
+            return ConnectionDecision::Rejected(wait);
         }
         let window = self.window;
         let measure = |rate: &mut Rate, limit: f64| record(rate, window, limit, now_ms);
@@ -72,7 +77,7 @@ impl Arrivals {
             self.rates.by_listener.get(listener).map(|limit| {
                 measure(self.by_listener.entry(listener.to_owned()).or_default(), *limit)
             });
-        Arrival::Admitted(of_all.max(of_listener).unwrap_or_default())
+        ConnectionDecision::Admitted(of_all.max(of_listener).unwrap_or_default())
     }
 
     /// Counts a connection against the rate of its address only. Returns zero if it is admitted,
@@ -105,8 +110,8 @@ mod tests {
     const ANN: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
     const BOB: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 2));
 
-    fn limiter(rates: ConnectionRates) -> Arrivals {
-        let mut limiter = Arrivals::new(WINDOW);
+    fn limiter(rates: ConnectionRates) -> ConnectionRateLimiter {
+        let mut limiter = ConnectionRateLimiter::new(WINDOW);
         limiter.set_rates(rates);
         limiter
     }
@@ -119,11 +124,17 @@ mod tests {
         let mut limiter = limiter(rates);
         let mut admitted = |address| {
             let mut connect = || limiter.add("clients", Some(address), 0);
-            (0..50).filter(|_| matches!(connect(), Arrival::Admitted(_))).count()
+            (0..50).filter(|_| matches!(connect(), ConnectionDecision::Admitted(_))).count()
         };
         assert_eq!((admitted(ANN), admitted(BOB)), (10, 20), "ten seconds of quota");
-        assert_eq!(limiter.add("clients", Some(ANN), 0), Arrival::Refused(WINDOW.sample));
-        assert_eq!(limiter.add("clients", Some(ANN), 11_000), Arrival::Admitted(Duration::ZERO));
+        assert_eq!(
+            limiter.add("clients", Some(ANN), 0),
+            ConnectionDecision::Rejected(WINDOW.sample)
+        );
+        assert_eq!(
+            limiter.add("clients", Some(ANN), 11_000),
+            ConnectionDecision::Admitted(Duration::ZERO)
+        );
     }
 
     #[test]
@@ -131,18 +142,21 @@ mod tests {
         let by_listener = BTreeMap::from([("nodes".to_owned(), 1.0)]);
         let rates = ConnectionRates { total: Some(2.0), by_listener, ..Default::default() };
         let mut limiter = limiter(rates);
-        let now = Arrival::Admitted(Duration::ZERO);
+        let now = ConnectionDecision::Admitted(Duration::ZERO);
         assert!((0..20).all(|_| limiter.add("clients", Some(ANN), 0) == now));
-        let later = Arrival::Admitted(Duration::from_millis(500));
+        let later = ConnectionDecision::Admitted(Duration::from_millis(500));
         assert_eq!(limiter.add("clients", Some(BOB), 0), later);
         assert!((0..10).all(|_| limiter.add("nodes", None, 0) == now), "the limit is separate");
-        assert_eq!(limiter.add("nodes", None, 0), Arrival::Admitted(WINDOW.sample));
+        assert_eq!(limiter.add("nodes", None, 0), ConnectionDecision::Admitted(WINDOW.sample));
     }
 
     #[test]
     fn keeps_no_state_without_limits() {
         let mut limiter = limiter(ConnectionRates::default());
-        assert_eq!(limiter.add("clients", Some(ANN), 0), Arrival::Admitted(Duration::ZERO));
+        assert_eq!(
+            limiter.add("clients", Some(ANN), 0),
+            ConnectionDecision::Admitted(Duration::ZERO)
+        );
         assert!(limiter.by_address.is_empty() && limiter.by_listener.is_empty());
     }
 }

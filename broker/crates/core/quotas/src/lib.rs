@@ -2,8 +2,8 @@
 //!
 //! [`Limits`] resolves a client's quota. A [`Rate`] is a sliding-window average, used for bytes and
 //! request time; a [`NamedRate`] adds the owner's name. A [`TokenBucket`] allows bursts and is used
-//! for topic mutations. [`Meters`] holds one meter per quota entity. [`Arrivals`] limits the
-//! connection rate.
+//! for topic mutations. [`Meters`] holds one meter per quota entity. [`ConnectionRateLimiter`]
+//! limits the connection rate.
 
 mod bucket;
 mod connections;
@@ -16,10 +16,10 @@ mod waits;
 mod window;
 
 pub use bucket::TokenBucket;
-pub use connections::{Arrival, Arrivals, ConnectionRates};
+pub use connections::{ConnectionDecision, ConnectionRateLimiter, ConnectionRates};
 pub use limits::{Client, Entity, Limits, Name};
 pub use meters::{Meter, Meters};
 pub use named::{NamedRate, Reading};
 pub use rate::Rate;
-pub use recent::{REMEMBERED_MIN, Recent};
+pub use recent::{RETAINED_MIN, RecentCache};
 pub use window::Window;

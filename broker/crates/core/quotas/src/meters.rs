@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::named::busiest;
 use crate::waits::ThrottleTimes;
-use crate::{Client, Limits, NamedRate, Reading, Recent, TokenBucket, Window};
+use crate::{Client, Limits, NamedRate, Reading, RecentCache, TokenBucket, Window};
 
 /// How long an idle, overdrawn bucket is retained
 /// (`ClientQuotaManager.INACTIVE_SENSOR_EXPIRATION_TIME_SECONDS`).
@@ -68,7 +68,7 @@ pub struct Meters<M> {
     limits: Limits,
     window: Window,
     /// Keyed by the entity's hash, because names may be long.
-    used: Recent<u64, M>,
+    used: RecentCache<u64, M>,
     hasher: RandomState,
 }
 
@@ -76,7 +76,8 @@ impl<M: Meter> Meters<M> {
     /// Creates an empty set without limits.
     #[must_use]
     pub fn new(window: Window) -> Self {
-        let (limits, used, hasher) = (Limits::default(), Recent::default(), RandomState::new());
+        let (limits, used, hasher) =
+            (Limits::default(), RecentCache::default(), RandomState::new());
         Self { limits, window, used, hasher }
     }
 
@@ -103,8 +104,8 @@ impl<M: Meter> Meters<M> {
 
     /// The largest burst that an otherwise idle client can use without being throttled.
     #[must_use]
-    pub fn most(&self, client: Client<'_>) -> Option<f64> {
-        self.limits.find(client).map(|(_, limit)| self.window.most(limit))
+    pub fn max_burst(&self, client: Client<'_>) -> Option<f64> {
+        self.limits.find(client).map(|(_, limit)| self.window.max_burst(limit))
     }
 
     fn find(&mut self, client: Client<'_>, now_ms: i64) -> Option<(&mut M, f64)> {
@@ -164,10 +165,10 @@ mod tests {
         let entity = Entity { user: None, client_id: Some(Name::Of("app")) };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let app = Client { user: "ann", client_id: "app" };
-        let most = meters.most(app).unwrap();
+        let most = meters.max_burst(app).unwrap();
         assert!(meters.record(app, most, 0).is_zero());
         assert!(!meters.record(app, 1.0, 0).is_zero());
-        assert_eq!(meters.most(Client { client_id: "other", ..app }), None);
+        assert_eq!(meters.max_burst(Client { client_id: "other", ..app }), None);
     }
 
     #[test]

@@ -6,26 +6,26 @@ use std::mem;
 
 /// The number of most recent keys that are guaranteed to fit. The cache holds at most twice as
 /// many.
-pub const REMEMBERED_MIN: usize = 10_000;
+pub const RETAINED_MIN: usize = 10_000;
 
 /// A two-generation cache.
 ///
 /// When the newer generation is full or reaches the TTL, it replaces the older generation, so
 /// eviction needs no scan.
 #[derive(Debug)]
-pub struct Recent<K, V> {
+pub struct RecentCache<K, V> {
     newer: HashMap<K, V>,
     older: HashMap<K, V>,
     since_ms: i64,
 }
 
-impl<K, V> Default for Recent<K, V> {
+impl<K, V> Default for RecentCache<K, V> {
     fn default() -> Self {
         Self { newer: HashMap::new(), older: HashMap::new(), since_ms: 0 }
     }
 }
 
-impl<K: Eq + Hash, V> Recent<K, V> {
+impl<K: Eq + Hash, V> RecentCache<K, V> {
     /// Returns the value for `key`, inserting the default if absent. Entries idle for `ttl_ms` may
     /// be evicted.
     pub fn get(&mut self, key: K, now_ms: i64, ttl_ms: i64) -> &mut V
@@ -55,7 +55,7 @@ impl<K: Eq + Hash, V> Recent<K, V> {
     }
 
     fn maybe_rotate(&mut self, now_ms: i64, ttl_ms: i64) {
-        if self.newer.len() >= REMEMBERED_MIN || now_ms - self.since_ms >= ttl_ms {
+        if self.newer.len() >= RETAINED_MIN || now_ms - self.since_ms >= ttl_ms {
             self.older = mem::take(&mut self.newer);
             self.since_ms = now_ms;
         }
@@ -80,12 +80,12 @@ mod tests {
 
     #[test]
     fn keeps_most_recent_keys_within_capacity() {
-        let mut recent = Recent::<usize, bool>::default();
-        for key in 0..10 * REMEMBERED_MIN {
+        let mut recent = RecentCache::<usize, bool>::default();
+        for key in 0..10 * RETAINED_MIN {
             assert!(!*recent.get(key, 5, 100), "{key} is new");
             *recent.get(key, 5, 100) = true;
-            assert!(recent.len() <= 2 * REMEMBERED_MIN);
-            let earliest = (key + 1).saturating_sub(REMEMBERED_MIN);
+            assert!(recent.len() <= 2 * RETAINED_MIN);
+            let earliest = (key + 1).saturating_sub(RETAINED_MIN);
             if key % 9_999 == 0 {
                 assert!((earliest..=key).all(|key| recent.is_known(&key)), "{key}");
             }
@@ -94,7 +94,7 @@ mod tests {
 
     #[test]
     fn evicts_idle_keys() {
-        let mut recent = Recent::<&str, u8>::default();
+        let mut recent = RecentCache::<&str, u8>::default();
         *recent.get("idle", 0, 100) = 1;
         for at_ms in (0..=300).step_by(10) {
             *recent.get("busy", at_ms, 100) += 1;
@@ -104,13 +104,13 @@ mod tests {
 
     #[test]
     fn evicts_idle_keys_without_inserts() {
-        let mut recent = Recent::<&str, u8>::default();
+        let mut recent = RecentCache::<&str, u8>::default();
         *recent.get("idle", 0, 100) = 1;
         let mut values = |now_ms| recent.values_mut(now_ms, 100).count();
         assert_eq!([values(99), values(100), values(200)], [1, 1, 0]);
     }
 
-    impl<K: Eq + Hash, V> Recent<K, V> {
+    impl<K: Eq + Hash, V> RecentCache<K, V> {
         fn is_known(&self, key: &K) -> bool {
             self.newer.contains_key(key) || self.older.contains_key(key)
         }

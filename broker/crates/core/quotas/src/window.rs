@@ -22,7 +22,7 @@ impl Window {
 
     /// The largest burst that an otherwise idle client can use without being throttled.
     #[must_use]
-    pub fn most(self, limit: f64) -> f64 {
+    pub fn max_burst(self, limit: f64) -> f64 {
         limit * self.sample.as_secs_f64() * f64::from(self.samples.saturating_sub(1).max(1))
     }
 }

@@ -4,7 +4,7 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirectoryCandidate {
     /// The log directory contains the partition.
-    pub has_it: bool,
+    pub has_partition: bool,
     /// The log directory contains a future replica of the partition.
     pub has_copy: bool,
     /// Cordoned directories get new partitions only as a last resort.
@@ -21,7 +21,7 @@ pub enum AssignedDirectory {
     /// Index of an online directory.
     Online(usize),
     /// An offline or removed directory.
-    Elsewhere,
+    Unavailable,
 }
 
 /// A partition whose log is not open yet.
@@ -34,7 +34,7 @@ pub struct UnplacedPartition {
     /// The partition was here, or may have been, before this process started.
     pub is_old: bool,
     /// Some log directories are offline and their contents unknown.
-    pub some_are_absent: bool,
+    pub has_offline_dirs: bool,
     /// As far as is known, no other broker has all records.
     pub is_only_copy: bool,
 }
@@ -54,7 +54,7 @@ pub enum DirectoryChoice {
     Unknown,
     /// The only replica is in a directory removed from `log.dirs`, so a new, empty log would become
     /// the leader.
-    TakenAway,
+    DirectoryRemoved,
 }
 
 /// Selects the log directory. If several contain the partition, prefers the assigned directory,
@@ -66,24 +66,24 @@ pub fn choose_directory(
 ) -> DirectoryChoice {
     let named = match partition.assigned {
         AssignedDirectory::Online(index) => Some(index),
-        AssignedDirectory::None | AssignedDirectory::Elsewhere => None,
+        AssignedDirectory::None | AssignedDirectory::Unavailable => None,
     };
-    if let Some(index) = named.filter(|index| candidates[*index].has_it) {
+    if let Some(index) = named.filter(|index| candidates[*index].has_partition) {
         return DirectoryChoice::Found(index);
     }
-    if let Some(index) = candidates.iter().position(|dir| dir.has_it) {
+    if let Some(index) = candidates.iter().position(|dir| dir.has_partition) {
         return DirectoryChoice::Found(index);
     }
     if let Some(index) = named.filter(|index| candidates[*index].has_copy) {
         return DirectoryChoice::Copy(index);
     }
-    let elsewhere = partition.assigned == AssignedDirectory::Elsewhere;
+    let elsewhere = partition.assigned == AssignedDirectory::Unavailable;
     let unreported = partition.assigned == AssignedDirectory::None && partition.is_old;
-    if partition.some_are_absent && (elsewhere || unreported) {
+    if partition.has_offline_dirs && (elsewhere || unreported) {
         return DirectoryChoice::Unknown;
     }
     if elsewhere && partition.is_only_copy && partition.preferred.is_none() {
-        return DirectoryChoice::TakenAway;
+        return DirectoryChoice::DirectoryRemoved;
     }
     let emptiest = || {
         let all = candidates.iter().enumerate();
@@ -95,20 +95,20 @@ pub fn choose_directory(
 
 #[cfg(test)]
 mod tests {
-    use super::AssignedDirectory::{Elsewhere, Online};
+    use super::AssignedDirectory::{Online, Unavailable};
     use super::*;
 
     const PARTITION: UnplacedPartition = UnplacedPartition {
         assigned: AssignedDirectory::None,
         preferred: None,
         is_old: true,
-        some_are_absent: false,
+        has_offline_dirs: false,
         is_only_copy: false,
     };
 
     fn dirs(loads: [usize; 3]) -> [DirectoryCandidate; 3] {
         loads.map(|load| DirectoryCandidate {
-            has_it: false,
+            has_partition: false,
             has_copy: false,
             is_cordoned: false,
             load,
@@ -122,14 +122,14 @@ mod tests {
     #[test]
     fn a_partition_stays_where_it_is() {
         let mut dirs = dirs([0, 5, 9]);
-        dirs[2].has_it = true;
+        dirs[2].has_partition = true;
         assert_eq!(choose_directory(&PARTITION, &dirs), DirectoryChoice::Found(2));
         assert_eq!(
             choose_directory(&assigned(Online(0)), &dirs),
             DirectoryChoice::Found(2),
             "the metadata follows"
         );
-        dirs[1].has_it = true;
+        dirs[1].has_partition = true;
         assert_eq!(choose_directory(&assigned(Online(2)), &dirs), DirectoryChoice::Found(2));
         assert_eq!(choose_directory(&assigned(Online(0)), &dirs), DirectoryChoice::Found(1));
         dirs[1].is_cordoned = true;
@@ -142,17 +142,17 @@ mod tests {
         dirs[1].has_copy = true;
         let lost = |assigned| UnplacedPartition {
             assigned,
-            some_are_absent: true,
+            has_offline_dirs: true,
             is_only_copy: true,
             ..PARTITION
         };
         assert_eq!(choose_directory(&lost(Online(1)), &dirs), DirectoryChoice::Copy(1));
         assert_eq!(
-            choose_directory(&lost(Elsewhere), &dirs),
+            choose_directory(&lost(Unavailable), &dirs),
             DirectoryChoice::Unknown,
             "the copy is incomplete"
         );
-        dirs[0].has_it = true;
+        dirs[0].has_partition = true;
         assert_eq!(choose_directory(&assigned(Online(1)), &dirs), DirectoryChoice::Found(0));
     }
 
@@ -178,8 +178,8 @@ mod tests {
     fn only_replica_is_recreated_only_on_request() {
         let dirs = dirs([0, 0, 0]);
         let only = |assigned| UnplacedPartition { assigned, is_only_copy: true, ..PARTITION };
-        assert_eq!(choose_directory(&only(Elsewhere), &dirs), DirectoryChoice::TakenAway);
-        let preferred = UnplacedPartition { preferred: Some(1), ..only(Elsewhere) };
+        assert_eq!(choose_directory(&only(Unavailable), &dirs), DirectoryChoice::DirectoryRemoved);
+        let preferred = UnplacedPartition { preferred: Some(1), ..only(Unavailable) };
         assert_eq!(choose_directory(&preferred, &dirs), DirectoryChoice::New(1));
         assert_eq!(
             choose_directory(&only(Online(1)), &dirs),
@@ -196,10 +196,10 @@ mod tests {
     #[test]
     fn does_not_recreate_log_that_may_be_offline() {
         let dirs = dirs([0, 0, 0]);
-        let absent = |assigned| UnplacedPartition { assigned, some_are_absent: true, ..PARTITION };
-        assert_eq!(choose_directory(&absent(Elsewhere), &dirs), DirectoryChoice::Unknown);
+        let absent = |assigned| UnplacedPartition { assigned, has_offline_dirs: true, ..PARTITION };
+        assert_eq!(choose_directory(&absent(Unavailable), &dirs), DirectoryChoice::Unknown);
         assert_eq!(
-            choose_directory(&assigned(Elsewhere), &dirs),
+            choose_directory(&assigned(Unavailable), &dirs),
             DirectoryChoice::New(0),
             "its directory was removed"
         );

@@ -2,9 +2,9 @@
 //! `org.apache.kafka.clients.FetchSessionHandler`).
 //!
 //! The shell sends the [requests](Fetcher::request) of a [`Fetcher`] one at a time, runs the task
-//! that [`Fetcher::answered`] returns for each partition, and reports the new position. The
-//! response is ignored for partitions that were added, removed or changed leader epoch while the
-//! request was in flight.
+//! that [`Fetcher::on_partition_response`] returns for each partition, and reports the new
+//! position. The response is ignored for partitions that were added, removed or changed leader
+//! epoch while the request was in flight.
 
 mod partition;
 mod session;
@@ -14,7 +14,7 @@ mod timeout;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use partition::{FetchAnswer, FetchFailure, FetchPosition, FetchTask};
+pub use partition::{FetchFailure, FetchPosition, FetchTask, PartitionFetchOutcome};
 pub use session::{FetcherRequest, SessionFailure};
 pub use timeout::FetchTimeout;
 
@@ -123,7 +123,7 @@ impl<K: Copy + Ord> Fetcher<K> {
     /// Whether the in-flight request omits fetchable partitions. That request can take
     /// `replica.fetch.wait.max.ms`, so the caller may abandon it with [`Fetcher::supersede`].
     #[must_use]
-    pub fn has_new(&self) -> bool {
+    pub fn has_new_partitions(&self) -> bool {
         let is_new = |key: &K| {
             self.partitions.get(key).is_some_and(|followed| {
                 followed.is_ready() && self.session.requested(key).is_none()
@@ -138,18 +138,18 @@ impl<K: Copy + Ord> Fetcher<K> {
     }
 
     /// Records the session id of a successful response.
-    pub fn session_answered(&mut self, session_id: i32) {
+    pub fn on_session_response(&mut self, session_id: i32) {
         self.failures = 0;
-        self.session.answered(session_id);
+        self.session.on_response(session_id);
     }
 
     /// Handles a request-level failure.
     pub fn session_failed(&mut self, failure: SessionFailure, now_ms: i64) {
         match failure {
-            SessionFailure::NotFound => self.session.forget(),
-            SessionFailure::Refused if self.session.is_open() => self.session.abandon(),
+            SessionFailure::NotFound => self.session.reset(),
+            SessionFailure::Rejected if self.session.is_open() => self.session.abandon(),
             // A new session does not help against the rejection of a full request.
-            SessionFailure::Refused | SessionFailure::Unreachable => {
+            SessionFailure::Rejected | SessionFailure::Unreachable => {
                 self.session.abandon();
                 self.paused_until_ms = now_ms + self.backoff.after(self.failures);
                 self.failures += 1;
@@ -165,10 +165,10 @@ impl<K: Copy + Ord> Fetcher<K> {
 
     /// Handles one partition of a response. Returns the requested position and the task to run, or
     /// `None` if the partition's state has changed since the request.
-    pub fn answered(
+    pub fn on_partition_response(
         &mut self,
         key: K,
-        response: FetchAnswer,
+        response: PartitionFetchOutcome,
         now_ms: i64,
     ) -> Option<(FetchPosition, FetchTask)> {
         let requested = self.session.requested(&key)?;
@@ -177,20 +177,20 @@ impl<K: Copy + Ord> Fetcher<K> {
             return None;
         }
         let task = match response {
-            FetchAnswer::Fetched => return Some((requested, FetchTask::Store)),
-            FetchAnswer::Diverging(epoch, end_offset) => {
+            PartitionFetchOutcome::Fetched => return Some((requested, FetchTask::Store)),
+            PartitionFetchOutcome::Diverging(epoch, end_offset) => {
                 followed.state = FetchState::Busy;
                 FetchTask::Truncate(epoch, end_offset)
             }
-            FetchAnswer::Failed(FetchFailure::OutOfRange) => {
+            PartitionFetchOutcome::Failed(FetchFailure::OutOfRange) => {
                 followed.state = FetchState::Busy;
                 FetchTask::Reset
             }
-            FetchAnswer::Failed(FetchFailure::Fenced) => {
+            PartitionFetchOutcome::Failed(FetchFailure::Fenced) => {
                 followed.state = FetchState::Failed;
                 FetchTask::Nothing
             }
-            FetchAnswer::Failed(FetchFailure::Later) => {
+            PartitionFetchOutcome::Failed(FetchFailure::Retriable) => {
                 self.delay_one(key, followed, now_ms);
                 return Some((requested, FetchTask::Nothing));
             }
@@ -200,7 +200,7 @@ impl<K: Copy + Ord> Fetcher<K> {
     }
 
     /// Updates the position after an append or truncation. Ignored if the leader epoch has changed.
-    pub fn moved(&mut self, key: K, position: FetchPosition) {
+    pub fn update_position(&mut self, key: K, position: FetchPosition) {
         if let Some(followed) = self.current(&key, position.leader_epoch) {
             if followed.position == position && followed.is_ready() && followed.failures == 0 {
                 return;

@@ -20,22 +20,23 @@ pub use directory_choice::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, UnplacedPartition, choose_directory,
 };
 pub use fetcher::{
-    Backoff, FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher,
-    FetcherRequest, SessionFailure,
+    Backoff, FetchFailure, FetchPosition, FetchTask, FetchTimeout, Fetcher, FetcherRequest,
+    PartitionFetchOutcome, SessionFailure,
 };
 pub use follower_checks::{FollowerCheck, FollowerChecks};
 pub use ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 pub use partition::{
-    Ack, AlterPartition, AlterPartitionAnswer, AlteredPartition, Brokers, Config, Effects,
-    EpochError, Fit, FollowerFetch, FollowerFetchError, IsrChange, LogBounds, LogEpochs, Metadata,
-    NotEnoughReplicas, Partition, Progress, RecoveryState, RoleChange, UNKNOWN_OFFSET, truncation,
+    Ack, AlterPartition, AlterPartitionOutcome, AlteredPartition, Brokers, Config, EpochError,
+    FollowerFetch, FollowerFetchError, IsrChange, LogBounds, LogEpochs, Metadata,
+    NotEnoughReplicas, OutOfRangeAction, Partition, PartitionEffects, ReadableBytes, RecoveryState,
+    RoleChange, UNKNOWN_OFFSET, truncation,
 };
 pub use purgatory::{
-    AckOutcome, Bound, FetchPurgatory, FetchWait, ProducePurgatory, ProduceWait, WaitId,
+    AckOutcome, FetchBound, FetchPurgatory, FetchWait, ProducePurgatory, ProduceWait, WaitId,
     WaitingFetch, WaitingProduce,
 };
 pub use session::{
-    Answered, FetchPartition, FetchPlan, LinePlace, SessionAnswer, SessionCache, SessionError,
-    SessionId, SessionRequest, SessionWatch,
+    FetchPartition, FetchPlan, ReadSummary, SessionCache, SessionError, SessionId, SessionPosition,
+    SessionRequest, SessionResponse, SessionWatch,
 };
 pub use throttle::Throttle;

@@ -12,17 +12,17 @@ mod tail;
 mod tests;
 mod truncation;
 
-pub use alter::{AlterPartition, AlterPartitionAnswer, AlteredPartition};
+pub use alter::{AlterPartition, AlterPartitionOutcome, AlteredPartition};
 pub use error::{EpochError, FollowerFetchError, NotEnoughReplicas};
-pub use tail::Progress;
-pub use truncation::{Fit, LogEpochs, truncation};
+pub use tail::ReadableBytes;
+pub use truncation::{LogEpochs, OutOfRangeAction, truncation};
 
 use std::cmp::Ordering;
 
 use barnabas_bugs::{Bug, is_seeded};
 
 use crate::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
-use leader::{Leader, Shrink};
+use leader::{Leader, ShrinkCriteria};
 use tail::Tail;
 
 /// A cleaned offset or removal bound that is not known. No record lies below it.
@@ -109,10 +109,10 @@ pub struct FollowerFetch {
 
 /// State changes that the shell must act on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Effects {
+pub struct PartitionEffects {
     /// The high watermark moved: notify both purgatories.
     pub high_watermark_advanced: bool,
-    /// A request for the controller. Pass the response to [`Partition::alter_answered`].
+    /// A request for the controller. Pass the response to [`Partition::on_alter_response`].
     pub alter_partition: Option<AlterPartition>,
     /// The ISR change that the controller committed.
     pub isr_change: Option<IsrChange>,
@@ -141,7 +141,7 @@ pub enum RoleChange {
     Leader,
     /// This replica remains leader in the next epoch. Like `Leader`, but pending acknowledgements
     /// are not interrupted.
-    LeadsOn,
+    StillLeader,
     /// This replica follows (or the partition has no leader): waiting requests must be interrupted.
     Follower,
 }
@@ -236,7 +236,7 @@ impl Partition {
             let since = led_since.unwrap_or(metadata.leader_epoch);
             let end_offset = self.tail.end_offset();
             self.leading = Some(Leader::new(self.config, metadata, since, end_offset, now_ms));
-            if led_since.is_some() { RoleChange::LeadsOn } else { RoleChange::Leader }
+            if led_since.is_some() { RoleChange::StillLeader } else { RoleChange::Leader }
         };
         self.raise_high_watermark(now_ms);
         change
@@ -284,7 +284,7 @@ impl Partition {
         fetch: &FollowerFetch,
         brokers: &dyn Brokers,
         now_ms: i64,
-    ) -> Result<Effects, FollowerFetchError> {
+    ) -> Result<PartitionEffects, FollowerFetchError> {
         let epochs = (self.leader_epoch, self.partition_epoch);
         let end_offset = self.tail.end_offset();
         let high_watermark = self.tail.high_watermark();
@@ -294,7 +294,12 @@ impl Partition {
         let alter_partition = leading.maybe_expand(fetch.replica, high_watermark, epochs, brokers);
         let high_watermark_advanced = self.raise_high_watermark(now_ms);
         let isr_change = None;
-        Ok(Effects { high_watermark_advanced, alter_partition, isr_change, follower_start_moved })
+        Ok(PartitionEffects {
+            high_watermark_advanced,
+            alter_partition,
+            isr_change,
+            follower_start_moved,
+        })
     }
 
     /// Brokers registered, were fenced or unfenced. Returns whether the high watermark moved.
@@ -311,20 +316,21 @@ impl Partition {
 
     /// Handles the controller's response to `sent`. Ignored if newer metadata has superseded the
     /// request.
-    pub fn alter_answered(
+    pub fn on_alter_response(
         &mut self,
         sent: &AlterPartition,
-        response: AlterPartitionAnswer,
+        response: AlterPartitionOutcome,
         brokers: &dyn Brokers,
         now_ms: i64,
-    ) -> Effects {
+    ) -> PartitionEffects {
         let epochs = (self.leader_epoch, self.partition_epoch);
-        let Some(leading) = &mut self.leading else { return Effects::default() };
+        let Some(leading) = &mut self.leading else { return PartitionEffects::default() };
         if (sent.leader_epoch, sent.partition_epoch) != epochs {
-            return Effects::default();
+            return PartitionEffects::default();
         }
         let before = leading.committed_len();
-        let (partition_epoch, alter_partition) = leading.answered(response, epochs, brokers);
+        let (partition_epoch, alter_partition) =
+            leading.on_alter_response(response, epochs, brokers);
         self.partition_epoch = partition_epoch;
         let committed = leading.committed();
         if self.adding.iter().all(|replica| committed.contains(replica)) {
@@ -338,7 +344,12 @@ impl Partition {
             Ordering::Greater => Some(IsrChange::Expanded),
         };
         let high_watermark_advanced = self.raise_high_watermark(now_ms);
-        Effects { high_watermark_advanced, alter_partition, isr_change, ..Effects::default() }
+        PartitionEffects {
+            high_watermark_advanced,
+            alter_partition,
+            isr_change,
+            ..PartitionEffects::default()
+        }
     }
 
     /// Checks for lagging followers. Call every half `replica.lag.time.max.ms`, and every eighth of
@@ -348,21 +359,26 @@ impl Partition {
     /// delays appends leaves the ISR early, provided that `min.insync.replicas` and at least half
     /// of the replicas remain. Silence before `awake_since_ms`, the end of this broker's own last
     /// pause, is ignored.
-    pub fn tick(&mut self, brokers: &dyn Brokers, now_ms: i64, awake_since_ms: i64) -> Effects {
+    pub fn tick(
+        &mut self,
+        brokers: &dyn Brokers,
+        now_ms: i64,
+        awake_since_ms: i64,
+    ) -> PartitionEffects {
         let epochs = (self.leader_epoch, self.partition_epoch);
         let end_offset = self.tail.end_offset();
         let half = self.replicas.len().div_ceil(2);
         let silence_max_ms = self.config.replica_silence_max_ms;
         let recently_paused = now_ms - awake_since_ms < silence_max_ms;
-        let shrink = Shrink {
+        let shrink = ShrinkCriteria {
             now_ms,
             silence_cutoff_ms: if recently_paused { i64::MIN } else { now_ms - silence_max_ms },
             keep: half.max(self.effective_min_isr()),
         };
-        let Some(leading) = &mut self.leading else { return Effects::default() };
+        let Some(leading) = &mut self.leading else { return PartitionEffects::default() };
         let alter_partition = leading.maybe_shrink(end_offset, epochs, brokers, shrink);
         let high_watermark_advanced = self.raise_high_watermark(now_ms);
-        Effects { high_watermark_advanced, alter_partition, ..Effects::default() }
+        PartitionEffects { high_watermark_advanced, alter_partition, ..PartitionEffects::default() }
     }
 
     /// `min.insync.replicas` of the topic changed. Returns whether the high watermark moved.
@@ -503,7 +519,7 @@ impl Partition {
 
     /// Readable byte counters for delayed fetches.
     #[must_use]
-    pub fn progress(&self) -> Progress {
+    pub fn progress(&self) -> ReadableBytes {
         self.tail.progress()
     }
 

@@ -9,7 +9,7 @@ mod produce;
 mod tests;
 mod waits;
 
-pub use fetch::{Bound, FetchPurgatory, FetchWait, WaitingFetch};
+pub use fetch::{FetchBound, FetchPurgatory, FetchWait, WaitingFetch};
 pub use produce::{AckOutcome, ProducePurgatory, ProduceWait, WaitingProduce};
 
 /// Identifies a delayed request for cancellation.

@@ -12,7 +12,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-pub use state::{Answered, FetchPartition};
+pub use state::{FetchPartition, ReadSummary};
 
 use std::sync::Arc;
 
@@ -25,12 +25,12 @@ pub struct SessionId(pub i32);
 
 /// A partition's position in its session's read order. Idle partitions keep their position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LinePlace(u64);
+pub struct SessionPosition(u64);
 
 /// Collects changes to the idle partitions of one session.
 pub trait SessionWatch: Default {
     /// The partitions that have changed since the last call.
-    fn take_changed(&self) -> Vec<LinePlace>;
+    fn take_changed(&self) -> Vec<SessionPosition>;
 }
 
 /// Maximum partitions per session. Larger fetches fall back to full requests.
@@ -95,13 +95,13 @@ impl<K, W> FetchPlan<K, W> {
 
 /// The session's part of a Fetch response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SessionAnswer {
+pub struct SessionResponse {
     /// `session_id` of the response.
     pub session_id: SessionId,
     /// For every partition of the plan whether the response includes it.
     pub included: Vec<bool>,
     /// The partitions that may [become idle](SessionCache::set_idle), by their index in the plan.
-    pub quiet: Vec<(usize, LinePlace)>,
+    pub quiet: Vec<(usize, SessionPosition)>,
 }
 
 /// The request's session cannot be used.
@@ -187,18 +187,18 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     /// # Panics
     ///
     /// Panics unless there is one result per partition.
-    pub fn answer(
+    pub fn respond(
         &mut self,
         plan: &FetchPlan<K, W>,
-        results: &[Answered],
+        results: &[ReadSummary],
         now_ms: i64,
-    ) -> Result<SessionAnswer, SessionError> {
+    ) -> Result<SessionResponse, SessionError> {
         assert_eq!(plan.partitions.len(), results.len(), "expected one result per partition");
         match plan.kind {
-            FetchKind::Sessionless => Ok(SessionAnswer::all(SessionId(0), results.len())),
+            FetchKind::Sessionless => Ok(SessionResponse::all(SessionId(0), results.len())),
             FetchKind::Full { follower, uses_topic_ids } => {
                 let id = self.create(plan, results, follower, uses_topic_ids, now_ms);
-                Ok(SessionAnswer::all(id, results.len()))
+                Ok(SessionResponse::all(id, results.len()))
             }
             FetchKind::Incremental { id, next_epoch } => {
                 let session = self.session_at(id, next_epoch)?;
@@ -210,14 +210,14 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
                     }
                     included.push(inclusion == Inclusion::Included);
                 }
-                Ok(SessionAnswer { session_id: id, included, quiet })
+                Ok(SessionResponse { session_id: id, included, quiet })
             }
         }
     }
 
     /// Skips these partitions of a completed plan until the watch reports a change. No-op if the
     /// session has advanced, because the next request may have consumed such a report.
-    pub fn set_idle(&mut self, plan: &FetchPlan<K, W>, watched: &[LinePlace]) {
+    pub fn set_idle(&mut self, plan: &FetchPlan<K, W>, watched: &[SessionPosition]) {
         if let FetchKind::Incremental { id, next_epoch } = plan.kind
             && let Ok(session) = self.session_at(id, next_epoch)
         {
@@ -226,7 +226,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     }
 
     /// Makes the next fetch of each session read its idle partitions too, after an ACL change.
-    pub fn rights_changed(&mut self) {
+    pub fn acls_changed(&mut self) {
         self.acl_version += 1;
     }
 
@@ -300,7 +300,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     fn create(
         &mut self,
         plan: &FetchPlan<K, W>,
-        results: &[Answered],
+        results: &[ReadSummary],
         follower: bool,
         uses_topic_ids: bool,
         now_ms: i64,
@@ -335,7 +335,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
     }
 }
 
-impl SessionAnswer {
+impl SessionResponse {
     fn all(session_id: SessionId, partitions: usize) -> Self {
         Self { session_id, included: vec![true; partitions], quiet: Vec::new() }
     }

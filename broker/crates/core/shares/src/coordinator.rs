@@ -4,7 +4,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-pub use requests::{Progress, StateUpdate, Summary};
+pub use requests::{PersistedShareState, ShareStateSummary, StateUpdate};
 
 use std::collections::{BTreeMap, BTreeSet};
 

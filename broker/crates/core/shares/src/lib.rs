@@ -15,12 +15,12 @@ mod record;
 mod sessions;
 
 pub use batch::{StateBatch, combine};
-pub use coordinator::{Config, Coordinator, Progress, StateUpdate, Summary};
+pub use coordinator::{Config, Coordinator, PersistedShareState, ShareStateSummary, StateUpdate};
 pub use error::StateError;
 pub use key::{ParseShareKeyError, ShareKey};
 pub use partition::{
-    AckError, AckType, Acknowledgement, AcquireMode, Acquired, Asked, DamagedState, Limits,
-    ReadBatch, SharePartition, Write, WriteNumber, acknowledgements,
+    AckError, AckType, Acknowledgement, AcquireMode, AcquireRequest, Acquired, CorruptState,
+    Limits, ReadBatch, SharePartition, Write, WriteNumber, acknowledgements,
 };
 pub use record::{Record, RecordError};
-pub use sessions::{Ended, SessionError, SessionRequest, ShareSessions, TopicPartition};
+pub use sessions::{ClosedSession, SessionError, SessionRequest, ShareSessions, TopicPartition};

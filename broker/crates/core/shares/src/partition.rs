@@ -10,7 +10,7 @@ mod runs;
 mod tests;
 
 pub use acknowledge::{AckError, AckType, Acknowledgement, acknowledgements};
-pub use acquire::{AcquireMode, Acquired, Asked, ReadBatch};
+pub use acquire::{AcquireMode, AcquireRequest, Acquired, ReadBatch};
 pub use persist::{Write, WriteNumber};
 
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use barnabas_bugs::{Bug, is_seeded};
 use self::persist::Unwritten;
 use self::runs::{Delivery, Lock, RecordState, Run, Runs};
 use crate::batch::StateBatch;
-use crate::coordinator::Progress;
+use crate::coordinator::PersistedShareState;
 
 /// Delivery limits, configurable per group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Default for Limits {
 /// The state read from the coordinator is invalid at this offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the share partition state is corrupt at offset {0}")]
-pub struct DamagedState(pub i64);
+pub struct CorruptState(pub i64);
 
 /// A share partition on its leader.
 ///
@@ -65,7 +65,7 @@ impl SharePartition {
     /// # Errors
     ///
     /// Fails if a batch has an invalid range or state.
-    pub fn new(progress: &Progress) -> Result<Self, DamagedState> {
+    pub fn new(progress: &PersistedShareState) -> Result<Self, CorruptState> {
         let start = progress.start_offset.max(0);
         let mut partition = Self {
             state_epoch: progress.state_epoch,
@@ -77,10 +77,10 @@ impl SharePartition {
         for batch in &progress.batches {
             let StateBatch { first_offset, last_offset, .. } = *batch;
             let record_state = RecordState::from_id(batch.delivery_state);
-            let record_state = record_state.ok_or(DamagedState(first_offset))?;
+            let record_state = record_state.ok_or(CorruptState(first_offset))?;
             if first_offset < partition.end || last_offset < first_offset || last_offset == i64::MAX
             {
-                return Err(DamagedState(first_offset));
+                return Err(CorruptState(first_offset));
             }
             // Records in a gap between batches were acquired, but no outcome was persisted.
             let held = if is_seeded(Bug::SkipHeldRecords) {
@@ -117,12 +117,12 @@ impl SharePartition {
     /// Whether released records are available or the lock limit allows new records.
     #[must_use]
     pub fn can_acquire(&self, limits: &Limits) -> bool {
-        self.has_returned() || self.free_locks(limits) > 0
+        self.has_released() || self.free_locks(limits) > 0
     }
 
     /// Whether released records are available.
     #[must_use]
-    pub fn has_returned(&self) -> bool {
+    pub fn has_released(&self) -> bool {
         self.next_fetch_offset() < self.end
     }
 

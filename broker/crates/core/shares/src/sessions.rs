@@ -80,7 +80,7 @@ impl SessionError {
 
 /// A closed session.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ended {
+pub struct ClosedSession {
     /// The share group of the session's member.
     pub group_id: String,
     /// The member whose records must be released.
@@ -176,11 +176,11 @@ impl<C: Clone + Ord> ShareSessions<C> {
     }
 
     /// Ends the session of a member, if there is one.
-    pub fn end(&mut self, group_id: &str, member_id: &str) -> Option<Ended> {
+    pub fn end(&mut self, group_id: &str, member_id: &str) -> Option<ClosedSession> {
         let member = (group_id.to_owned(), member_id.to_owned());
         let session = self.by_member.remove(&member)?;
         self.by_connection.remove(&(session.connection, member));
-        Some(Ended {
+        Some(ClosedSession {
             group_id: group_id.to_owned(),
             member_id: member_id.to_owned(),
             partitions: session.partitions.union(&session.former).copied().collect(),
@@ -188,7 +188,7 @@ impl<C: Clone + Ord> ShareSessions<C> {
     }
 
     /// Ends the sessions of a connection that is closed.
-    pub fn hang_up(&mut self, connection: &C) -> Vec<Ended> {
+    pub fn close_connection(&mut self, connection: &C) -> Vec<ClosedSession> {
         let first = (connection.clone(), Member::default());
         let sessions = self.by_connection.range(first..);
         let of_connection = sessions.take_while(|(other, _)| other == connection);

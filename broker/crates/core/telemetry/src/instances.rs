@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use barnabas_quotas::Recent;
+use barnabas_quotas::RecentCache;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::{Client, Subscription, Subscriptions};
@@ -19,7 +19,7 @@ pub struct Instances {
     /// Incremented when the subscriptions change.
     version: u64,
     /// Keyed by connection, so that a reconnecting client starts with fresh state.
-    seen: Recent<(Uuid, SocketAddr), Option<Instance>>,
+    seen: RecentCache<(Uuid, SocketAddr), Option<Instance>>,
     max_bytes: usize,
 }
 
@@ -55,7 +55,7 @@ impl Instances {
     #[must_use]
     pub fn new(max_bytes: usize) -> Self {
         let subscriptions = Subscriptions::default();
-        Self { subscriptions, version: 0, seen: Recent::default(), max_bytes }
+        Self { subscriptions, version: 0, seen: RecentCache::default(), max_bytes }
     }
 
     /// Replaces the subscriptions. Clients may request their new subscription immediately.
@@ -82,7 +82,11 @@ impl Instances {
     ///
     /// Fails with `THROTTLING_QUOTA_EXCEEDED` if the request is too early, unless the client's last
     /// error requires a new subscription.
-    pub fn ask(&mut self, client: &Client<'_>, now_ms: i64) -> Result<Subscription, ErrorCode> {
+    pub fn get_subscription(
+        &mut self,
+        client: &Client<'_>,
+        now_ms: i64,
+    ) -> Result<Subscription, ErrorCode> {
         let instance = self.instance(client, now_ms);
         if !instance.is_due(now_ms) && !instance.needs_subscription() {
             return Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED);

@@ -4,7 +4,7 @@ mod requests;
 #[cfg(test)]
 mod tests;
 
-pub use requests::{End, Init};
+pub use requests::{EndParams, InitParams};
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -146,7 +146,7 @@ impl Coordinator {
     }
 
     /// The ids of open two-phase commit transactions (KIP-939), which never time out.
-    pub fn endless(&self) -> impl Iterator<Item = &str> {
+    pub fn two_phase_ids(&self) -> impl Iterator<Item = &str> {
         let endless =
             self.transactions.iter().filter(|(_, stored)| stored.transaction().is_open_two_phase());
         endless.map(|(id, _)| &**id)
@@ -154,7 +154,12 @@ impl Coordinator {
 
     /// Records that `marker` was written to its partitions. Returns whether the transaction is
     /// complete.
-    pub fn marked(&mut self, marker: &Marker, now_ms: i64, records: &mut Vec<Record>) -> bool {
+    pub fn marker_written(
+        &mut self,
+        marker: &Marker,
+        now_ms: i64,
+        records: &mut Vec<Record>,
+    ) -> bool {
         self.change(&marker.transactional_id, now_ms, records, |transaction, wall_ms| {
             transaction.marked(marker, wall_ms)
         });

@@ -11,7 +11,7 @@ pub struct Producer {
 
 /// The client's identity after InitProducerId or EndTxn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Successor {
+pub enum NextProducer {
     /// The producer id and epoch to use from now on.
     Producer(Producer),
     /// Nothing changed. Retry the call with an unused producer id.

@@ -7,8 +7,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use barnabas_runtime::machine;
-use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Renewal};
-use barnabas_security::sasl::{LoginError, Proof, random_text};
+use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Reauthentication};
+use barnabas_security::sasl::{ClientExchange, LoginError, random_text};
 use barnabas_wire::api::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use barnabas_wire::{
     DecodeError, Decoder, EncodeError, ErrorCode, Message, Request, ResponseHeader, SecretBytes,
@@ -20,7 +20,7 @@ use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::time::Instant;
 
-use crate::{Credentials, LoginFailure};
+use crate::{Credentials, SaslFailure};
 
 /// The version of SaslHandshake and SaslAuthenticate, supported since Apache Kafka 2.2.
 const VERSION: i16 = 1;
@@ -55,16 +55,16 @@ enum SaslError {
 }
 
 impl SaslError {
-    fn failure(&self) -> LoginFailure {
+    fn failure(&self) -> SaslFailure {
         match self {
             Self::Code(code, _) if *code == ErrorCode::SASL_AUTHENTICATION_FAILED => {
-                LoginFailure::Rejected
+                SaslFailure::Rejected
             }
-            Self::Mechanism(..) => LoginFailure::Mechanism,
-            Self::Credentials(_) => LoginFailure::NoToken,
-            Self::Login(_) => LoginFailure::UntrustedPeer,
+            Self::Mechanism(..) => SaslFailure::Mechanism,
+            Self::Credentials(_) => SaslFailure::NoToken,
+            Self::Login(_) => SaslFailure::UntrustedPeer,
             Self::Io(_) | Self::Code(..) | Self::Size(_) | Self::Decode(_) | Self::Encode(_) => {
-                LoginFailure::Protocol
+                SaslFailure::Protocol
             }
         }
     }
@@ -103,12 +103,12 @@ impl Dialer for SaslDialer {
         })
     }
 
-    fn dial_unnamed(
+    fn dial_unauthenticated(
         &self,
         host: &str,
         port: u16,
     ) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        self.inner.dial_unnamed(host, port)
+        self.inner.dial_unauthenticated(host, port)
     }
 
     fn timeouts(&self) -> PeerTimeouts {
@@ -146,7 +146,7 @@ async fn read(stream: &mut Box<dyn PeerStream>) -> Result<Bytes, SaslError> {
 struct Session {
     credentials: Credentials,
     /// The mechanism's state. `None` until the handshake succeeds.
-    proof: Option<Proof>,
+    proof: Option<ClientExchange>,
     due: Option<Instant>,
 }
 
@@ -196,7 +196,7 @@ impl Session {
     }
 }
 
-impl Renewal for Session {
+impl Reauthentication for Session {
     fn due(&self) -> Option<Instant> {
         self.due
     }
@@ -244,7 +244,7 @@ struct AuthenticatedStream {
 }
 
 impl PeerStream for AuthenticatedStream {
-    fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
+    fn reauthentication(&mut self) -> Option<Box<dyn Reauthentication>> {
         let session = self.session.take().filter(|session| session.due.is_some())?;
         Some(Box::new(session))
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use barnabas_runtime::{Unpoisoned, machine};
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 
 /// The maximum size of a token file, in bytes.
 const TOKEN_MAX: u64 = 64 << 10;
@@ -16,9 +16,9 @@ const TOKEN_MAX: u64 = 64 << 10;
 #[derive(Clone, Debug)]
 pub enum Credentials {
     /// A static password or token.
-    Fixed(Login),
+    Fixed(SaslCredentials),
     /// A delegation token over SCRAM (KIP-48). The token ID is the user and the HMAC the password.
-    DelegationToken(Login),
+    DelegationToken(SaslCredentials),
     /// A token file. Read on every authentication, because the issuer replaces expiring tokens.
     TokenFile(PathBuf),
     /// The latest token from an OAuth server.
@@ -67,18 +67,22 @@ impl Credentials {
 
     /// Whether the first token from the OAuth server is still pending.
     #[must_use]
-    pub fn are_awaited(&self) -> bool {
+    pub fn is_pending(&self) -> bool {
         matches!(self, Self::Issued(token) if token.get().is_err())
     }
 
-    pub(crate) fn login(&self) -> io::Result<Login> {
+    pub(crate) fn login(&self) -> io::Result<SaslCredentials> {
         let token = match self {
             Self::Fixed(login) | Self::DelegationToken(login) => return Ok(login.clone()),
             Self::TokenFile(path) => read_token(path)?,
             Self::Issued(token) => token.get()?,
         };
         // The token identifies the principal.
-        Ok(Login { mechanism: Mechanism::OauthBearer, user: String::new(), password: token })
+        Ok(SaslCredentials {
+            mechanism: Mechanism::OauthBearer,
+            user: String::new(),
+            password: token,
+        })
     }
 }
 
@@ -145,11 +149,11 @@ mod tests {
         let credentials = Credentials::Issued(Arc::clone(&token));
         let error = credentials.login().unwrap_err().to_string();
         assert_eq!(error, "http://issuer/token has not issued a token yet");
-        assert!(credentials.are_awaited());
+        assert!(credentials.is_pending());
         for text in ["first", "second"] {
             token.set(Secret::new(text));
             assert!(credentials.login().unwrap().password.is(text));
-            assert!(!credentials.are_awaited());
+            assert!(!credentials.is_pending());
             assert!(!format!("{credentials:?}{credentials}").contains(text));
         }
     }

@@ -26,7 +26,7 @@ pub enum PeerError {
     Unsupported(ApiKey),
     /// The peer rejected the ApiVersions request.
     #[error("the peer rejected ApiVersions with {0:?}")]
-    Refused(ErrorCode),
+    Rejected(ErrorCode),
     /// The request cannot be encoded in the negotiated version.
     #[error("failed to encode the request: {0}")]
     Encode(#[from] EncodeError),
@@ -44,7 +44,7 @@ pub enum PeerError {
 impl PeerError {
     /// Whether the connection was refused or reset: the host is up, but the process is not.
     #[must_use]
-    pub fn is_refusal(self) -> bool {
+    pub fn is_connection_refused(self) -> bool {
         matches!(
             self,
             Self::Unreachable(io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionReset)

@@ -38,7 +38,7 @@ pub use connection::PeerConnection;
 pub use credentials::{Credentials, IssuedToken, read_token};
 pub use error::PeerError;
 pub use logging::LoggingDialer;
-pub use login_failure::LoginFailure;
+pub use login_failure::SaslFailure;
 pub use peers::Peers;
 pub use probe::Probe;
 pub use rotating::RotatingDialer;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use barnabas_runtime::network::{PeerStream, Renewal};
+use barnabas_runtime::network::{PeerStream, Reauthentication};
 use barnabas_wire::{Request, VersionRange, encode_request};
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncWriteExt, WriteHalf};
@@ -53,7 +53,7 @@ pub(super) struct Link {
     next_correlation_id: i32,
     versions: Versions,
     /// SASL re-authentication state, if the session expires (KIP-368).
-    renewal: Option<Box<dyn Renewal>>,
+    renewal: Option<Box<dyn Reauthentication>>,
     /// No other request may be sent during re-authentication.
     is_renewing: bool,
 }
@@ -73,7 +73,7 @@ impl Link {
         mut stream: Box<dyn PeerStream>,
         options: LinkOptions,
     ) -> Result<Self, PeerError> {
-        let renewal = stream.renewal();
+        let renewal = stream.reauthentication();
         let (reader, writer) = tokio::io::split(stream);
         let mut link = Self {
             software: options.software,

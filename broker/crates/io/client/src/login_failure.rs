@@ -4,7 +4,7 @@ use std::io;
 
 /// The cause of a failed SASL authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LoginFailure {
+pub enum SaslFailure {
     /// The peer rejected the credentials.
     Rejected,
     /// The peer does not offer the mechanism.
@@ -20,11 +20,11 @@ pub enum LoginFailure {
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 struct ClassifiedError {
-    failure: LoginFailure,
+    failure: SaslFailure,
     message: String,
 }
 
-impl LoginFailure {
+impl SaslFailure {
     /// Extracts the cause from an authentication error of a [`SaslDialer`](crate::SaslDialer).
     #[must_use]
     pub fn of(error: &io::Error) -> Option<Self> {

@@ -53,7 +53,7 @@ impl Peers {
     /// Sets the connection setup timeout, which includes version negotiation. The default suits a
     /// low-latency network.
     #[must_use]
-    pub fn with_setup_limit(self, setup: Duration) -> Self {
+    pub fn with_setup_timeout(self, setup: Duration) -> Self {
         Self { setup, ..self }
     }
 
@@ -84,7 +84,7 @@ impl Peers {
 
     /// Records a broker's epoch. If it has registered again, later requests use a new connection.
     /// A crashed host has not closed the old one, so a request on it would wait for its timeout.
-    pub fn note_broker_epoch(&self, id: i32, epoch: i64) {
+    pub fn record_broker_epoch(&self, id: i32, epoch: i64) {
         let mut epochs = self.epochs.lock().unpoisoned();
         let known = epochs.entry(id).or_insert(epoch);
         if *known < epoch {

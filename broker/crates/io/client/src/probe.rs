@@ -39,12 +39,12 @@ impl Probe {
     }
 
     /// Like [`Probe::open`], but skips SASL, which therefore does not verify the peer.
-    pub async fn open_unnamed(
+    pub async fn open_unauthenticated(
         dialer: &dyn Dialer,
         to: &PeerAddress,
         limit: Duration,
     ) -> Result<Self, PeerError> {
-        within(limit, Self::over(dialer.dial_unnamed(&to.host, to.port))).await
+        within(limit, Self::over(dialer.dial_unauthenticated(&to.host, to.port))).await
     }
 
     async fn over(
@@ -65,7 +65,7 @@ impl Probe {
     /// # Errors
     ///
     /// Fails if the connection is lost or the peer does not respond within `limit`.
-    pub async fn ask(&mut self, limit: Duration) -> Result<(), PeerError> {
+    pub async fn ping(&mut self, limit: Duration) -> Result<(), PeerError> {
         within(limit, self.link.renew_if_due()).await?;
         let version = ApiKey::ApiVersions.latest_stable_version();
         let advertised = within(limit, self.link.request_versions(version)).await?;
@@ -75,12 +75,12 @@ impl Probe {
     }
 
     /// Probes the peer periodically and returns the first error.
-    pub async fn attend(mut self, interval: Duration, limit: Duration) -> PeerError {
+    pub async fn monitor(mut self, interval: Duration, limit: Duration) -> PeerError {
         loop {
             if let Err(error) = self.idle(interval).await {
                 return error;
             }
-            if let Err(error) = self.ask(limit).await {
+            if let Err(error) = self.ping(limit).await {
                 return error;
             }
         }

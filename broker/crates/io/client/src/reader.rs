@@ -29,7 +29,7 @@ impl FrameReader {
         budget: Option<ResponseBudget>,
     ) -> Self {
         let budget_max = budget.as_ref().map_or(usize::MAX, ResponseBudget::max_response_bytes);
-        let buffer = FrameBuffer::of_responses(max_frame.min(budget_max));
+        let buffer = FrameBuffer::for_responses(max_frame.min(budget_max));
         Self { stream, buffer, budget, reserving: None, reserved: None }
     }
 
@@ -53,7 +53,7 @@ impl FrameReader {
     }
 
     async fn read(&mut self) -> Result<(), PeerError> {
-        match self.stream.read_buf(&mut self.buffer.room()).await {
+        match self.stream.read_buf(&mut self.buffer.spare_capacity()).await {
             Ok(count) if count > 0 => Ok(()),
             Ok(_) | Err(_) => Err(PeerError::Disconnected),
         }

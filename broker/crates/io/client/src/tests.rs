@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_runtime::network::{Dialer, PeerStream};
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::fetch::{FetchTopic, FetchableTopicResponse, PartitionData};
 use barnabas_wire::api::{
@@ -20,8 +20,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use crate::setup::SETUP_TIMEOUT;
 use crate::{
-    ConfiguredDialer, Credentials, IssuedToken, LoginFailure, PeerAddress, PeerError, Peers, Probe,
-    SaslDialer,
+    ConfiguredDialer, Credentials, IssuedToken, PeerAddress, PeerError, Peers, Probe, SaslDialer,
+    SaslFailure,
 };
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -145,7 +145,7 @@ async fn a_broker_that_has_registered_again_gets_a_new_connection() {
     let send = async {
         // The last epoch comes from older metadata.
         for epoch in [5, 5, 9, 5] {
-            peers.note_broker_epoch(to.id, epoch);
+            peers.record_broker_epoch(to.id, epoch);
             peers.call(&to, FetchRequest::default(), LIMIT).await.unwrap();
         }
     };
@@ -183,7 +183,7 @@ async fn refused_connection_fails_fast_and_backs_off() {
     let to = address();
     for _ in 0..10 {
         let refused = peers.call(&to, FetchRequest::default(), LIMIT).await.unwrap_err();
-        assert!(refused.is_refusal(), "{refused:?}");
+        assert!(refused.is_connection_refused(), "{refused:?}");
     }
     assert_eq!(*dialer.1.lock().unwrap(), 1);
     tokio::time::sleep(Duration::from_secs(1)).await;
@@ -378,7 +378,7 @@ async fn a_session_is_renewed_between_requests_before_it_ends() {
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
-    let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
+    let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
     let (peers, to) = (Peers::new(dialer, "test".to_owned()), address());
     let serve = async {
@@ -408,7 +408,7 @@ async fn a_probe_renews_its_session_before_it_ends() {
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
-    let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
+    let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
     let serve = async move {
         for lifetime_ms in [10_000, 10_000, 0] {
@@ -421,7 +421,7 @@ async fn a_probe_renews_its_session_before_it_ends() {
     let attend = async {
         let probe = Probe::open(dialer.as_ref(), &address(), LIMIT).await.unwrap();
         // Longer than a session.
-        probe.attend(Duration::from_secs(60), LIMIT).await
+        probe.monitor(Duration::from_secs(60), LIMIT).await
     };
     let (ended, ()) = tokio::join!(attend, serve);
     assert_eq!(ended, PeerError::Disconnected);
@@ -433,7 +433,7 @@ async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
     let mechanism = Mechanism::from_name("SCRAM-SHA-256").unwrap();
-    let login = Login { mechanism, user: "id".to_owned(), password: Secret::new("hmac") };
+    let login = SaslCredentials { mechanism, user: "id".to_owned(), password: Secret::new("hmac") };
     let dialer = SaslDialer::over(dialer, Some(&Credentials::DelegationToken(login)));
     let serve = async {
         let (header, _) = mock.request().await;
@@ -449,7 +449,7 @@ async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
     };
     let (dialed, ()) = tokio::join!(dialer.dial("peer", 9), serve);
     let error = dialed.err().unwrap();
-    assert_eq!(LoginFailure::of(&error), Some(LoginFailure::Rejected));
+    assert_eq!(SaslFailure::of(&error), Some(SaslFailure::Rejected));
     assert_eq!(error.kind(), io::ErrorKind::PermissionDenied);
 }
 

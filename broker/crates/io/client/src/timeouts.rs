@@ -38,12 +38,12 @@ impl Dialer for ConfiguredDialer {
         self.inner.dial(host, port)
     }
 
-    fn dial_unnamed(
+    fn dial_unauthenticated(
         &self,
         host: &str,
         port: u16,
     ) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        self.inner.dial_unnamed(host, port)
+        self.inner.dial_unauthenticated(host, port)
     }
 
     fn timeouts(&self) -> PeerTimeouts {

@@ -79,6 +79,6 @@ pub(super) fn decode_response(frame: Bytes, version: i16) -> Result<Negotiation,
             let known = ApiVersionsRequest::VERSIONS;
             Ok(Negotiation::Downgrade(versions.common(ApiKey::ApiVersions, known).unwrap_or(0)))
         }
-        code => Err(PeerError::Refused(code)),
+        code => Err(PeerError::Rejected(code)),
     }
 }

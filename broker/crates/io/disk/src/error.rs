@@ -31,7 +31,7 @@ pub enum Severity {
     /// The file was deleted concurrently, or the volume is gone.
     Missing,
     /// A temporary shortage of another resource, such as memory or file descriptors.
-    Passing,
+    Transient,
 }
 
 /// Whether the process or the system has run out of file descriptors.
@@ -68,8 +68,8 @@ impl DiskError {
         }
         let is_fd_limit = is_fd_exhaustion(&self.source);
         match self.source.kind() {
-            io::ErrorKind::OutOfMemory | io::ErrorKind::Interrupted => Severity::Passing,
-            _ if is_fd_limit => Severity::Passing,
+            io::ErrorKind::OutOfMemory | io::ErrorKind::Interrupted => Severity::Transient,
+            _ if is_fd_limit => Severity::Transient,
             io::ErrorKind::NotFound => Severity::Missing,
             _ => Severity::Broken,
         }

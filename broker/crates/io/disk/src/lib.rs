@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 pub use self::error::{DiskError, Severity};
 pub use self::file::DiskFile;
-pub use self::open_files::{Held, OpenFiles, Opened};
+pub use self::open_files::{CachedFile, FileLease, OpenFiles};
 pub use self::real::RealDisk;
 pub use self::sim::{CrashKind, Fault, FaultKind, SimDisk};
 pub use self::volume::Volume;
@@ -66,7 +66,7 @@ pub trait Disk: Debug + Send + Sync {
 
     /// Returns the cache of open log files.
     fn open_files(&self) -> Arc<OpenFiles> {
-        OpenFiles::of_process()
+        OpenFiles::global()
     }
 }
 

@@ -24,7 +24,7 @@ pub struct OpenFiles {
     limit: usize,
     count: AtomicUsize,
     /// Eviction candidates. An entry used since the last scan moves to the back (second chance).
-    queue: Mutex<VecDeque<Arc<Held>>>,
+    queue: Mutex<VecDeque<Arc<CachedFile>>>,
 }
 
 impl OpenFiles {
@@ -36,7 +36,7 @@ impl OpenFiles {
 
     /// Returns the process-wide cache.
     #[must_use]
-    pub fn of_process() -> Arc<Self> {
+    pub fn global() -> Arc<Self> {
         static FILES: LazyLock<Arc<OpenFiles>> = LazyLock::new(|| {
             let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
             let share = usize::try_from(files / SHARE).unwrap_or(usize::MAX);
@@ -57,7 +57,7 @@ impl OpenFiles {
         self.limit
     }
 
-    fn add(&self, entry: &Arc<Held>, state: &mut EntryState) {
+    fn add(&self, entry: &Arc<CachedFile>, state: &mut EntryState) {
         if !state.is_queued {
             state.is_queued = true;
             let mut queue = self.queue.lock().unpoisoned();
@@ -90,14 +90,14 @@ impl OpenFiles {
 
 /// A file that may be closed by [`OpenFiles`].
 #[derive(Debug, Default)]
-pub struct Held {
+pub struct CachedFile {
     was_used: AtomicBool,
     state: Mutex<EntryState>,
 }
 
 /// A file borrowed from the cache for one operation.
 #[derive(Clone, Debug)]
-pub struct Opened {
+pub struct FileLease {
     /// The open file.
     pub file: Arc<dyn DiskFile>,
     /// Changes each time the file is reopened.
@@ -135,7 +135,7 @@ impl Drop for OpenEntry {
     }
 }
 
-impl Held {
+impl CachedFile {
     /// The file, opened by `open` if it is closed.
     pub fn open(
         self: &Arc<Self>,
@@ -143,14 +143,14 @@ impl Held {
         volume: &Arc<Volume>,
         path: impl FnOnce() -> PathBuf,
         open: impl FnOnce(&Path) -> Result<Arc<dyn DiskFile>, DiskError>,
-    ) -> Result<Opened, DiskError> {
+    ) -> Result<FileLease, DiskError> {
         let mut state = self.state.lock().unpoisoned();
         if let Some(open) = &state.open {
             // Set only on a cache hit, so that files used once are evicted first.
             if !self.was_used.load(Ordering::Relaxed) {
                 self.was_used.store(true, Ordering::Relaxed);
             }
-            return Ok(Opened { file: Arc::clone(&open.file), handle: state.handle });
+            return Ok(FileLease { file: Arc::clone(&open.file), handle: state.handle });
         }
         let path = path();
         if state.is_lost {
@@ -162,7 +162,7 @@ impl Held {
         state.open = Some(OpenEntry { file: Arc::clone(&file), volume, files: cache });
         state.handle = state.handle.wrapping_add(1);
         files.add(self, &mut state);
-        Ok(Opened { file, handle: state.handle })
+        Ok(FileLease { file, handle: state.handle })
     }
 
     /// Drops the handle; readers that hold a clone keep the file open until they are done.

@@ -117,7 +117,7 @@ impl Disk for RealDisk {
 fn open_with_retry<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
     match open() {
         Err(error) if is_fd_exhaustion(&error) => {
-            OpenFiles::of_process().shrink();
+            OpenFiles::global().shrink();
             open()
         }
         done => done,

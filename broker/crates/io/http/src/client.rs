@@ -75,7 +75,7 @@ pub enum PostError {
 impl PostError {
     /// Whether the server rejected this particular body, so that other requests may succeed.
     #[must_use]
-    pub fn is_about_content(&self) -> bool {
+    pub fn is_payload_error(&self) -> bool {
         let codes = [StatusCode::BAD_REQUEST, StatusCode::PAYLOAD_TOO_LARGE];
         matches!(self, Self::Status(status) if codes.contains(status))
     }
@@ -398,7 +398,7 @@ mod tests {
         ] {
             let error = mock_post(response).await.0.expect_err(response);
             assert!(error.to_string().contains(expected), "{response}: {error}");
-            assert_eq!(error.is_about_content(), is_about_content, "{response}");
+            assert_eq!(error.is_payload_error(), is_about_content, "{response}");
         }
     }
 

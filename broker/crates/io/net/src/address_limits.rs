@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use crate::limits::AddressPermit;
-use crate::{Connections, Refusal};
+use crate::{ConnectionRejection, Connections};
 
 /// The per-address limits that were not applied when a connection was accepted. The default has
 /// none. The connection stops counting when the last clone is dropped.
@@ -19,7 +19,7 @@ pub struct AddressLimits(Option<Arc<Deferred>>);
 struct Deferred {
     connections: Arc<Connections>,
     address: IpAddr,
-    permit: OnceLock<Result<AddressPermit, Refusal>>,
+    permit: OnceLock<Result<AddressPermit, ConnectionRejection>>,
 }
 
 impl AddressLimits {
@@ -30,16 +30,16 @@ impl AddressLimits {
 
     /// Counts the connection as a client's. Later calls repeat the first result.
     ///
-    /// # Errors
-    /// [`Refusal`]: the address is over a limit, and the caller must close the connection.
-    pub fn admit_client(&self) -> Result<(), Refusal> {
+    /// # Errors [`ConnectionRejection`]: the address is over a limit, and the caller must close the
+    /// connection.
+    pub fn admit_client(&self) -> Result<(), ConnectionRejection> {
         let Some(deferred) = &self.0 else { return Ok(()) };
         let permit = deferred.permit.get_or_init(|| {
             let address = deferred.address;
-            let permit = if deferred.connections.arrivals.admits_address(address) {
+            let permit = if deferred.connections.rate_limiter.admits_address(address) {
                 deferred.connections.admission.enter_address(address)
             } else {
-                Err(Refusal::Rate)
+                Err(ConnectionRejection::Rate)
             };
             permit.inspect_err(
                 |rejection| tracing::info!(%address, %rejection, "connection rejected"),
@@ -69,7 +69,7 @@ mod tests {
         let connect = || AddressLimits::deferred(&connections, HOST);
         let (_node, client) = (connect(), connect());
         assert_eq!((client.admit_client(), client.admit_client()), (Ok(()), Ok(())));
-        assert_eq!(connect().admit_client(), Err(Refusal::PerAddress));
+        assert_eq!(connect().admit_client(), Err(ConnectionRejection::PerAddress));
         drop(client);
         assert_eq!(connect().admit_client(), Ok(()));
     }
@@ -78,9 +78,9 @@ mod tests {
     async fn the_connection_rate_of_the_address_applies() {
         let connections = connections(usize::MAX);
         let rates = ConnectionRates { default_address: Some(1.0), ..Default::default() };
-        connections.arrivals.set_rates(rates);
+        connections.rate_limiter.set_rates(rates);
         let admit = |_| AddressLimits::deferred(&connections, HOST).admit_client();
         let results: Vec<_> = (0..20).map(admit).collect();
-        assert_eq!((results[0], results[19]), (Ok(()), Err(Refusal::Rate)));
+        assert_eq!((results[0], results[19]), (Ok(()), Err(ConnectionRejection::Rate)));
     }
 }

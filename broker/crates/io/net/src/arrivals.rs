@@ -3,20 +3,20 @@
 use std::net::IpAddr;
 use std::sync::Mutex;
 
-use barnabas_quotas::{Arrival, ConnectionRates, Window};
+use barnabas_quotas::{ConnectionDecision, ConnectionRates, Window};
 use barnabas_runtime::Unpoisoned;
 use tokio::time::Instant;
 
 /// Tracks the connection rate of all listeners against dynamically configurable limits.
 #[derive(Debug)]
-pub struct Arrivals {
+pub struct ConnectionRateLimiter {
     start: Instant,
-    measured: Mutex<barnabas_quotas::Arrivals>,
+    measured: Mutex<barnabas_quotas::ConnectionRateLimiter>,
 }
 
-impl Arrivals {
+impl ConnectionRateLimiter {
     pub(super) fn new(window: Window) -> Self {
-        let measured = Mutex::new(barnabas_quotas::Arrivals::new(window));
+        let measured = Mutex::new(barnabas_quotas::ConnectionRateLimiter::new(window));
         Self { start: Instant::now(), measured }
     }
 
@@ -26,7 +26,7 @@ impl Arrivals {
     }
 
     /// Records a new connection. `client` is the peer address, or `None` on an internal listener.
-    pub(super) fn add(&self, listener: &str, client: Option<IpAddr>) -> Arrival {
+    pub(super) fn add(&self, listener: &str, client: Option<IpAddr>) -> ConnectionDecision {
         let now_ms = self.now_ms();
         self.measured.lock().unpoisoned().add(&listener.to_ascii_lowercase(), client, now_ms)
     }

@@ -18,8 +18,8 @@ use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
 use crate::{
-    Answered, BadRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory, Service,
-    Session,
+    BadRequest, CompletedRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory,
+    Service, Session,
 };
 
 /// How long requests keep running after their connection has closed: twice the time for which a
@@ -140,7 +140,7 @@ enum RequestSlot {
     Deferred(Pending, usize),
     /// The flag is the result of [`Session::outlives_connection`].
     Running(Pending, bool),
-    Done(Answered),
+    Done(CompletedRequest),
 }
 
 impl RequestSlot {
@@ -177,9 +177,9 @@ impl<S: Stream> Connection<S> {
         let armed = active + limits.max_idle;
         let memory = connections.request_memory(context.is_internal);
         let session = service.connect(context);
-        let mut input = FrameBuffer::of_requests(limits.max_frame_bytes, memory.is_bounded());
+        let mut input = FrameBuffer::for_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
-        let (memory, authenticated_memory) = if session.is_stranger() {
+        let (memory, authenticated_memory) = if session.is_unauthenticated() {
             (&connections.unauthenticated_memory, Some(Arc::clone(memory)))
         } else {
             (memory, None)
@@ -291,7 +291,7 @@ impl<S: Stream> Connection<S> {
 
     /// Reads the available bytes. `Ready(0)` means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut room = self.input.room();
+        let mut room = self.input.spare_capacity();
         let read = pin!(self.stream.read_buf(&mut room));
         read.poll(cx)
     }
@@ -302,7 +302,8 @@ impl<S: Stream> Connection<S> {
         if !delays || !self.input.is_partial() {
             self.progress = None;
         } else if self.progress.is_none() {
-            self.progress = Some(ReadProgress { since: self.active, before: self.input.arrived() });
+            self.progress =
+                Some(ReadProgress { since: self.active, before: self.input.buffered() });
         }
     }
 
@@ -338,7 +339,7 @@ impl<S: Stream> Connection<S> {
             let pending = self.session.start(frame)?;
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
-            let memory = self.authenticated_memory.take_if(|_| !self.session.is_stranger());
+            let memory = self.authenticated_memory.take_if(|_| !self.session.is_unauthenticated());
             if let Some(memory) = memory {
                 self.grant = MemoryGrant::new(memory);
             }
@@ -378,12 +379,12 @@ impl<S: Stream> Connection<S> {
         Ok(())
     }
 
-    fn send(&mut self, completed: Answered) -> io::Result<()> {
+    fn send(&mut self, completed: CompletedRequest) -> io::Result<()> {
         if let Some(outgoing) = completed.outgoing {
             self.outbox.push(outgoing)?;
         }
         self.mute(completed.throttle);
-        if completed.hang_up {
+        if completed.close_connection {
             self.is_closing = true;
             self.abandon_requests();
         }
@@ -473,7 +474,7 @@ impl<S: Stream> Connection<S> {
     }
 
     fn is_too_slow(&self, now: Instant) -> bool {
-        let (arrived, contended_size) = (self.input.arrived(), self.grant.contended_size());
+        let (arrived, contended_size) = (self.input.buffered(), self.grant.contended_size());
         let max_stall = self.limits.max_stall;
         self.progress
             .is_some_and(|progress| progress.is_too_slow(now, arrived, contended_size, max_stall))

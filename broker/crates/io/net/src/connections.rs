@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::handshake_budget::HandshakeBudget;
-use crate::{Admission, Arrivals, ConnectionLimits, Limits, RequestMemory};
+use crate::{Admission, ConnectionLimits, ConnectionRateLimiter, Limits, RequestMemory};
 
 /// A node's connection limits and their current usage.
 #[derive(Debug)]
@@ -13,7 +13,7 @@ pub struct Connections {
     /// Open connections, and their limits.
     pub admission: Arc<Admission>,
     /// Connection creation rates and their limits.
-    pub arrivals: Arrivals,
+    pub rate_limiter: ConnectionRateLimiter,
     /// Memory for the unfinished requests of clients.
     pub client_memory: Arc<RequestMemory>,
     /// Memory for partial requests from other nodes.
@@ -33,7 +33,7 @@ impl Connections {
         Self {
             limits,
             admission: Arc::new(Admission::new(admitted)),
-            arrivals: Arrivals::new(limits.rate_window),
+            rate_limiter: ConnectionRateLimiter::new(limits.rate_window),
             client_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
             internal_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
             unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),

@@ -34,14 +34,14 @@ pub struct ConnectionContext {
     /// Principal from the client certificate; anonymous without a certificate.
     pub principal: Principal,
     /// Client library, once reported in ApiVersions.
-    pub software: OnceLock<Software>,
+    pub software: OnceLock<ClientSoftware>,
     /// Thread time spent on the connection.
     pub busy: BusyTime,
 }
 
 /// A client's self-reported library name and version (KIP-511).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Software {
+pub struct ClientSoftware {
     /// The `client_software_name` of the client's ApiVersions request.
     pub name: String,
     /// The `client_software_version` of the client's ApiVersions request.

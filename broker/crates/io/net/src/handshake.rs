@@ -31,8 +31,8 @@ pub(super) async fn handshake(
             let (peer, listener) = (context.peer, &context.listener);
             tracing::debug!(%peer, %listener, %error, "connection closed during TLS handshake");
         }
-        Ok(Err(error)) => service.turned_away(&context, &error),
-        Err(_) => service.turned_away(&context, &"TLS handshake timed out"),
+        Ok(Err(error)) => service.handshake_failed(&context, &error),
+        Err(_) => service.handshake_failed(&context, &"TLS handshake timed out"),
     }
     None
 }

@@ -19,13 +19,13 @@ mod pace;
 mod service;
 
 pub use address_limits::AddressLimits;
-pub use arrivals::Arrivals;
+pub use arrivals::ConnectionRateLimiter;
 pub use busy_time::BusyTime;
 pub use connections::Connections;
-pub use context::{ConnectionContext, ListenerRole, Software};
+pub use context::{ClientSoftware, ConnectionContext, ListenerRole};
 pub use encryption::Encryption;
-pub use limits::{Admission, ConnectionLimits, Limits, Refusal};
-pub use listener::{Bound, ListenerConfig, Listening, bind};
+pub use limits::{Admission, ConnectionLimits, ConnectionRejection, Limits};
+pub use listener::{BoundListener, ListenerConfig, Listening, bind};
 pub use memory::RequestMemory;
 pub use outbox::Outgoing;
-pub use service::{Answered, BadRequest, Pending, Service, Session};
+pub use service::{BadRequest, CompletedRequest, Pending, Service, Session};

@@ -68,7 +68,7 @@ pub struct ConnectionLimits {
 /// Reason for closing a connection right after accepting it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Refusal {
+pub enum ConnectionRejection {
     /// `max.connections` is reached.
     #[error("the broker's connection limit is reached")]
     Total,
@@ -165,7 +165,7 @@ impl Admission {
         self: &Arc<Self>,
         listener: &Arc<str>,
         client: Option<IpAddr>,
-    ) -> Result<ConnectionPermit, Refusal> {
+    ) -> Result<ConnectionPermit, ConnectionRejection> {
         let mut open = self.lock();
         open.check_listener(listener)?;
         if let Some(address) = client {
@@ -180,7 +180,7 @@ impl Admission {
     pub(super) fn enter_address(
         self: &Arc<Self>,
         address: IpAddr,
-    ) -> Result<AddressPermit, Refusal> {
+    ) -> Result<AddressPermit, ConnectionRejection> {
         self.lock().add_address(address)?;
         Ok(AddressPermit { admission: Arc::clone(self), address })
     }
@@ -197,29 +197,33 @@ fn files_for_clients() -> usize {
 }
 
 impl OpenConnections {
-    fn check_listener(&self, listener: &str) -> Result<(), Refusal> {
+    fn check_listener(&self, listener: &str) -> Result<(), ConnectionRejection> {
         let max = self.limits.by_listener.get(&listener.to_ascii_lowercase());
         let current = self.by_listener.get(listener).copied().unwrap_or(0);
-        if max.is_some_and(|max| current >= *max) { Err(Refusal::PerListener) } else { Ok(()) }
+        if max.is_some_and(|max| current >= *max) {
+            Err(ConnectionRejection::PerListener)
+        } else {
+            Ok(())
+        }
     }
 
-    fn add_client(&mut self, address: IpAddr) -> Result<(), Refusal> {
+    fn add_client(&mut self, address: IpAddr) -> Result<(), ConnectionRejection> {
         if self.clients >= self.limits.total {
-            return Err(Refusal::Total);
+            return Err(ConnectionRejection::Total);
         }
         if self.clients >= self.files {
-            return Err(Refusal::Files);
+            return Err(ConnectionRejection::Files);
         }
         self.add_address(address)?;
         self.clients += 1;
         Ok(())
     }
 
-    fn add_address(&mut self, address: IpAddr) -> Result<(), Refusal> {
+    fn add_address(&mut self, address: IpAddr) -> Result<(), ConnectionRejection> {
         let current = self.by_address.get(&address).copied().unwrap_or(0);
         let max = self.limits.by_address.get(&address).unwrap_or(&self.limits.per_address);
         if current >= *max {
-            return Err(Refusal::PerAddress);
+            return Err(ConnectionRejection::PerAddress);
         }
         self.by_address.insert(address, current + 1);
         Ok(())
@@ -270,12 +274,12 @@ mod tests {
         let enter = |address| admission.enter(&Arc::from("CLIENTS"), Some(address));
         let first = enter(a).unwrap();
         let _second = enter(a).unwrap();
-        assert_eq!(enter(a).unwrap_err(), Refusal::PerAddress);
+        assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerAddress);
         let _third = enter(b).unwrap();
-        assert_eq!(enter(b).unwrap_err(), Refusal::Total);
+        assert_eq!(enter(b).unwrap_err(), ConnectionRejection::Total);
         admission.set_limits(ConnectionLimits { total: 9, per_address: 9, ..Default::default() });
         admission.lock().files = 3;
-        assert_eq!(enter(b).unwrap_err(), Refusal::Files);
+        assert_eq!(enter(b).unwrap_err(), ConnectionRejection::Files);
         drop(first);
         assert_eq!(admission.connections(), 2);
         enter(a).unwrap();
@@ -283,7 +287,7 @@ mod tests {
         let limits =
             ConnectionLimits { total: 9, per_address: 9, by_listener, ..Default::default() };
         admission.set_limits(limits);
-        assert_eq!(enter(a).unwrap_err(), Refusal::PerListener);
+        assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerListener);
         admission.enter(&Arc::from("OTHER"), Some(a)).unwrap();
     }
 
@@ -296,7 +300,7 @@ mod tests {
         let admission = Arc::new(Admission::new(limits));
         let enter = |address| admission.enter(&Arc::from("CLIENTS"), Some(address));
         let _permits = [enter(a).unwrap(), enter(a).unwrap(), enter(b).unwrap()];
-        assert_eq!(enter(a).unwrap_err(), Refusal::PerAddress);
-        assert_eq!(enter(b).unwrap_err(), Refusal::PerAddress);
+        assert_eq!(enter(a).unwrap_err(), ConnectionRejection::PerAddress);
+        assert_eq!(enter(b).unwrap_err(), ConnectionRejection::PerAddress);
     }
 }

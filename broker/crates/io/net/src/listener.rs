@@ -5,16 +5,16 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use barnabas_quotas::Arrival;
+use barnabas_quotas::ConnectionDecision;
 use barnabas_runtime::machine;
-use barnabas_runtime::network::{Acceptor, Claim, Network, SocketBuffers, Stream};
+use barnabas_runtime::network::{Acceptor, BoundSocket, Network, SocketBuffers, Stream};
 use barnabas_security::Principal;
 use tokio::sync::watch;
 
 use crate::connection::{serve, stopped};
 use crate::{
-    AddressLimits, BusyTime, ConnectionContext, Connections, Encryption, ListenerRole, Refusal,
-    Service,
+    AddressLimits, BusyTime, ConnectionContext, ConnectionRejection, Connections, Encryption,
+    ListenerRole, Service,
 };
 
 /// Pause when there are no descriptors or no memory for a connection.
@@ -37,9 +37,9 @@ pub struct ListenerConfig {
 
 /// A bound listener. The address is reserved, but connections are refused.
 #[derive(Debug)]
-pub struct Bound {
+pub struct BoundListener {
     config: ListenerConfig,
-    socket: Box<dyn Claim>,
+    socket: Box<dyn BoundSocket>,
     encryption: Option<Encryption>,
 }
 
@@ -56,12 +56,12 @@ pub struct Listening {
 /// # Errors
 ///
 /// Fails if the address cannot be bound, usually because the port is in use.
-pub fn bind(network: &dyn Network, config: ListenerConfig) -> io::Result<Bound> {
+pub fn bind(network: &dyn Network, config: ListenerConfig) -> io::Result<BoundListener> {
     let socket = network.bind(config.address, config.buffers)?;
-    Ok(Bound { config, socket, encryption: None })
+    Ok(BoundListener { config, socket, encryption: None })
 }
 
-impl Bound {
+impl BoundListener {
     /// Enables TLS on the listener.
     #[must_use]
     pub fn with_encryption(self, encryption: Encryption) -> Self {
@@ -107,10 +107,10 @@ impl Listening {
             };
             match accepted {
                 Ok((stream, peer)) => {
-                    match connections.arrivals.add(&self.config.name, self.client(peer)) {
-                        Arrival::Admitted(wait) if wait.is_zero() => {}
-                        Arrival::Admitted(wait) => tokio::time::sleep(wait).await,
-                        Arrival::Refused(wait) => {
+                    match connections.rate_limiter.add(&self.config.name, self.client(peer)) {
+                        ConnectionDecision::Admitted(wait) if wait.is_zero() => {}
+                        ConnectionDecision::Admitted(wait) => tokio::time::sleep(wait).await,
+                        ConnectionDecision::Rejected(wait) => {
                             self.close_after(&connections, (stream, peer), wait);
                             continue;
                         }
@@ -151,9 +151,9 @@ impl Listening {
         }
     }
 
-    async fn log_rejection(&self, peer: SocketAddr, rejection: Refusal) {
+    async fn log_rejection(&self, peer: SocketAddr, rejection: ConnectionRejection) {
         let listener = &self.config.name;
-        if rejection != Refusal::Files {
+        if rejection != ConnectionRejection::Files {
             return tracing::info!(%listener, %peer, %rejection, "connection rejected");
         }
         // Warn, because this limit does not appear in any cluster config.
@@ -167,7 +167,7 @@ impl Listening {
         service: &Arc<dyn Service>,
         (stream, peer): (Box<dyn Stream>, SocketAddr),
         stop: &watch::Receiver<bool>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ConnectionRejection> {
         let permit = connections.admission.enter(&self.config.name, self.client(peer))?;
         let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker
         {

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use barnabas_bugs::invariant;
 use barnabas_runtime::network::{FileSlice, Stream};
-use barnabas_wire::{Frame, Part};
+use barnabas_wire::{Frame, FramePart};
 use bytes::{Buf, Bytes};
 
 /// Per-item overhead: the queue slot and the encoder's spare capacity. Keeps the accounting
@@ -56,15 +56,15 @@ impl Outbox {
     pub(super) fn push(&mut self, outgoing: Outgoing) -> io::Result<()> {
         self.is_flushing = true;
         let Outgoing { frame, files } = outgoing;
-        if frame.cuts.is_empty() {
+        if frame.gaps.is_empty() {
             self.push_bytes(frame.bytes);
             return Ok(());
         }
         let mut files = files.into_iter();
         for part in frame.parts() {
             match part {
-                Part::Bytes(bytes) => self.push_bytes(bytes),
-                Part::External(len) => {
+                FramePart::Bytes(bytes) => self.push_bytes(bytes),
+                FramePart::External(len) => {
                     let slice = files.next().filter(|slice| slice.len == len);
                     let is_whole = invariant!(
                         slice.is_some(),

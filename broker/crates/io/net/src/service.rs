@@ -16,7 +16,7 @@ pub trait Service: Debug + Send + Sync {
     fn connect(&self, connection: ConnectionContext) -> Box<dyn Session>;
 
     /// Called when the TLS handshake of a connection is rejected.
-    fn turned_away(&self, connection: &ConnectionContext, reason: &dyn Display);
+    fn handshake_failed(&self, connection: &ConnectionContext, reason: &dyn Display);
 }
 
 /// Handles the requests of one connection.
@@ -40,7 +40,7 @@ pub trait Session: Debug + Send + Sync {
     }
 
     /// Whether the client has yet to authenticate. Only then does the session limit request sizes.
-    fn is_stranger(&self) -> bool {
+    fn is_unauthenticated(&self) -> bool {
         self.max_frame_bytes() != usize::MAX
     }
 }
@@ -49,20 +49,20 @@ pub trait Session: Debug + Send + Sync {
 pub type BadRequest = Box<dyn Error + Send + Sync>;
 
 /// A request being processed.
-pub type Pending = Pin<Box<dyn Future<Output = Result<Answered, BadRequest>> + Send>>;
+pub type Pending = Pin<Box<dyn Future<Output = Result<CompletedRequest, BadRequest>> + Send>>;
 
 /// A request that was processed.
 #[derive(Debug)]
-pub struct Answered {
+pub struct CompletedRequest {
     /// The response, if the client expects one.
     pub outgoing: Option<Outgoing>,
     /// For how long the connection is to be muted (KIP-219).
     pub throttle: Duration,
     /// Whether to close the connection after earlier responses are sent.
-    pub hang_up: bool,
+    pub close_connection: bool,
 }
 
-impl Answered {
+impl CompletedRequest {
     /// Memory held by the response, in bytes.
     pub(super) fn memory(&self) -> usize {
         self.outgoing.as_ref().map_or(0, Outgoing::memory)

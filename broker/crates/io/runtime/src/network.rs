@@ -5,7 +5,7 @@ mod dial;
 mod file;
 mod stream;
 
-pub use accept::{Acceptor, Claim, Network, SocketBuffers, TcpNetwork};
-pub use dial::{Dialer, PeerStream, PeerTimeouts, Renewal, TcpDialer};
+pub use accept::{Acceptor, BoundSocket, Network, SocketBuffers, TcpNetwork};
+pub use dial::{Dialer, PeerStream, PeerTimeouts, Reauthentication, TcpDialer};
 pub use file::FileSlice;
 pub use stream::Stream;

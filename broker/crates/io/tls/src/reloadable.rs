@@ -198,7 +198,7 @@ fn check_identity(
     new: Option<&CertificateIdentity>,
 ) -> Result<(), TlsError> {
     let (Some(old), Some(new)) = (old, new) else { return Ok(()) };
-    if !settings.may_change_subject && !new.subject.eq_ignore_ascii_case(&old.subject) {
+    if !settings.allow_dn_changes && !new.subject.eq_ignore_ascii_case(&old.subject) {
         return Err(TlsError::Changed(format!(
             "the new certificate has subject {} instead of {}: set ssl.allow.dn.changes=true in \
              the broker's config file if this is intended",
@@ -206,7 +206,7 @@ fn check_identity(
         )));
     }
     let lost: Vec<&str> = old.names.difference(&new.names).map(String::as_str).collect();
-    if !settings.may_lose_names && !lost.is_empty() {
+    if !settings.allow_san_changes && !lost.is_empty() {
         return Err(TlsError::Changed(format!(
             "the new certificate drops the subject alternative names {}: set \
              ssl.allow.san.changes=true in the broker's config file if this is intended",

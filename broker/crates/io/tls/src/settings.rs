@@ -96,9 +96,9 @@ pub struct TlsSettings {
     /// `ssl.principal.mapping.rules`.
     pub principal_rules: String,
     /// `ssl.allow.dn.changes`.
-    pub may_change_subject: bool,
+    pub allow_dn_changes: bool,
     /// `ssl.allow.san.changes`.
-    pub may_lose_names: bool,
+    pub allow_san_changes: bool,
 }
 
 impl TlsSettings {
@@ -130,8 +130,8 @@ impl TlsSettings {
             // Only an empty value turns the check off.
             verifies_host: get("ssl.endpoint.identification.algorithm").is_some(),
             principal_rules: get("ssl.principal.mapping.rules").unwrap_or_default(),
-            may_change_subject: is_set("ssl.allow.dn.changes")?,
-            may_lose_names: is_set("ssl.allow.san.changes")?,
+            allow_dn_changes: is_set("ssl.allow.dn.changes")?,
+            allow_san_changes: is_set("ssl.allow.san.changes")?,
         })
     }
 
@@ -267,7 +267,7 @@ mod tests {
         let configs = [("ssl.client.auth", "REQUIRED"), ("ssl.allow.dn.changes", "True")];
         let settings = read(&configs).unwrap();
         assert_eq!(settings.client_auth, ClientAuth::Required);
-        assert!(settings.may_change_subject);
+        assert!(settings.allow_dn_changes);
     }
 
     #[test]

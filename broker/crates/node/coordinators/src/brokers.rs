@@ -35,7 +35,7 @@ pub(crate) struct Brokers {
 
 impl Brokers {
     /// Sends a request to another broker. Returns `None` if there is no response.
-    pub(crate) async fn ask<R: Request + Send + 'static>(
+    pub(crate) async fn send<R: Request + Send + 'static>(
         &self,
         image: &Image,
         broker: i32,
@@ -44,7 +44,7 @@ impl Brokers {
         self.try_send(image, broker, request).await.ok()
     }
 
-    /// Like [`Self::ask`], but returns the cause of a failure.
+    /// Like [`Self::send`], but returns the cause of a failure.
     pub(crate) async fn try_send<R: Request + Send + 'static>(
         &self,
         image: &Image,
@@ -52,7 +52,7 @@ impl Brokers {
         request: R,
     ) -> Result<R::Response, NoResponse> {
         let registered = image.cluster.broker(broker).ok_or(NoResponse::NoEndpoint)?;
-        self.peers.note_broker_epoch(broker, registered.epoch);
+        self.peers.record_broker_epoch(broker, registered.epoch);
         let endpoint = self.settings.endpoint(registered).ok_or(NoResponse::NoEndpoint)?;
         let (host, port) = (endpoint.host.clone(), endpoint.port);
         let to = PeerAddress { id: broker, host, port };

@@ -12,9 +12,9 @@ pub use topic::{OFFSETS_TOPIC, partition_for};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use barnabas_groups::{Census, Coordinator, Progress};
+use barnabas_groups::{Coordinator, GroupProgress, GroupStats};
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{Changes, TopicChange};
+use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_partitions::{PartitionKey, Partitions};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::{ErrorCode, Uuid};
@@ -54,7 +54,7 @@ impl GroupCoordinator {
 
     /// Applies `__consumer_offsets` leadership changes and topic changes. Call with every published
     /// image, in order, after applying it to the partitions.
-    pub fn apply(&self, image: &Arc<Image>, changes: &Changes) {
+    pub fn apply(&self, image: &Arc<Image>, changes: &ImageChanges) {
         self.cluster.set(image, changes);
         self.shards.apply(image);
         let deleted: BTreeMap<Uuid, String> = changes
@@ -120,14 +120,14 @@ impl GroupCoordinator {
 impl GroupShard {
     /// Group and offset counts. Empty while the shard is inactive.
     #[must_use]
-    pub fn census(&self) -> Census {
-        self.inspect(Coordinator::census).unwrap_or_default()
+    pub fn stats(&self) -> GroupStats {
+        self.inspect(Coordinator::stats).unwrap_or_default()
     }
 
     /// The offsets of the groups whose ids sort after `after`. Empty while the shard is inactive.
     /// Blocks the shard's requests while it runs.
     #[must_use]
-    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<Progress> {
+    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<GroupProgress> {
         self.inspect(|core| core.progress(after, groups_max)).unwrap_or_default()
     }
 

@@ -29,8 +29,8 @@ pub use share_states::{
     Persister, SHARE_STATE_TOPIC, ShareCoordinator, ShareSettings, StateRequest,
     share_coordinator_of, share_state_partition_for,
 };
-pub use state_machine::{Bounds, Core, LogRecord, Outcome};
+pub use state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 pub use transactions::{
-    Joining, TRANSACTIONS_TOPIC, TransactionCoordinator, TransactionSettings, TransactionShard,
-    transaction_partition_for,
+    TRANSACTIONS_TOPIC, TransactionCoordinator, TransactionSettings, TransactionShard,
+    TxnOperation, transaction_partition_for,
 };

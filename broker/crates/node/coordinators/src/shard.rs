@@ -6,7 +6,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_partitions::{Fault, PartitionKey, Replica, Source, VerificationGuard, Waiters};
+use barnabas_partitions::{
+    AppendSource, PartitionError, PartitionKey, Replica, VerificationGuard, Waiters,
+};
 use barnabas_records::{BatchBuilder, BatchOptions, Codec, EncodedBatch, ProducerFields};
 use barnabas_replication::{AckOutcome, LeaderEpoch, WaitingProduce};
 use barnabas_runtime::{Unpoisoned, machine};
@@ -19,7 +21,7 @@ use tokio::sync::oneshot;
 use crate::due::DuePartitions;
 use crate::load::{LoadError, Loaded};
 use crate::schedule::Schedule;
-use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
+use crate::state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 use crate::time::CoordinatorTime;
 
 /// How long to wait before a partition that failed is loaded again.
@@ -184,7 +186,7 @@ impl<C: Core> Shard<C> {
     /// # Errors
     ///
     /// Fails if the shard is not writable, or if the coordinator moves before replying.
-    pub async fn ask(
+    pub async fn change_deferred(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, u64, i64, &mut C::Step),
     ) -> Result<C::Reply, ErrorCode> {
@@ -208,7 +210,7 @@ impl<C: Core> Shard<C> {
     /// # Errors
     ///
     /// Fails if the shard is not active or the state is not committed in time.
-    pub async fn look<T>(
+    pub async fn query<T>(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64) -> T,
     ) -> Result<T, ErrorCode> {
@@ -217,13 +219,13 @@ impl<C: Core> Shard<C> {
         Ok(result)
     }
 
-    /// Like [`Self::look`], but returns `None` without waiting. A [`Self::change`] that follows
+    /// Like [`Self::query`], but returns `None` without waiting. A [`Self::change`] that follows
     /// then takes effect in the same poll, before the next request of the connection.
     ///
     /// # Errors
     ///
     /// Fails if the shard is not active or the state is not committed in time.
-    pub async fn try_look<T>(
+    pub async fn try_query<T>(
         self: &Arc<Self>,
         run: impl FnOnce(&mut C, i64) -> Option<T>,
     ) -> Result<Option<T>, ErrorCode> {
@@ -433,7 +435,7 @@ impl<C: Core> Shard<C> {
             C::CONTENT
         );
         if let Some(error) = error.disk() {
-            replica.dir().judge(error);
+            replica.dir().handle_disk_error(error);
         }
         if replica.is_offline() { self.unload() } else { self.load_later() }
     }
@@ -486,7 +488,7 @@ impl<C: Core> Shard<C> {
         step: C::Step,
     ) -> Result<i64, ErrorCode> {
         let Ok(active) = active(state) else { return Err(ErrorCode::NOT_COORDINATOR) };
-        let Outcome { records, replies } = C::outcome(step);
+        let CoordinatorResult { records, replies } = C::outcome(step);
         match self.append(&records, None) {
             Ok(None) => {}
             Ok(Some(end_offset)) => {
@@ -521,10 +523,10 @@ impl<C: Core> Shard<C> {
 
     /// Discards state that is ahead of the log after a failed append, and reloads if still the
     /// leader.
-    fn abandon(self: &Arc<Self>, state: &mut ShardState<C>, fault: &Fault) -> ErrorCode {
+    fn abandon(self: &Arc<Self>, state: &mut ShardState<C>, fault: &PartitionError) -> ErrorCode {
         let partition = self.partition();
         tracing::warn!(partition, error = %fault, "failed to append records of {}", C::CONTENT);
-        let lost = matches!(fault, Fault::NotLeader);
+        let lost = matches!(fault, PartitionError::NotLeader);
         let next = if lost { ShardState::Unloaded } else { ShardState::Loading };
         if let ShardState::Active(active) = std::mem::replace(state, next) {
             active.fail_pending();
@@ -541,7 +543,7 @@ impl<C: Core> Shard<C> {
         &self,
         records: &[KeyValue],
         transaction: Option<ProducerTransaction>,
-    ) -> Result<Option<i64>, Fault> {
+    ) -> Result<Option<i64>, PartitionError> {
         if records.is_empty() {
             return Ok(None);
         }
@@ -554,7 +556,7 @@ impl<C: Core> Shard<C> {
             ..BatchOptions::default()
         };
         let batches = batches(records, options, self.parts.time.clock.wall_ms(), limit);
-        let source = Source {
+        let source = AppendSource {
             origin: Origin::Coordinator,
             acks_all: true,
             leader_epoch: Some(self.parts.leader_epoch),
@@ -634,7 +636,7 @@ fn fields(producer: Producer) -> ProducerFields {
 }
 
 /// Maps an append failure to the client's error code.
-fn client_error(fault: &Fault) -> ErrorCode {
+fn client_error(fault: &PartitionError) -> ErrorCode {
     match fault.code() {
         ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => {
             ErrorCode::NOT_COORDINATOR

@@ -20,7 +20,7 @@ use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, Partitions, Replica};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_shares::{
-    Acknowledgement, Ended, Limits, SessionError, SessionRequest, ShareKey, ShareSessions,
+    Acknowledgement, ClosedSession, Limits, SessionError, SessionRequest, ShareKey, ShareSessions,
     StateUpdate, TopicPartition, Write,
 };
 use barnabas_wire::{ErrorCode, Uuid};
@@ -104,7 +104,7 @@ impl SharePartitions {
             self.has_closed.notified().await;
             let closed = std::mem::take(&mut *self.closed.lock().unpoisoned());
             for connection in closed {
-                let ended = self.sessions().hang_up(&connection);
+                let ended = self.sessions().close_connection(&connection);
                 for session in &ended {
                     self.release(session);
                 }
@@ -113,7 +113,7 @@ impl SharePartitions {
     }
 
     /// Queues the sessions of a closed connection for removal.
-    pub fn hang_up(&self, connection: Connection) {
+    pub fn close_connection(&self, connection: Connection) {
         if !self.sessions().is_empty() {
             self.closed.lock().unpoisoned().push(connection);
             self.has_closed.notify_one();
@@ -280,7 +280,7 @@ impl SharePartitions {
         self.evict_idle(group_id);
     }
 
-    fn release(self: &Arc<Self>, session: &Ended) {
+    fn release(self: &Arc<Self>, session: &ClosedSession) {
         let limits = self.rules(&session.group_id).limits;
         let now_ms = self.partitions.clock().monotonic_ms();
         for partition in &session.partitions {

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{Changes, TopicChange};
+use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_partitions::Partitions;
 use barnabas_shares::{Coordinator, ShareKey};
 use barnabas_wire::api::create_topics::CreatableTopic;
@@ -49,7 +49,7 @@ impl ShareCoordinator {
 
     /// Applies `__share_group_state` leadership changes and topic deletions. Call with every
     /// published image, in order, after applying it to the partitions.
-    pub fn apply(&self, image: &Image, changes: &Changes) {
+    pub fn apply(&self, image: &Image, changes: &ImageChanges) {
         self.shards.apply(image);
         let deleted = changes.topics.values().filter_map(|change| match change {
             TopicChange::Removed(topic) => Some(topic.id),
@@ -94,7 +94,7 @@ impl ShareCoordinator {
             tokio::time::sleep(self.settings.prune_interval).await;
             for shard in self.shards.all() {
                 // This waits until the superseding records are committed.
-                let redundant = shard.look(|core, _| core.redundant_below()).await;
+                let redundant = shard.query(|core, _| core.redundant_below()).await;
                 let Ok(below) = redundant else { continue };
                 if pruned.insert(shard.partition(), below) != Some(below) {
                     shard.prune(below).await;

@@ -62,7 +62,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     fn unload(self) -> Self::Step;
 
     /// Extracts the records and replies of a step.
-    fn outcome(step: Self::Step) -> Outcome<Self::Reply>;
+    fn outcome(step: Self::Step) -> CoordinatorResult<Self::Reply>;
 }
 
 /// A record of a partition's log.
@@ -90,7 +90,7 @@ pub struct Bounds {
 
 /// The records and replies of one step, as in Kafka's `CoordinatorResult`.
 #[derive(Debug)]
-pub struct Outcome<R> {
+pub struct CoordinatorResult<R> {
     /// Keys and values to append, in order.
     pub records: Vec<(Bytes, Option<Bytes>)>,
     /// Replies by request number, sent once all records so far are committed.

@@ -13,7 +13,7 @@ mod state_machine;
 mod topic;
 mod unknown;
 
-pub use self::participants::Joining;
+pub use self::participants::TxnOperation;
 pub use self::settings::TransactionSettings;
 pub use self::topic::{TRANSACTIONS_TOPIC, transaction_partition_for};
 pub(crate) use self::unknown::HangingCandidates;
@@ -223,7 +223,7 @@ impl TransactionCoordinator {
         loop {
             tokio::time::sleep(INTERVAL).await;
             let now_ms = self.partitions.clock().monotonic_ms();
-            self.end_unknown(&image(), &mut candidates, now_ms).await;
+            self.abort_hanging(&image(), &mut candidates, now_ms).await;
         }
     }
 }
@@ -232,7 +232,7 @@ impl TransactionShard {
     /// The number of transactional ids per state, and of timeouts since the shard was loaded. Empty
     /// while the shard is inactive.
     #[must_use]
-    pub fn census(&self) -> (BTreeMap<&'static str, usize>, u64) {
+    pub fn stats(&self) -> (BTreeMap<&'static str, usize>, u64) {
         self.inspect(|core| (core.states(), core.timed_out())).unwrap_or_default()
     }
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use barnabas_metadata::image::TopicImage;
-use barnabas_partitions::{PartitionKey, ReadKind, Replica, Wanted};
+use barnabas_partitions::{PartitionKey, ReadKind, ReadParams, Replica};
 use barnabas_records::{Batches, Record, RecordBatch};
 use bytes::Bytes;
 use serde::Serialize;
@@ -93,7 +93,7 @@ fn batches(replica: &Replica, from: i64, end: i64, budget: &mut usize) -> Option
     let (mut next, mut capacity) = (from, READ_MAX.min(*budget));
     let mut found = Vec::new();
     while next < end {
-        let read = replica.read(&Wanted {
+        let read = replica.read(&ReadParams {
             offset: next,
             max_bytes: capacity,
             min_one: false,

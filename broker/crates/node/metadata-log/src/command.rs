@@ -6,7 +6,7 @@ use tokio::sync::oneshot;
 
 /// A controller response and the offset at which the request takes effect.
 #[derive(Clone, Debug)]
-pub struct ControllerAnswer {
+pub struct ControllerReply {
     /// The controller's response to the request.
     pub response: Response,
     /// Images that end at or after this offset reflect the request.
@@ -18,11 +18,11 @@ pub struct ControllerAnswer {
 #[derive(Debug)]
 pub enum Command {
     /// Submits a request to the controller.
-    Ask {
+    Submit {
         /// The decoded request.
         request: Box<Request>,
         /// Receives the result.
-        reply: oneshot::Sender<ControllerAnswer>,
+        reply: oneshot::Sender<ControllerReply>,
     },
     /// Describes the quorum.
     Describe {
@@ -37,7 +37,7 @@ pub enum Command {
         reply: oneshot::Sender<barnabas_quorum::Response>,
     },
     /// Reports the outcome of a request to a peer.
-    Answered(Event),
+    PeerEvent(Event),
     /// Stops the thread.
     Shutdown {
         /// Receives the result.

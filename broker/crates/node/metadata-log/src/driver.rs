@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::feature::MetadataVersion;
-use barnabas_metadata::image::{Changes, Image, Loader, Published};
+use barnabas_metadata::image::{Image, ImageChanges, Loader, PublishedImage};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_quorum::{
-    Action, ControlRecord, Election, Epoch, Event, FetchBody, FetchRead, FetchResponse,
-    FetchSnapshotResponse, Initial, LogPosition, LogView, Raft, Request, Response, SnapshotRead,
-    SnapshotSchedule, SyncSchedule, Token, VoterHistory, VoterSet,
+    Action, ControlRecord, ElectionState, Epoch, Event, FetchBody, FetchRead, FetchResponse,
+    FetchSnapshotResponse, InitialState, LogPosition, LogView, Raft, Request, Response,
+    SnapshotRead, SnapshotSchedule, SyncSchedule, Token, VoterHistory, VoterSet,
 };
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendError;
@@ -23,7 +23,7 @@ use super::batch::{BatchContent, DecodedBatch, control_batch, metadata_batch};
 use super::log::{METADATA_DIR, MetadataLog, verify_served};
 use super::snapshot::{self, Snapshot, SnapshotContents};
 use super::transport::OutgoingRequest;
-use super::{Loss, MetadataError, MetadataOptions, integrity, state};
+use super::{MetadataError, MetadataLoss, MetadataOptions, integrity, state};
 
 /// Maximum number of peer requests awaiting a response.
 const WAITING_MAX: usize = 4_096;
@@ -32,7 +32,7 @@ const WAITING_MAX: usize = 4_096;
 #[derive(Debug)]
 pub(super) enum DriverEvent {
     /// All committed records were applied. `published` is `None` inside a metadata transaction.
-    Committed { offset: i64, published: Option<Published> },
+    Committed { offset: i64, published: Option<PublishedImage> },
     /// This node leads and has applied everything before its epoch.
     Established(Epoch),
     /// The leader changed or became unknown.
@@ -104,8 +104,11 @@ impl Driver {
         })?;
         let election = stored_election(options, &log, voters.voters())?;
         let clock = Arc::clone(&options.clock);
-        let initial =
-            Initial { election, voters, high_watermark: log.latest_snapshot().map(|id| id.offset) };
+        let initial = InitialState {
+            election,
+            voters,
+            high_watermark: log.latest_snapshot().map(|id| id.offset),
+        };
         let now_ms = now_ms(clock.as_ref());
         let (raft, actions) = Raft::start(options.quorum.clone(), initial, now_ms, &log);
         let (bytes, interval_ms) = (options.snapshot_bytes, options.snapshot_interval_ms);
@@ -255,7 +258,7 @@ impl Driver {
                 Action::RespondSnapshot { token, read } => {
                     self.respond_to_fetch_snapshot(token, &read)?;
                 }
-                Action::Refuse { .. } => self.accepted = None,
+                Action::RejectProposal { .. } => self.accepted = None,
                 Action::Flush => self.sync_schedule.appended(),
                 Action::HighWatermark { offset } => self.commit(offset)?,
                 Action::LeaderChanged { epoch, leader } => {
@@ -351,9 +354,9 @@ impl Driver {
         let before = Arc::clone(self.image());
         self.loader = Loader::default();
         let mut published = load_snapshot(&mut self.loader, id, &snapshot)?;
-        if let Some(Published { image, changes }) = &mut published {
+        if let Some(PublishedImage { image, changes }) = &mut published {
             // A snapshot does not record deletions, so compare the images.
-            *changes = Changes::between(&before, image);
+            *changes = ImageChanges::between(&before, image);
         }
         self.applied = id.offset;
         self.transferred = 0;
@@ -496,7 +499,7 @@ fn newest_snapshot(
     let Some(id) = log.latest_snapshot() else { return Ok(None) };
     let snapshot = log.read_snapshot(id).map_err(|error| match error {
         MetadataError::Batch { .. } | MetadataError::TornSnapshot(_) => MetadataError::Lost {
-            loss: Loss::Snapshot(Box::new(error)),
+            loss: MetadataLoss::Snapshot(Box::new(error)),
             is_controller: options.quorum.is_controller,
         },
         other => other,
@@ -510,13 +513,13 @@ fn stored_election(
     options: &MetadataOptions,
     log: &MetadataLog,
     voters: &VoterSet,
-) -> Result<Election, MetadataError> {
+) -> Result<ElectionState, MetadataError> {
     let is_controller = options.quorum.is_controller;
     let has_other_voters =
         is_controller && voters.len() > 1 && voters.contains(&options.quorum.key());
     match state::find(log.disk.as_ref(), &log.dir)? {
         None if has_other_voters && log.end().offset > 0 => {
-            let loss = Loss::QuorumState(state::path(&log.dir));
+            let loss = MetadataLoss::QuorumState(state::path(&log.dir));
             Err(MetadataError::Lost { loss, is_controller })
         }
         found => Ok(found.unwrap_or_default()),
@@ -536,16 +539,18 @@ fn load_snapshot(
     loader: &mut Loader,
     id: LogPosition,
     snapshot: &Snapshot,
-) -> Result<Option<Published>, MetadataError> {
+) -> Result<Option<PublishedImage>, MetadataError> {
     let base = id.offset - snapshot.records.len() as i64;
     loader.load(base, id.epoch.0, snapshot.timestamp_ms, &snapshot.records)?;
-    loader.pass(id.offset - 1, id.epoch.0, snapshot.timestamp_ms);
+    loader.advance(id.offset - 1, id.epoch.0, snapshot.timestamp_ms);
     Ok(loader.publish())
 }
 
 fn load_batch(loader: &mut Loader, batch: &DecodedBatch) -> Result<(), MetadataError> {
     match &batch.content {
-        BatchContent::Control(_) => loader.pass(batch.last_offset, batch.epoch, batch.timestamp_ms),
+        BatchContent::Control(_) => {
+            loader.advance(batch.last_offset, batch.epoch, batch.timestamp_ms)
+        }
         BatchContent::Metadata(records) => {
             loader.load(batch.base_offset, batch.epoch, batch.timestamp_ms, records)?;
         }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use barnabas_controller::Fault as ControllerFault;
 use barnabas_metadata::image::LoadError;
 use barnabas_metadata::record::RecordError;
-use barnabas_quorum::{ControlError, Fault as QuorumFault};
+use barnabas_quorum::{ControlError, RaftFault as QuorumFault};
 use barnabas_records::BatchError;
 use barnabas_storage::{AppendError, DiskError, LogError, ReadError};
 use barnabas_wire::EncodeError;
@@ -77,7 +77,7 @@ pub enum MetadataError {
     #[error("{loss}. {}", next_step(*is_controller))]
     Lost {
         /// The lost metadata.
-        loss: Loss,
+        loss: MetadataLoss,
         /// Whether the node has the controller role.
         is_controller: bool,
     },
@@ -119,7 +119,7 @@ pub enum MetadataError {
 /// Metadata found corrupt or missing at startup.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Loss {
+pub enum MetadataLoss {
     /// No snapshot covers the records before the first segment.
     #[error(
         "the metadata log starts at offset {start} with {}, but the snapshot (*.checkpoint) with \
@@ -139,7 +139,7 @@ pub enum Loss {
         "{} is corrupt at byte {position}, offset {offset} ({reason}), and truncating it would \
          lose metadata", file.display()
     )]
-    Damaged {
+    Corrupt {
         /// The segment.
         file: PathBuf,
         /// The start of the first invalid batch, in bytes.

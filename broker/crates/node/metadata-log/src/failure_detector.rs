@@ -68,17 +68,17 @@ async fn watch(
             sleep(next.after).await;
         }
         let error = match Probe::open(dialer, leader, next.first_limit).await {
-            Ok(probe) => probe.attend(next.interval, next.limit).await,
+            Ok(probe) => probe.monitor(next.interval, next.limit).await,
             Err(error) => error,
         };
         let was_silent = matches!(error, PeerError::Timeout(_));
-        next = LeaderProbe::again(timeouts, was_silent);
+        next = LeaderProbe::retry(timeouts, was_silent);
         if !was_silent {
             continue;
         }
         let Some(commands) = commands.upgrade() else { return };
-        let event = Event::Silent { node: NodeId(leader.id) };
-        if commands.send(Command::Answered(event)).await.is_err() {
+        let event = Event::Unresponsive { node: NodeId(leader.id) };
+        if commands.send(Command::PeerEvent(event)).await.is_err() {
             return;
         }
     }
@@ -120,7 +120,7 @@ mod tests {
 
     fn silent(command: Option<Command>) -> i32 {
         match command {
-            Some(Command::Answered(Event::Silent { node })) => node.0,
+            Some(Command::PeerEvent(Event::Unresponsive { node })) => node.0,
             other => panic!("{other:?}"),
         }
     }

@@ -11,7 +11,7 @@ use barnabas_storage::DiskError;
 use barnabas_storage::disk::{Disk, DiskFile, OpenMode};
 use bytes::Bytes;
 
-use super::error::Loss;
+use super::error::MetadataLoss;
 use super::watermark::Watermark;
 
 const READ_BYTES: usize = 1 << 20;
@@ -88,10 +88,10 @@ impl Segments {
         snapshot: Option<LogPosition>,
         watermark: Option<Watermark>,
         epoch: Option<Epoch>,
-    ) -> Result<(), Loss> {
+    ) -> Result<(), MetadataLoss> {
         let snapshot_end = snapshot.map_or(0, |id| id.offset);
         if let Some((file, start)) = self.first.clone().filter(|(_, start)| *start > snapshot_end) {
-            return Err(Loss::NoSnapshot { file, start });
+            return Err(MetadataLoss::NoSnapshot { file, start });
         }
         let end = self.end.offset.max(snapshot_end);
         let required = watermark.map_or(0, |known| known.required_end(epoch, self.bytes));
@@ -99,13 +99,15 @@ impl Segments {
         let is_unknown = watermark.is_none_or(|known| known.is_stale(self.bytes));
         let is_corrupt = |invalid: &InvalidBatch| invalid.is_corruption && is_unknown;
         match &self.invalid {
-            Some(invalid) if end < required || is_corrupt(invalid) => Err(Loss::Damaged {
+            Some(invalid) if end < required || is_corrupt(invalid) => Err(MetadataLoss::Corrupt {
                 file: invalid.file.clone(),
                 position: invalid.position,
                 offset: self.end.offset,
                 reason: invalid.reason.clone(),
             }),
-            None if end < required => Err(Loss::Missing { dir: dir.to_path_buf(), end, required }),
+            None if end < required => {
+                Err(MetadataLoss::Missing { dir: dir.to_path_buf(), end, required })
+            }
             _ => Ok(()),
         }
     }

@@ -29,8 +29,8 @@ mod watermark;
 mod tests;
 
 pub use bootstrap::{read_bootstrap, write_bootstrap, write_voters};
-pub use command::{Command, ControllerAnswer};
-pub use error::{Loss, MetadataError};
+pub use command::{Command, ControllerReply};
+pub use error::{MetadataError, MetadataLoss};
 pub use link::{MetadataLink, NotController};
 pub use log::METADATA_DIR;
 pub use options::MetadataOptions;

@@ -5,7 +5,7 @@ use barnabas_quorum::QuorumView;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
-use super::command::{Command, ControllerAnswer};
+use super::command::{Command, ControllerReply};
 use super::thread::MetadataThread;
 
 /// This node is not the active controller. The request may be retried.
@@ -38,9 +38,9 @@ impl MetadataLink {
     /// # Errors
     ///
     /// Fails if this node is not the active controller or loses leadership.
-    pub async fn ask(&self, request: Request) -> Result<ControllerAnswer, NotController> {
+    pub async fn submit(&self, request: Request) -> Result<ControllerReply, NotController> {
         let (reply, response) = oneshot::channel();
-        self.send(Command::Ask { request: Box::new(request), reply })?;
+        self.send(Command::Submit { request: Box::new(request), reply })?;
         response.await.map_err(|_| NotController)
     }
 

@@ -53,7 +53,7 @@ impl MetadataOptions {
     /// Test options: node 1 is the broker and only voter of cluster `cluster`, with Kafka's
     /// defaults.
     #[must_use]
-    pub fn alone(
+    pub fn standalone(
         disk: Arc<dyn Disk>,
         clock: Arc<dyn Clock>,
         dir: PathBuf,

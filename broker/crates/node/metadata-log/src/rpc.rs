@@ -126,7 +126,11 @@ impl QuorumClient {
             Err(PeerError::Unsupported(_) | PeerError::Encode(_)) => RpcOutcome::Unsupported,
             Err(error) => {
                 tracing::debug!(peer = %to, %error, "quorum request failed");
-                if error.is_refusal() { RpcOutcome::Refused } else { RpcOutcome::Unreachable }
+                if error.is_connection_refused() {
+                    RpcOutcome::Refused
+                } else {
+                    RpcOutcome::Unreachable
+                }
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use barnabas_quorum::{Election, Epoch, NodeId, ReplicaKey};
+use barnabas_quorum::{ElectionState, Epoch, NodeId, ReplicaKey};
 use barnabas_storage::disk::{Disk, read_file, write_atomically};
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
@@ -49,12 +49,12 @@ struct Version0Voter {
 /// # Errors
 ///
 /// Fails on an I/O error or if the file is not a valid version 0 or 1 file.
-pub fn load(disk: &dyn Disk, dir: &Path) -> Result<Election, MetadataError> {
+pub fn load(disk: &dyn Disk, dir: &Path) -> Result<ElectionState, MetadataError> {
     Ok(find(disk, dir)?.unwrap_or_default())
 }
 
 /// Like [`load`], but `None` when there is no file.
-pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, MetadataError> {
+pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<ElectionState>, MetadataError> {
     let Some(content) = read_file(disk, &path(dir), BYTES_MAX)? else { return Ok(None) };
     let malformed =
         |reason: String| MetadataError::QuorumState { dir: dir.display().to_string(), reason };
@@ -73,7 +73,7 @@ pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, Meta
     let voted =
         (stored.voted_id >= 0).then_some(ReplicaKey { id: NodeId(stored.voted_id), directory });
     let leader = (stored.leader_id >= 0).then_some(NodeId(stored.leader_id));
-    Ok(Some(Election { epoch: Epoch(stored.leader_epoch), leader, voted }))
+    Ok(Some(ElectionState { epoch: Epoch(stored.leader_epoch), leader, voted }))
 }
 
 /// Durably writes `quorum-state`. Omits the directory ID at `kraft.version` 0.
@@ -84,7 +84,7 @@ pub(super) fn find(disk: &dyn Disk, dir: &Path) -> Result<Option<Election>, Meta
 pub fn store(
     disk: &dyn Disk,
     dir: &Path,
-    election: &Election,
+    election: &ElectionState,
     kraft_version: i16,
     voters: impl Iterator<Item = NodeId>,
 ) -> Result<(), MetadataError> {

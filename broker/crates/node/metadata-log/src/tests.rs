@@ -25,7 +25,7 @@ use super::*;
 /// Options for standalone node 1.
 fn options(disk: Arc<dyn Disk>, dir: &Path) -> MetadataOptions {
     let clock = Arc::new(SystemClock::default());
-    MetadataOptions::alone(disk, clock, dir.to_path_buf(), Uuid([9; 16]))
+    MetadataOptions::standalone(disk, clock, dir.to_path_buf(), Uuid([9; 16]))
 }
 
 fn registration(incarnation: u8) -> Request {
@@ -82,8 +82,8 @@ fn create(names: impl Iterator<Item = String>) -> Request {
 /// Registers and unfences broker 1, as soon as there is a controller.
 async fn register(link: &MetadataLink, incarnation: u8) {
     let epoch = loop {
-        match link.ask(registration(incarnation)).await {
-            Ok(ControllerAnswer { response: Response::BrokerRegistration(response), .. }) => {
+        match link.submit(registration(incarnation)).await {
+            Ok(ControllerReply { response: Response::BrokerRegistration(response), .. }) => {
                 assert_eq!(response.error_code, ErrorCode::NONE);
                 break response.broker_epoch;
             }
@@ -91,7 +91,7 @@ async fn register(link: &MetadataLink, incarnation: u8) {
             Err(NotController) => tokio::time::sleep(Duration::from_millis(1)).await,
         }
     };
-    link.ask(heartbeat(epoch)).await.unwrap();
+    link.submit(heartbeat(epoch)).await.unwrap();
 }
 
 /// A started node with broker 1 registered and unfenced.
@@ -117,7 +117,7 @@ impl RunningNode {
     }
 
     async fn create(&self, names: impl Iterator<Item = String>) -> Vec<ErrorCode> {
-        match self.link.ask(create(names)).await.unwrap().response {
+        match self.link.submit(create(names)).await.unwrap().response {
             Response::CreateTopics(response) => {
                 response.topics.iter().map(|topic| topic.error_code).collect()
             }
@@ -185,7 +185,7 @@ async fn busy_broker_does_not_block_quorum() {
     register(&link, 1).await;
     // Publish far more images than the channel holds, without receiving any.
     for n in 0..200 {
-        link.ask(create([format!("topic-{n:03}")].into_iter())).await.unwrap();
+        link.submit(create([format!("topic-{n:03}")].into_iter())).await.unwrap();
     }
     let mut seen = BTreeSet::new();
     let mut topics = 0;
@@ -243,10 +243,10 @@ async fn splits_large_changes_into_batches() {
 
 #[test]
 fn quorum_state_round_trips_in_both_versions() {
-    use barnabas_quorum::{Election, Epoch};
+    use barnabas_quorum::{ElectionState, Epoch};
     let dir = tempfile::tempdir().unwrap();
-    assert_eq!(state::load(&RealDisk, dir.path()).unwrap(), Election::default());
-    let election = Election {
+    assert_eq!(state::load(&RealDisk, dir.path()).unwrap(), ElectionState::default());
+    let election = ElectionState {
         epoch: Epoch(7),
         leader: Some(NodeId(1)),
         voted: Some(ReplicaKey { id: NodeId(1), directory: None }),

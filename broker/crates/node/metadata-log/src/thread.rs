@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_controller::{
-    Controller, ControllerConfig, DeferredAnswers, Quorum, RECORDS_PER_BATCH_MAX, Request,
+    Controller, ControllerConfig, DeferredResponses, Quorum, RECORDS_PER_BATCH_MAX, Request,
 };
-use barnabas_metadata::image::{PublicationQueue, Published};
+use barnabas_metadata::image::{PublicationQueue, PublishedImage};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_metrics::{QuorumState, unclean_elections};
 use barnabas_quorum::{
@@ -19,7 +19,7 @@ use barnabas_runtime::machine;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::command::{Command, ControllerAnswer};
+use super::command::{Command, ControllerReply};
 use super::driver::{Driver, DriverEvent};
 use super::{MetadataError, MetadataOptions, failure_detector, snapshot, transport};
 
@@ -35,7 +35,7 @@ const IMAGE_QUEUE_CAPACITY: usize = 64;
 pub struct MetadataThread {
     pub(crate) commands: mpsc::Sender<Command>,
     /// Committed images, to be applied in order.
-    pub published: mpsc::Receiver<Published>,
+    pub published: mpsc::Receiver<PublishedImage>,
     /// The last known quorum leader.
     pub leadership: watch::Receiver<Leadership>,
     /// The `kraft.version` level in the local log.
@@ -94,7 +94,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         controller: None,
         epoch: Epoch(0),
         config: options.controller.clone(),
-        deferred: DeferredAnswers::default(),
+        deferred: DeferredResponses::default(),
         publish,
         images: PublicationQueue::default(),
         leader,
@@ -137,8 +137,8 @@ struct ThreadState {
     controller: Option<Controller>,
     epoch: Epoch,
     config: ControllerConfig,
-    deferred: DeferredAnswers<(ControllerAnswer, oneshot::Sender<ControllerAnswer>)>,
-    publish: mpsc::Sender<Published>,
+    deferred: DeferredResponses<(ControllerReply, oneshot::Sender<ControllerReply>)>,
+    publish: mpsc::Sender<PublishedImage>,
     images: PublicationQueue,
     leader: watch::Sender<Leadership>,
     kraft_version: watch::Sender<i16>,
@@ -209,7 +209,7 @@ impl ThreadState {
             match self.publish.try_send(published) {
                 Ok(()) => {
                     self.published = image.provenance.end_offset();
-                    self.images.shown(image);
+                    self.images.mark_delivered(image);
                 }
                 Err(TrySendError::Full(published)) => return self.images.put_back(published),
                 Err(TrySendError::Closed(_)) => return self.images.clear(),
@@ -231,7 +231,7 @@ impl ThreadState {
 
     fn handle(&mut self, command: Command) -> Result<(), MetadataError> {
         match command {
-            Command::Ask { request, reply } => self.handle_request(&request, reply)?,
+            Command::Submit { request, reply } => self.handle_request(&request, reply)?,
             Command::Describe { reply } => {
                 let now_ms = self.driver.now_ms();
                 if let Some(view) = self.driver.raft.describe(now_ms, &self.driver.log) {
@@ -245,7 +245,7 @@ impl ThreadState {
                 }
                 self.driver.peer(request, reply)?;
             }
-            Command::Answered(event) => {
+            Command::PeerEvent(event) => {
                 // Sync promptly: the leader waits for the next Fetch to acknowledge these records.
                 self.driver.sync_schedule.awaited();
                 self.driver.step(event)?;
@@ -261,7 +261,7 @@ impl ThreadState {
     fn handle_request(
         &mut self,
         request: &Request,
-        reply: oneshot::Sender<ControllerAnswer>,
+        reply: oneshot::Sender<ControllerReply>,
     ) -> Result<(), MetadataError> {
         // A resigned leader's state may be stale.
         if self.driver.raft.leading().is_none() {
@@ -301,7 +301,7 @@ impl ThreadState {
             }
             self.driver.sync_schedule.awaited();
         }
-        let result = ControllerAnswer { response: outcome.response, end_offset };
+        let result = ControllerReply { response: outcome.response, end_offset };
         let high_watermark = self.driver.raft.high_watermark().unwrap_or(-1);
         let committed = self.deferred.defer(end_offset, high_watermark, (result, reply));
         if let Some((result, reply)) = committed {
@@ -353,7 +353,10 @@ impl ThreadState {
         Quorum {
             kraft_version: raft.history().kraft_version(),
             voters: raft.voters().iter().map(|voter| voter.key.id.0).collect(),
-            obstacle: raft.check_upgrade(KRAFT_VERSION_MAX).err().map(|error| error.to_string()),
+            upgrade_blocker: raft
+                .check_upgrade(KRAFT_VERSION_MAX)
+                .err()
+                .map(|error| error.to_string()),
         }
     }
 
@@ -380,7 +383,7 @@ impl ThreadState {
         self.progress.send_replace(FetchProgress {
             steps: self.driver.steps,
             is_current,
-            has_nobody_to_ask: raft.has_nobody_to_ask(),
+            has_no_peers: raft.has_no_peers(),
             published: self.published,
         });
     }
@@ -456,7 +459,7 @@ impl ThreadState {
     fn committed(
         &mut self,
         offset: i64,
-        published: Option<Published>,
+        published: Option<PublishedImage>,
     ) -> Result<(), MetadataError> {
         if let Some(published) = published {
             self.images.push(published);
@@ -585,7 +588,7 @@ fn quorum_state(node: NodeId, driver: &Driver) -> QuorumState {
 }
 
 /// Waits until the image channel has capacity.
-async fn wait_for_capacity(publish: &mpsc::Sender<Published>) {
+async fn wait_for_capacity(publish: &mpsc::Sender<PublishedImage>) {
     // The permit is released immediately. The next send detects a closed channel.
     let _ = publish.reserve().await;
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use barnabas_metrics::ChannelMetrics;
-use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Renewal};
+use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts, Reauthentication};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -38,8 +38,8 @@ struct CountingStream {
 }
 
 impl PeerStream for CountingStream {
-    fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
-        self.stream.renewal()
+    fn reauthentication(&mut self) -> Option<Box<dyn Reauthentication>> {
+        self.stream.reauthentication()
     }
 }
 

@@ -43,7 +43,7 @@ pub(super) fn start(
     let limit = Duration::from_millis(config.timeouts.request_ms);
     let peers = |purpose: &str| {
         let client_id = format!("raft-client-{}-{purpose}", config.node);
-        Peers::new(Arc::clone(&dialer), client_id).with_setup_limit(limit)
+        Peers::new(Arc::clone(&dialer), client_id).with_setup_timeout(limit)
     };
     let client = Arc::new(QuorumClient {
         elections: peers("election"),
@@ -73,7 +73,7 @@ pub(super) fn start(
                 }
                 if let Some(commands) = commands.upgrade() {
                     // The thread may have stopped.
-                    let _ = commands.send(Command::Answered(event)).await;
+                    let _ = commands.send(Command::PeerEvent(event)).await;
                 }
             });
         }

@@ -193,7 +193,10 @@ impl Counts {
         count(&mut self.held, status.is_replica);
         count(&mut self.led, leads);
         count(&mut self.offline, !partition.has_leader());
-        count(&mut self.under_replicated, leads && partition.isr.len() < partition.settled());
+        count(
+            &mut self.under_replicated,
+            leads && partition.isr.len() < partition.original_replica_count(),
+        );
         count(&mut self.under_min_isr, status.isr == Some(Ordering::Less));
         count(&mut self.at_min_isr, status.isr == Some(Ordering::Equal));
         count(&mut self.reassigning, leads && partition.is_reassigning());
@@ -236,7 +239,7 @@ impl LocalStatus {
             leader: partition.leader.into(),
             in_sync: count(partition.isr.len()),
             is_preferred: partition.replicas.first() == Some(&partition.leader),
-            is_under_replicated: partition.isr.len() < partition.settled(),
+            is_under_replicated: partition.isr.len() < partition.original_replica_count(),
             of_topic: (number == 0).then(|| count(topic.partitions.len())),
         };
         PartitionState {

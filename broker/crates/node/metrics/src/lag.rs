@@ -4,7 +4,7 @@ mod history;
 mod meter;
 mod text;
 
-pub use meter::{Ends, LagMeter};
+pub use meter::{HighWatermarks, LagMeter};
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
@@ -24,7 +24,7 @@ pub struct GroupLag {
     /// The topics in which the group has offsets.
     pub topics: Vec<TopicLag>,
     /// Whether the group's offsets were not collected because there are too many groups.
-    pub is_left_out: bool,
+    pub is_omitted: bool,
 }
 
 /// A group's lag in one topic.
@@ -62,7 +62,7 @@ pub struct LagMetrics {
 impl LagMetrics {
     /// Whether to take another measurement. Without recent scrapes, clears the data and returns
     /// false until the next scrape.
-    pub fn are_wanted(&self) -> bool {
+    pub fn should_measure(&self) -> bool {
         let is_scraped = self.unread.fetch_add(1, Ordering::Relaxed) < UNREAD_MAX;
         if !is_scraped {
             *self.groups.lock().unpoisoned() = None;
@@ -101,11 +101,11 @@ mod tests {
         };
         metrics.set(vec![GroupLag { group: "g".to_owned(), ..GroupLag::default() }]);
         assert!(text().contains("consumergroup=\"g\""));
-        assert!((0..UNREAD_MAX).all(|_| metrics.are_wanted()));
-        assert!(!metrics.are_wanted());
+        assert!((0..UNREAD_MAX).all(|_| metrics.should_measure()));
+        assert!(!metrics.should_measure());
         let paused = text();
         assert!(paused.starts_with("# Consumer lag collection is starting"), "{paused}");
         assert!(!paused.contains("consumergroup="), "stale values must not be reported");
-        assert!(metrics.are_wanted());
+        assert!(metrics.should_measure());
     }
 }

@@ -40,7 +40,7 @@ pub use controller::ControllerMetrics;
 pub use controller::unclean_elections;
 pub use coordinators::{CoordinatorMetrics, GroupTotals, ShardEpoch, TransactionTotals};
 pub use gauges::Gauges;
-pub use lag::{Ends, GroupLag, LagMeter, LagMetrics, PartitionLag, TopicLag};
+pub use lag::{GroupLag, HighWatermarks, LagMeter, LagMetrics, PartitionLag, TopicLag};
 pub use partitions::{LogState, MAX_PARTITIONS};
 pub use quorum::{ChannelMetrics, QuorumMetrics, QuorumState};
 pub use quotas::{QuotaMetrics, QuotaUse, QuotaUses};

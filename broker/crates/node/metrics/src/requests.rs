@@ -94,7 +94,7 @@ impl RequestMetrics {
     }
 
     /// Records a completed request and its error codes.
-    pub fn answered(&self, api: ApiKey, times: RequestTimes, errors: &ErrorCounts) {
+    pub fn completed(&self, api: ApiKey, times: RequestTimes, errors: &ErrorCounts) {
         let index = usize::try_from(api as i16).ok();
         let Some(slot) = index.and_then(|index| self.apis.get(index)) else { return };
         let metrics = slot.get_or_init(|| {

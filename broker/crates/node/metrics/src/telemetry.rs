@@ -39,7 +39,7 @@ impl TelemetryMetrics {
     }
 
     /// `plugin-export-count`: counts pushes exported to the collector.
-    pub fn passed_on(&self, pushes: usize) {
+    pub fn exported(&self, pushes: usize) {
         self.exported.inc_by(pushes as u64);
     }
 

@@ -34,7 +34,7 @@ fn counter_names_match_kafka_dashboards() {
     metrics.topics.topic("orders").fetched(50);
     let [total, local] = [3, 1].map(Duration::from_millis);
     let times = RequestTimes { total, local: Some(local) };
-    metrics.requests.answered(ApiKey::Produce, times, &ErrorCounts::default());
+    metrics.requests.completed(ApiKey::Produce, times, &ErrorCounts::default());
     metrics.cleaner.cleaned(7, 1_000, 250);
     for expected in [
         "kafka_server_brokertopicmetrics_messagesin_total{topic=\"orders\"} 3",
@@ -96,7 +96,7 @@ fn topics_above_the_cap_share_one_series() {
     let other = format!("{name}{{topic=\"/other\"}} 2");
     assert!(text.lines().any(|line| line == other));
 
-    metrics.topics.forget("t0");
+    metrics.topics.remove("t0");
     assert_eq!(line(&metrics, &format!("{name}{{topic=\"t0\"}}")), None);
     metrics.topics.topic("late").produced(5, 5);
     assert!(line(&metrics, &format!("{name}{{topic=\"late\"}} 5")).is_some());

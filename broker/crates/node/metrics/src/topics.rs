@@ -90,7 +90,7 @@ impl TopicMetrics {
     }
 
     /// Removes the series of a deleted topic.
-    pub fn forget(&self, name: &str) {
+    pub fn remove(&self, name: &str) {
         let mut topics = self.topics.lock().unpoisoned();
         if topics.remove(name).is_some() {
             self.families.remove(name);

@@ -8,7 +8,7 @@ use barnabas_http::client::{GetError, Url, get, submit};
 use barnabas_http::proxy::{Proxies, Proxy, ProxyError};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_runtime::{Machine, machine};
-use barnabas_security::sasl::{InvalidGrant, InvalidKeys};
+use barnabas_security::sasl::{InvalidJwks, InvalidTokenResponse};
 use barnabas_tls::{TlsConnector, TlsError, TlsSettings};
 use bytes::Bytes;
 use tokio::time::timeout;
@@ -61,9 +61,9 @@ pub(crate) enum IssuerError {
     #[error("the redirect to {to} is not followed: {reason}")]
     Redirect { to: Box<Url>, reason: BadRedirect },
     #[error(transparent)]
-    Keys(#[from] InvalidKeys),
+    Keys(#[from] InvalidJwks),
     #[error(transparent)]
-    Grant(#[from] InvalidGrant),
+    Grant(#[from] InvalidTokenResponse),
 }
 
 /// Why a redirect is not followed.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_client::IssuedToken;
 use barnabas_http::client::{GetError, Url};
 use barnabas_runtime::{Clock, Machine};
-use barnabas_security::sasl::{ClientCredentials, Grant, TokenRenewal};
+use barnabas_security::sasl::{AccessToken, ClientCredentials, TokenRenewal};
 use barnabas_tls::{TlsError, TlsSettings};
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
@@ -80,7 +80,7 @@ impl OwnTokens {
 
     /// Requests the initial tokens, so that the first connections to other nodes succeed. Failed
     /// requests are retried by [`Self::run`].
-    pub async fn begin(&mut self) {
+    pub async fn fetch_initial(&mut self) {
         join_all(self.0.iter_mut().map(TokenRenewer::renew)).await;
     }
 
@@ -117,7 +117,7 @@ impl TokenRenewer {
             timeout(REQUEST_TIMEOUT, self.request()).await.unwrap_or(Err(IssuerError::Timeout));
         let url = self.host.url();
         match granted {
-            Ok(Grant { token, life }) => {
+            Ok(AccessToken { token, lifetime: life }) => {
                 self.token.set(token);
                 if self.failure.take().is_some() {
                     tracing::info!(%url, "obtained an OAuth token for this node");
@@ -138,7 +138,7 @@ impl TokenRenewer {
         }
     }
 
-    async fn request(&self) -> Result<Grant, IssuerError> {
+    async fn request(&self) -> Result<AccessToken, IssuerError> {
         let (authorization, form) = (self.client.authorization(), self.client.form());
         let request = IssuerRequest::Form { authorization: authorization.reveal(), form: &form };
         let response = self.host.request(request, RESPONSE_BYTES_MAX).await;
@@ -148,7 +148,7 @@ impl TokenRenewer {
             }
             error => error,
         })?;
-        Ok(Grant::parse(&response, self.clock.wall_ms())?)
+        Ok(AccessToken::parse(&response, self.clock.wall_ms())?)
     }
 }
 

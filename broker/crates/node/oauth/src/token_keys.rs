@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use barnabas_runtime::Machine;
-use barnabas_security::sasl::InvalidKeys;
+use barnabas_security::sasl::InvalidJwks;
 use barnabas_tls::TlsError;
 use futures::future::join_all;
 
@@ -42,7 +42,7 @@ pub enum TokenKeysError {
         /// The file that has no usable keys.
         path: PathBuf,
         /// The parse error.
-        source: InvalidKeys,
+        source: InvalidJwks,
     },
     /// The endpoint's TLS settings cannot be loaded.
     #[error("invalid TLS settings for JWKS endpoint {url}: {source}")]
@@ -79,7 +79,7 @@ impl TokenKeysReader {
 
     /// Fetches the initial keys, so that the first clients can authenticate. Failed requests are
     /// retried by [`Self::run`].
-    pub async fn begin(&mut self) {
+    pub async fn fetch_initial(&mut self) {
         join_all(self.endpoints.iter_mut().map(Endpoint::refresh)).await;
     }
 

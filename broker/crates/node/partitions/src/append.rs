@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_records::validation::validate;
-use barnabas_records::{BatchHeader, EncodedBatch, ProducerFields, Rules};
-use barnabas_replication::{LeaderEpoch, Progress};
+use barnabas_records::{BatchHeader, EncodedBatch, ProducerFields, ValidationRules};
+use barnabas_replication::{LeaderEpoch, ReadableBytes};
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{AppendError, AppendInfo, Appended, Origin, ProducerError};
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
-use crate::{Fault, Purpose, Replica, Waiters};
+use crate::{PartitionError, Replica, Waiters, WritePurpose};
 
 /// The origin and preconditions of a leader append.
 #[derive(Clone, Copy, Debug)]
-pub struct Source {
+pub struct AppendSource {
     /// Determines the checks that the log applies.
     pub origin: Origin,
     /// Reject the append if the ISR is below `min.insync.replicas`.
@@ -39,7 +39,7 @@ pub struct Produced {
     pub required_offset: i64,
     /// Whether the high watermark has already reached `required_offset`.
     pub acknowledged: bool,
-    /// Waiters on the partition have to be notified, see [`Replica::announce`].
+    /// Waiters on the partition have to be notified, see [`Replica::notify_produced`].
     advance: Option<AppendProgress>,
 }
 
@@ -55,13 +55,14 @@ struct UnnotifiedAppend {
 /// The effect of an append on delayed requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct AppendProgress {
-    progress: Progress,
+    progress: ReadableBytes,
     high_watermark_moved: bool,
 }
 
 impl Replica {
     /// Validates and appends produced records without waking waiters. The caller calls
-    /// [`Replica::announce`] after all appends of a request, so that followers fetch them together.
+    /// [`Replica::notify_produced`] after all appends of a request, so that followers fetch them
+    /// together.
     ///
     /// Records are written from the request frame without copying. Blocks only on the page cache,
     /// unless the topic requires syncs.
@@ -75,7 +76,7 @@ impl Replica {
         acks_all: bool,
         allow_zstd: bool,
         clock: &dyn Clock,
-    ) -> Result<Produced, Fault> {
+    ) -> Result<Produced, PartitionError> {
         self.produce_verified(records, None, acks_all, allow_zstd, clock)
     }
 
@@ -92,7 +93,7 @@ impl Replica {
         acks_all: bool,
         allow_zstd: bool,
         clock: &dyn Clock,
-    ) -> Result<Produced, Fault> {
+    ) -> Result<Produced, PartitionError> {
         let produced = self.validate_and_append(records, guard, acks_all, allow_zstd, clock);
         match &produced {
             Ok(Produced { info, .. }) => {
@@ -116,11 +117,11 @@ impl Replica {
         acks_all: bool,
         allow_zstd: bool,
         clock: &dyn Clock,
-    ) -> Result<Produced, Fault> {
+    ) -> Result<Produced, PartitionError> {
         let now_ms = clock.wall_ms();
-        let rules = Rules { allow_zstd, ..self.settings.load().rules };
+        let rules = ValidationRules { allow_zstd, ..self.settings.load().rules };
         let validated = validate(records, &rules, now_ms)?;
-        let source = Source { origin: Origin::Client, acks_all, leader_epoch: None };
+        let source = AppendSource { origin: Origin::Client, acks_all, leader_epoch: None };
         let UnnotifiedAppend { info, leader_epoch, acknowledged, advance } =
             self.append_in_sequence(validated.batch, source, guard, clock)?;
         Ok(Produced {
@@ -139,17 +140,17 @@ impl Replica {
     fn append_in_sequence(
         &self,
         batch: EncodedBatch,
-        source: Source,
+        source: AppendSource,
         guard: Option<VerificationGuard>,
         clock: &dyn Clock,
-    ) -> Result<UnnotifiedAppend, Fault> {
+    ) -> Result<UnnotifiedAppend, PartitionError> {
         let header = batch.header();
         let append = || self.append_without_notify(&[batch], source, guard, &|| true, clock);
         if header.producer_id < 0 || header.is_transactional() {
             return append();
         }
         let (fields, now_ms) = (ProducerFields::from(&header), clock.monotonic_ms());
-        let is_unknown = || self.known(fields.id).is_none();
+        let is_unknown = || self.known_producer(fields.id).is_none();
         let is_held_back = self.first_batches.lock().unpoisoned().holds_back(fields, now_ms);
         if is_held_back && is_unknown() {
             self.may_append(source)?;
@@ -159,7 +160,7 @@ impl Replica {
         }
         append().inspect_err(|fault| {
             // A batch that the log itself rejects is not sent again.
-            let is_final = matches!(fault, Fault::Append(_)) && fault.disk().is_none();
+            let is_final = matches!(fault, PartitionError::Append(_)) && fault.disk().is_none();
             if !is_final && is_unknown() {
                 self.first_batches.lock().unpoisoned().rejected(fields, now_ms);
             }
@@ -167,7 +168,7 @@ impl Replica {
     }
 
     /// Wakes the requests that wait for the produced records.
-    pub fn announce(&self, produced: &Produced, waiters: &Waiters) {
+    pub fn notify_produced(&self, produced: &Produced, waiters: &Waiters) {
         if let Some(advance) = produced.advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
         }
@@ -182,10 +183,10 @@ impl Replica {
     pub fn append(
         &self,
         batches: &[EncodedBatch],
-        source: Source,
+        source: AppendSource,
         clock: &dyn Clock,
         waiters: &Waiters,
-    ) -> Result<(AppendInfo, bool), Fault> {
+    ) -> Result<(AppendInfo, bool), PartitionError> {
         self.append_verified(batches, source, None, clock, waiters)
     }
 
@@ -198,11 +199,11 @@ impl Replica {
     pub fn append_verified(
         &self,
         batches: &[EncodedBatch],
-        source: Source,
+        source: AppendSource,
         guard: Option<VerificationGuard>,
         clock: &dyn Clock,
         waiters: &Waiters,
-    ) -> Result<(AppendInfo, bool), Fault> {
+    ) -> Result<(AppendInfo, bool), PartitionError> {
         let UnnotifiedAppend { info, acknowledged, advance, .. } =
             self.append_without_notify(batches, source, guard, &|| true, clock)?;
         if let Some(advance) = advance {
@@ -215,16 +216,16 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with [`Fault::Outdated`] if the condition is false, otherwise like
+    /// Fails with [`PartitionError::Outdated`] if the condition is false, otherwise like
     /// [`Replica::append`].
     pub fn append_if(
         &self,
         batches: &[EncodedBatch],
-        source: Source,
+        source: AppendSource,
         condition: &dyn Fn() -> bool,
         clock: &dyn Clock,
         waiters: &Waiters,
-    ) -> Result<AppendInfo, Fault> {
+    ) -> Result<AppendInfo, PartitionError> {
         let appended = self.append_without_notify(batches, source, None, condition, clock)?;
         if let Some(advance) = appended.advance {
             waiters.progressed(self, advance.progress, advance.high_watermark_moved);
@@ -235,7 +236,7 @@ impl Replica {
     /// Whether the batch's transaction is already open in this partition and needs no verification.
     #[must_use]
     pub fn has_transaction(&self, batch: ProducerFields) -> bool {
-        is_open(self.known(batch.id), batch)
+        is_open(self.known_producer(batch.id), batch)
     }
 
     /// Starts verifying the batch's transaction, unless it is already open. The guard permits the
@@ -248,16 +249,16 @@ impl Replica {
         &self,
         batch: ProducerFields,
         has_epoch_per_transaction: bool,
-    ) -> Result<Option<VerificationGuard>, Fault> {
+    ) -> Result<Option<VerificationGuard>, PartitionError> {
         self.check_online()?;
-        self.leading_epoch().ok_or(Fault::NotLeader)?;
-        let known = self.known(batch.id);
+        self.leading_epoch().ok_or(PartitionError::NotLeader)?;
+        let known = self.known_producer(batch.id);
         let mut verifications = self.verifications.lock().unpoisoned();
         let guard = verifications.begin(known, batch, has_epoch_per_transaction);
         Ok(guard.map_err(AppendError::from)?)
     }
 
-    fn known(&self, producer_id: i64) -> Option<KnownProducer> {
+    fn known_producer(&self, producer_id: i64) -> Option<KnownProducer> {
         self.log.producer(producer_id).as_ref().map(KnownProducer::from)
     }
 
@@ -267,13 +268,13 @@ impl Replica {
         batches: &[EncodedBatch],
         origin: Origin,
         guard: Option<VerificationGuard>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), PartitionError> {
         if origin == Origin::Replication {
             return Ok(());
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(|batch| batch.is_transactional() && !batch.is_control()) {
-            let known = self.known(batch.producer_id);
+            let known = self.known_producer(batch.producer_id);
             let verifications = self.verifications.lock().unpoisoned();
             let checked = verifications.check(known, ProducerFields::from(&batch), guard);
             checked.map_err(AppendError::from)?;
@@ -284,11 +285,11 @@ impl Replica {
     fn append_without_notify(
         &self,
         batches: &[EncodedBatch],
-        source: Source,
+        source: AppendSource,
         guard: Option<VerificationGuard>,
         condition: &dyn Fn() -> bool,
         clock: &dyn Clock,
-    ) -> Result<UnnotifiedAppend, Fault> {
+    ) -> Result<UnnotifiedAppend, PartitionError> {
         let now_ms = clock.monotonic_ms();
         let bytes = batches.iter().map(|batch| batch.size() as u64).sum();
         // Check before locking: a follower truncation can hold the lock for a long time.
@@ -296,17 +297,17 @@ impl Replica {
         let appending = self.appending.lock().unpoisoned();
         let leader_epoch = self.may_append(source)?;
         if !condition() {
-            return Err(Fault::Outdated);
+            return Err(PartitionError::Outdated);
         }
         self.check_transactions(batches, source.origin, guard)?;
-        let purpose = Purpose::of_appended(batches.iter().map(EncodedBatch::header));
+        let purpose = WritePurpose::of_appended(batches.iter().map(EncodedBatch::header));
         self.dir().admit(bytes, purpose.max(self.purpose()))?;
         let wall_ms = clock.wall_ms();
         let appended = self
             .log
             .append_as_leader(batches, leader_epoch.0, source.origin, wall_ms)
-            .map_err(Fault::from)
-            .inspect_err(|fault| self.judge(fault))?;
+            .map_err(PartitionError::from)
+            .inspect_err(|fault| self.handle_error(fault))?;
         let info = *appended.info();
         let mut core = self.core();
         if matches!(appended, Appended::Duplicate(_)) {
@@ -335,14 +336,14 @@ impl Replica {
         })
     }
 
-    fn may_append(&self, source: Source) -> Result<LeaderEpoch, Fault> {
+    fn may_append(&self, source: AppendSource) -> Result<LeaderEpoch, PartitionError> {
         let core = self.core();
         let epoch = core.leader_epoch();
         let leads_since = |expected| core.leads_since(LeaderEpoch(expected));
         let other_epoch = source.leader_epoch.is_some_and(|expected| !leads_since(expected));
         let leads = core.is_leader() || is_seeded(Bug::StaleLeaderAppends);
         if !leads || other_epoch {
-            return Err(Fault::NotLeader);
+            return Err(PartitionError::NotLeader);
         }
         if source.acks_all {
             core.check_min_isr()?;

@@ -30,7 +30,7 @@ pub struct Assignment {
 
 impl Assignments {
     /// Queues a report to the controller.
-    pub fn note(&self, key: PartitionKey, directory: Uuid) {
+    pub fn enqueue(&self, key: PartitionKey, directory: Uuid) {
         self.waiting().insert(key, Assignment { directory, waiter: None });
         self.wake.notify_one();
     }
@@ -67,7 +67,7 @@ impl Assignments {
     }
 
     /// Queues a batch again, except for replicas that have a newer assignment.
-    pub fn put_back(&self, batch: BTreeMap<PartitionKey, Assignment>) {
+    pub fn requeue(&self, batch: BTreeMap<PartitionKey, Assignment>) {
         let mut waiting = self.waiting();
         for (key, assignment) in batch {
             waiting.entry(key).or_insert(assignment);
@@ -82,7 +82,7 @@ impl Assignments {
 
 impl Assignment {
     /// Signals that the controller accepted the assignment.
-    pub fn known(self) {
+    pub fn acknowledge(self) {
         if let Some(waiter) = self.waiter {
             // The receiver may have been dropped.
             let _ = waiter.send(());
@@ -102,14 +102,14 @@ mod tests {
     async fn latest_assignment_wins_and_requests_are_bounded() {
         let assignments = Assignments::default();
         let count = i32::try_from(REQUEST_MAX).unwrap() + 1;
-        (0..count).for_each(|number| assignments.note(key(number), Uuid([5; 16])));
-        assignments.note(key(0), Uuid([6; 16]));
+        (0..count).for_each(|number| assignments.enqueue(key(number), Uuid([5; 16])));
+        assignments.enqueue(key(0), Uuid([6; 16]));
         let mut first = assignments.take().await;
         assert_eq!(first.len(), REQUEST_MAX);
         assert_eq!(first.remove(&key(0)).unwrap().directory, Uuid([6; 16]));
         assert_eq!(assignments.take().await.len(), 1);
-        assignments.note(key(1), Uuid([7; 16]));
-        assignments.put_back(first);
+        assignments.enqueue(key(1), Uuid([7; 16]));
+        assignments.requeue(first);
         let again = assignments.take().await;
         assert_eq!(again[&key(1)].directory, Uuid([7; 16]));
         assert_eq!(again[&key(2)].directory, Uuid([5; 16]));
@@ -120,14 +120,14 @@ mod tests {
         let assignments = Assignments::default();
         let (first, ()) = tokio::join!(assignments.assign(key(0), Uuid([5; 16])), async {
             let batch = assignments.take().await;
-            assignments.put_back(batch);
+            assignments.requeue(batch);
             for (_, assignment) in assignments.take().await {
-                assignment.known();
+                assignment.acknowledge();
             }
         });
         assert!(first);
         let (replaced, ()) = tokio::join!(assignments.assign(key(0), Uuid([5; 16])), async {
-            assignments.note(key(0), Uuid([6; 16]));
+            assignments.enqueue(key(0), Uuid([6; 16]));
         });
         assert!(!replaced);
     }

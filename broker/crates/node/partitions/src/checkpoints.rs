@@ -133,7 +133,12 @@ impl Checkpoints {
     }
 
     /// Whether nothing has changed since offsets with this digest were stored.
-    pub(super) fn has(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) -> bool {
+    pub(super) fn is_up_to_date(
+        &self,
+        revision: Revision,
+        kind: OffsetCheckpoint,
+        digest: u64,
+    ) -> bool {
         let mut state = self.state();
         let content = state.of_mut(kind);
         content.digest == Some((revision.0, digest))
@@ -210,7 +215,7 @@ impl Checkpoints {
 
     /// Removes a partition from all files before a new log reuses its name. Stale offsets would
     /// make recovery trust or drop records of the new log.
-    pub(super) fn forget(&self, partition: &TopicPartition) -> Result<(), DiskError> {
+    pub(super) fn remove_durably(&self, partition: &TopicPartition) -> Result<(), DiskError> {
         self.remove(partition);
         let mut state = self.state();
         for kind in KINDS {
@@ -224,14 +229,14 @@ impl Checkpoints {
 
     /// Adds a partition moved from another log directory. All offsets except the high watermark are
     /// durable on return.
-    pub(super) fn start(
+    pub(super) fn add_moved(
         &self,
         partition: &TopicPartition,
         recovery_point: i64,
         log_start: Option<i64>,
         high_watermark: i64,
     ) -> Result<(), DiskError> {
-        self.forget(partition)?;
+        self.remove_durably(partition)?;
         let mut state = self.state();
         state.high_watermarks.offsets.insert(partition.clone(), high_watermark);
         state.recovery_points.offsets.insert(partition.clone(), recovery_point);
@@ -367,7 +372,7 @@ mod tests {
             if removed_before {
                 files.remove(&partition);
             }
-            files.forget(&partition).unwrap();
+            files.remove_durably(&partition).unwrap();
             // Collected while the old log was still there.
             store_of(&files, before, OffsetCheckpoint::RecoveryPoint, &[("a", Some(9))]);
             let files = checkpoints(&disk);
@@ -418,7 +423,7 @@ mod tests {
         assert_eq!(cleaned(&a), 70);
         files.lower(OffsetCheckpoint::Cleaner, &a, 30).unwrap();
         assert_eq!(cleaned(&a), 30);
-        files.forget(&a).unwrap();
+        files.remove_durably(&a).unwrap();
         assert_eq!(cleaned(&a), 0);
     }
 

@@ -36,7 +36,7 @@ pub(super) struct CleanerState {
     /// Partitions skipped for this round after a transient failure.
     pub(super) deferred: BTreeSet<PartitionKey>,
     /// Partitions excluded from cleaning until restart.
-    pub(super) set_aside: BTreeSet<PartitionKey>,
+    pub(super) uncleanable: BTreeSet<PartitionKey>,
     /// The first expired tombstone or marker that the last cleaning had to keep, by offset.
     pub(super) held: BTreeMap<PartitionKey, i64>,
     /// Partitions whose new cleaned offset no fetcher has picked up.
@@ -73,7 +73,7 @@ impl Cleaner {
     /// Partitions that cannot be cleaned.
     #[must_use]
     pub fn uncleanable(&self) -> usize {
-        self.logs().set_aside.len()
+        self.logs().uncleanable.len()
     }
 
     /// Takes the partitions of one fetcher whose cleaned offset has changed since its last call.
@@ -114,6 +114,6 @@ impl Cleaner {
             throttle.wait_ms(now_ms)
         };
         let wait = Duration::from_millis(wait_ms.unsigned_abs()).min(PACE_MAX);
-        if !wait.is_zero() && machine::block_for(wait) { Pace::Wait } else { Pace::Go }
+        if !wait.is_zero() && machine::block_for(wait) { Pace::Wait } else { Pace::Continue }
     }
 }

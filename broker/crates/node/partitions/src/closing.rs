@@ -88,7 +88,7 @@ mod tests {
     use std::path::Path;
 
     use barnabas_metadata::Image;
-    use barnabas_metadata::image::{Changes, Delta, Provenance};
+    use barnabas_metadata::image::{Delta, ImageChanges, Provenance};
     use barnabas_metadata::record::{MetadataRecord, PartitionRecord, TopicRecord};
     use barnabas_metrics::Metrics;
     use barnabas_replication::{Config, NodeId};
@@ -114,7 +114,7 @@ mod tests {
     }
 
     /// A topic with all its replicas on this broker.
-    fn metadata() -> (Image, Changes) {
+    fn metadata() -> (Image, ImageChanges) {
         let topic_id = Uuid([9; 16]);
         let topic = TopicRecord { name: "t".into(), topic_id };
         let partitions = (0..PARTITIONS).map(|partition_id| PartitionRecord {

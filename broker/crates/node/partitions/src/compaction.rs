@@ -96,7 +96,7 @@ impl Partitions {
             key_load: settings.key_load,
             buffer_bytes,
             now_ms: self.clock().wall_ms(),
-            cuts: Some(*cuts),
+            truncations: Some(*cuts),
             removal_bound: removal::removal_bound(replica),
             revisits: *revisits,
             pace: &pace,
@@ -106,14 +106,14 @@ impl Partitions {
 
     fn record_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
-        let Cleaned { upto, cuts, bytes_before, bytes_after, held } = *done;
+        let Cleaned { upto, truncations: cuts, bytes_before, bytes_after, held } = *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
         self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
         self.cleaner.logs().is_out_of_space = false;
-        let is_gone = || replica.log.is_deleted() || replica.log.cuts() != cuts;
+        let is_gone = || replica.log.is_deleted() || replica.log.truncations() != cuts;
         if let Err(error) = dir.checkpoints.cleaned(replica.log.partition(), upto, is_gone) {
             tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
-            dir.judge(&error);
+            dir.handle_disk_error(&error);
         }
         self.record_retained(replica, held);
         self.publish_cleaned_offset(replica);
@@ -140,14 +140,14 @@ impl Partitions {
         let is_transient = match error {
             LogError::Offline => true,
             LogError::Disk(error) => {
-                matches!(error.severity(), Severity::Full | Severity::Passing)
+                matches!(error.severity(), Severity::Full | Severity::Transient)
             }
             _ => false,
         };
         if is_transient || replica.is_offline() {
             self.cleaner.logs().deferred.insert(replica.key);
             tracing::warn!(topic, partition, %error, "failed to compact a log; will retry");
-        } else if self.cleaner.logs().set_aside.insert(replica.key) {
+        } else if self.cleaner.logs().uncleanable.insert(replica.key) {
             tracing::error!(
                 topic,
                 partition,

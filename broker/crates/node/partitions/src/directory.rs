@@ -21,8 +21,8 @@ use tokio::time::Instant;
 use crate::checkpoints::Checkpoints;
 use crate::deletion::{Delete, Deletions};
 use crate::flushes::{Flush, Flushes};
-use crate::space::{Purpose, Space, SpaceChange, fits_in_reserve, has_headroom};
-use crate::{Fault, PartitionKey};
+use crate::space::{Space, SpaceChange, WritePurpose, fits_in_reserve, has_headroom};
+use crate::{PartitionError, PartitionKey};
 
 /// A log directory. It is locked against other brokers while this exists.
 #[derive(Debug)]
@@ -203,7 +203,7 @@ impl LogDir {
         let target = self.path.join(partition.deleted_directory(machine::random()));
         if let Err(error) = self.disk.rename(path, &target) {
             tracing::error!(%error, "failed to remove an obsolete directory");
-            return self.judge(&error);
+            return self.handle_disk_error(&error);
         }
         let disk = Arc::clone(&self.disk);
         let removed = self.threads.submit(move || {
@@ -313,9 +313,9 @@ impl LogDir {
     }
 
     /// Marks the directory offline or full, depending on the error's severity.
-    pub fn judge(&self, error: &DiskError) {
+    pub fn handle_disk_error(&self, error: &DiskError) {
         let is_broken = match error.severity() {
-            Severity::Passing => false,
+            Severity::Transient => false,
             Severity::Full => {
                 if self.space.exhausted() {
                     self.log_full();
@@ -371,28 +371,28 @@ impl LogDir {
     /// # Errors
     ///
     /// Fails with `Offline` or `NoSpace`.
-    pub fn admit(&self, bytes: u64, purpose: Purpose) -> Result<(), Fault> {
+    pub fn admit(&self, bytes: u64, purpose: WritePurpose) -> Result<(), PartitionError> {
         if self.is_offline() {
-            return Err(Fault::Offline);
+            return Err(PartitionError::Offline);
         }
         if self.space.take(bytes) {
             return Ok(());
         }
         // If the disk has a fault, the write itself will fail.
         let Ok(volume) = self.disk.capacity(&self.path) else { return Ok(()) };
-        if self.refresh(volume, bytes, purpose) { Ok(()) } else { Err(Fault::NoSpace) }
+        if self.refresh(volume, bytes, purpose) { Ok(()) } else { Err(PartitionError::NoSpace) }
     }
 
     /// Refreshes the free space, which other processes and retention also change. Returns whether
     /// the directory can take over from a full one. Blocks on the disk.
     pub(super) fn check_space(&self) -> bool {
         let Ok(volume) = self.disk.capacity(&self.path) else { return false };
-        let fits = self.refresh(volume, 1, Purpose::Records);
+        let fits = self.refresh(volume, 1, WritePurpose::Records);
         self.space.reset_allowance();
         fits && has_headroom(volume)
     }
 
-    fn refresh(&self, volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
+    fn refresh(&self, volume: Capacity, bytes: u64, purpose: WritePurpose) -> bool {
         let (fits, change) = self.space.refresh(volume, bytes, purpose);
         match change {
             SpaceChange::Filled => self.log_full(),
@@ -409,7 +409,7 @@ impl LogDir {
     pub(super) fn has_reserve_for(&self, bytes: u64) -> bool {
         // If the disk has a fault, the write itself will fail.
         let volume = self.disk.capacity(&self.path);
-        volume.map_or(true, |volume| fits_in_reserve(volume, bytes, Purpose::Own))
+        volume.map_or(true, |volume| fits_in_reserve(volume, bytes, WritePurpose::Internal))
     }
 
     fn log_full(&self) {

@@ -29,7 +29,11 @@ pub enum DirectoryFailure {
 
 impl Partitions {
     /// Waits for a fatal log directory failure. `timeout` is `log.dir.failure.timeout.ms`.
-    pub async fn lost(&self, metadata_dir: &Path, timeout: Duration) -> DirectoryFailure {
+    pub async fn fatal_dir_failure(
+        &self,
+        metadata_dir: &Path,
+        timeout: Duration,
+    ) -> DirectoryFailure {
         let watch = |dir: &Arc<LogDir>| {
             let dir = Arc::clone(dir);
             async move {

@@ -9,7 +9,7 @@ use barnabas_wire::ErrorCode;
 /// An error from an operation on a partition.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum Fault {
+pub enum PartitionError {
     /// The log cannot be appended to.
     #[error(transparent)]
     Append(#[from] AppendError),
@@ -48,7 +48,7 @@ pub enum Fault {
     Validation(#[from] ValidationError),
 }
 
-impl Fault {
+impl PartitionError {
     /// The error code for the client.
     #[must_use]
     pub fn code(&self) -> ErrorCode {
@@ -81,7 +81,7 @@ impl Fault {
 
     /// Whether the cause is a full volume.
     #[must_use]
-    pub fn is_for_space(&self) -> bool {
+    pub fn is_out_of_space(&self) -> bool {
         matches!(self, Self::NoSpace) || self.disk().is_some_and(DiskError::is_full)
     }
 
@@ -96,11 +96,11 @@ impl Fault {
         let code = self.code();
         let fails =
             matches!(code, ErrorCode::KAFKA_STORAGE_ERROR | ErrorCode::UNKNOWN_SERVER_ERROR);
-        fails && !already_logged && !self.is_for_space()
+        fails && !already_logged && !self.is_out_of_space()
     }
 }
 
-impl From<DiskError> for Fault {
+impl From<DiskError> for PartitionError {
     fn from(error: DiskError) -> Self {
         Self::Log(error.into())
     }
@@ -124,7 +124,7 @@ fn append_code(error: &AppendError) -> ErrorCode {
 
 fn read_code(error: &ReadError) -> ErrorCode {
     match error {
-        ReadError::Damaged { .. } => ErrorCode::CORRUPT_MESSAGE,
+        ReadError::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
         ReadError::Disk(_) => ErrorCode::KAFKA_STORAGE_ERROR,
         ReadError::OutOfRange { .. } => ErrorCode::OFFSET_OUT_OF_RANGE,
         _ => ErrorCode::UNKNOWN_SERVER_ERROR,
@@ -150,10 +150,16 @@ mod tests {
 
     #[test]
     fn storage_errors_are_retriable_and_logged_once() {
-        for already_logged in [Fault::NoSpace, Fault::Offline, Fault::Log(LogError::Offline)] {
+        for already_logged in [
+            PartitionError::NoSpace,
+            PartitionError::Offline,
+            PartitionError::Log(LogError::Offline),
+        ] {
             assert_eq!(already_logged.code(), ErrorCode::KAFKA_STORAGE_ERROR);
             assert!(!already_logged.is_internal(), "the log directory logs it");
         }
-        assert!(Fault::NoSpace.is_for_space() && !Fault::Offline.is_for_space());
+        assert!(
+            PartitionError::NoSpace.is_out_of_space() && !PartitionError::Offline.is_out_of_space()
+        );
     }
 }

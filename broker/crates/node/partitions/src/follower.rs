@@ -4,6 +4,6 @@ mod fetchers;
 mod settings;
 mod throttles;
 
-pub use fetchers::{Fetchers, Source};
+pub use fetchers::{FetchSource, Fetchers};
 pub use settings::ReplicaSettings;
 pub use throttles::Throttles;

@@ -6,7 +6,7 @@ use barnabas_storage::AppendInfo;
 use barnabas_storage::directory::OffsetCheckpoint;
 use bytes::Bytes;
 
-use crate::{Fault, Purpose, Replica};
+use crate::{PartitionError, Replica, WritePurpose};
 
 impl Replica {
     /// Appends the leader's batches unchanged, stopping before any with an epoch above
@@ -21,18 +21,18 @@ impl Replica {
         records: &Bytes,
         leader_epoch: i32,
         clock: &dyn Clock,
-    ) -> Result<Option<AppendInfo>, Fault> {
+    ) -> Result<Option<AppendInfo>, PartitionError> {
         let (dir, bytes) = (self.dir(), records.len() as u64);
         // Inspect the batches only when the volume is full.
         dir.admit(bytes, self.purpose()).or_else(|_| {
             let has_open_transaction = self.log.first_unstable_offset().is_some();
-            dir.admit(bytes, Purpose::of_replicated(records, has_open_transaction))
+            dir.admit(bytes, WritePurpose::of_replicated(records, has_open_transaction))
         })?;
         let stored = self
             .log
             .append_as_follower(records, leader_epoch, clock.wall_ms())
-            .map_err(Fault::from)
-            .inspect_err(|fault| self.judge(fault))?;
+            .map_err(PartitionError::from)
+            .inspect_err(|fault| self.handle_error(fault))?;
         if let Some(info) = &stored {
             self.after_append(info);
         }
@@ -44,18 +44,18 @@ impl Replica {
     /// # Errors
     ///
     /// Fails if the directory is offline or on a disk error. Retry before appending.
-    pub fn truncate(&self, offset: i64, clock: &dyn Clock) -> Result<i64, Fault> {
+    pub fn truncate(&self, offset: i64, clock: &dyn Clock) -> Result<i64, PartitionError> {
         self.check_online()?;
-        let result = self
-            .before_truncation(offset)
-            .and_then(|()| self.log.truncate_to(offset, clock.wall_ms()).map_err(Fault::from));
+        let result = self.before_truncation(offset).and_then(|()| {
+            self.log.truncate_to(offset, clock.wall_ms()).map_err(PartitionError::from)
+        });
         self.after_truncation(result.map(|_| ()))?;
         Ok(self.log.end_offset())
     }
 
     /// Lowers the stored recovery point first: after a crash, a log that ends below it counts as
     /// having lost records.
-    fn before_truncation(&self, offset: i64) -> Result<(), Fault> {
+    fn before_truncation(&self, offset: i64) -> Result<(), PartitionError> {
         if offset >= self.log.recovery_point() {
             return Ok(());
         }
@@ -63,7 +63,7 @@ impl Replica {
         match dir.checkpoints.lower(OffsetCheckpoint::RecoveryPoint, self.log.partition(), offset) {
             // The truncation frees space, and the checkpoint is written again after it.
             Err(error) if error.is_full() => Ok(()),
-            lowered => lowered.map_err(Fault::from),
+            lowered => lowered.map_err(PartitionError::from),
         }
     }
 
@@ -72,15 +72,15 @@ impl Replica {
     /// # Errors
     ///
     /// See [`Replica::truncate`].
-    pub fn start_anew(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
+    pub fn truncate_fully(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         self.check_online()?;
         let result = self.log.truncate_fully_and_start_at(offset, clock.wall_ms());
-        self.after_truncation(result.map_err(Fault::from))
+        self.after_truncation(result.map_err(PartitionError::from))
     }
 
     /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced
     /// records appended later, or drop them.
-    fn after_truncation(&self, result: Result<(), Fault>) -> Result<(), Fault> {
+    fn after_truncation(&self, result: Result<(), PartitionError>) -> Result<(), PartitionError> {
         let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [
@@ -92,6 +92,6 @@ impl Replica {
             }
             Ok(())
         });
-        lowered.inspect_err(|fault| self.judge(fault))
+        lowered.inspect_err(|fault| self.handle_error(fault))
     }
 }

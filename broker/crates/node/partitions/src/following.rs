@@ -5,12 +5,14 @@ use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
 
 use barnabas_records::RecordBatch;
-use barnabas_replication::{FetchPosition, Fit, LeaderEpoch, LogEpochs, NodeId, truncation};
+use barnabas_replication::{
+    FetchPosition, LeaderEpoch, LogEpochs, NodeId, OutOfRangeAction, truncation,
+};
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_storage::{AppendError, AppendInfo, EpochEnd, Log};
 use bytes::Bytes;
 
-use crate::{Fault, Replica, Waiters};
+use crate::{PartitionError, Replica, Waiters};
 
 /// One partition of a leader's Fetch response.
 #[derive(Clone, Debug)]
@@ -55,7 +57,7 @@ impl Replica {
         sent: &Replicated,
         clock: &dyn Clock,
         waiters: &Waiters,
-    ) -> Result<(FetchPosition, u64), Fault> {
+    ) -> Result<(FetchPosition, u64), PartitionError> {
         let appending = self.lock_as_follower(sent.leader_epoch)?;
         let appended = self.append_verbatim(sent, clock)?;
         if let Some(info) = &appended {
@@ -64,7 +66,7 @@ impl Replica {
         if self.settings().syncs_every_append() {
             // The next fetch shows the leader that the records are durable here.
             let flushed = machine::wait_for_disk(|| self.log.flush_all());
-            flushed.map_err(Fault::from).inspect_err(|fault| self.judge(fault))?;
+            flushed.map_err(PartitionError::from).inspect_err(|fault| self.handle_error(fault))?;
         }
         let mut core = self.core();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
@@ -93,12 +95,12 @@ impl Replica {
     /// # Errors
     ///
     /// Fails with `NotLeader` if this broker no longer follows in that epoch, or on a disk error.
-    pub fn agree_with(
+    pub fn truncate_diverging(
         &self,
         requested: FetchPosition,
         leader_end: EpochEnd,
         clock: &dyn Clock,
-    ) -> Result<FetchPosition, Fault> {
+    ) -> Result<FetchPosition, PartitionError> {
         let _appending = self.lock_as_follower(requested.leader_epoch)?;
         if !self.has_grown_since(requested) {
             let diverging = (LeaderEpoch(leader_end.epoch), leader_end.end_offset);
@@ -112,19 +114,19 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// See [`Replica::agree_with`].
-    pub fn fit(
+    /// See [`Replica::truncate_diverging`].
+    pub fn handle_out_of_range(
         &self,
         requested: FetchPosition,
-        action: Fit,
+        action: OutOfRangeAction,
         clock: &dyn Clock,
-    ) -> Result<FetchPosition, Fault> {
+    ) -> Result<FetchPosition, PartitionError> {
         let _appending = self.lock_as_follower(requested.leader_epoch)?;
         match action {
             _ if self.has_grown_since(requested) => {}
-            Fit::Cut(end) => self.truncate_to(end, clock)?,
-            Fit::StartAt(start) => self.restart_at(start, clock)?,
-            Fit::Stay => {}
+            OutOfRangeAction::Truncate(end) => self.truncate_to(end, clock)?,
+            OutOfRangeAction::StartAt(start) => self.restart_at(start, clock)?,
+            OutOfRangeAction::Continue => {}
         }
         Ok(self.position(requested.leader_epoch))
     }
@@ -137,19 +139,22 @@ impl Replica {
     }
 
     /// Takes the append lock if this broker follows in `leader_epoch`.
-    fn lock_as_follower(&self, leader_epoch: LeaderEpoch) -> Result<MutexGuard<'_, ()>, Fault> {
+    fn lock_as_follower(
+        &self,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<MutexGuard<'_, ()>, PartitionError> {
         let appending = self.appending.lock().unpoisoned();
         let core = self.core();
         let follows = !core.is_leader() && core.leader_epoch() == leader_epoch;
         drop(core);
-        if follows { Ok(appending) } else { Err(Fault::NotLeader) }
+        if follows { Ok(appending) } else { Err(PartitionError::NotLeader) }
     }
 
     fn append_verbatim(
         &self,
         sent: &Replicated,
         clock: &dyn Clock,
-    ) -> Result<Option<AppendInfo>, Fault> {
+    ) -> Result<Option<AppendInfo>, PartitionError> {
         let end = self.log.end_offset();
         let records = missing(&sent.records, sent.offset, end);
         if records.is_empty() {
@@ -158,7 +163,7 @@ impl Replica {
         let epoch = sent.leader_epoch.0;
         match self.store(&records, epoch, clock) {
             // The leader's log starts within a batch: an empty log starts with that batch.
-            Err(Fault::Append(AppendError::OffsetOutOfOrder { offset, end }))
+            Err(PartitionError::Append(AppendError::OffsetOutOfOrder { offset, end }))
                 if self.log.start_offset() == end && offset >= 0 =>
             {
                 self.restart_at(offset, clock)?;
@@ -182,7 +187,7 @@ impl Replica {
         }
     }
 
-    fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
+    fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         let before = self.log.end_offset();
         let high_watermark = self.high_watermark();
         let result = self.truncate(self.truncation_point(offset), clock);
@@ -206,9 +211,9 @@ impl Replica {
         Ok(())
     }
 
-    fn restart_at(&self, offset: i64, clock: &dyn Clock) -> Result<(), Fault> {
+    fn restart_at(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         let before = self.log.end_offset();
-        let started = self.start_anew(offset, clock);
+        let started = self.truncate_fully(offset, clock);
         // Update even on failure, as in `truncate_to`.
         let end = self.log.end_offset();
         let mut core = self.core_to_change();
@@ -310,7 +315,7 @@ mod tests {
         replica.dir().checkpoints.cleaned(replica.log.partition(), cleaned, || false).unwrap();
         let (_, requested) = replica.following().unwrap();
         assert_eq!(requested.offset, 5);
-        replica.fit(requested, Fit::Cut(3), clock).unwrap().offset
+        replica.handle_out_of_range(requested, OutOfRangeAction::Truncate(3), clock).unwrap().offset
     }
 
     #[tokio::test]

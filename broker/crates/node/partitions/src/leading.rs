@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use barnabas_replication::{
-    AlterPartition, AlterPartitionAnswer, Brokers, Effects, FollowerFetch, FollowerFetchError,
-    IsrChange, NodeId,
+    AlterPartition, AlterPartitionOutcome, Brokers, FollowerFetch, FollowerFetchError, IsrChange,
+    NodeId, PartitionEffects,
 };
 
-use crate::{Fault, Partitions, Replica};
+use crate::{PartitionError, Partitions, Replica};
 
 impl Partitions {
     /// Records a follower's fetch and returns the high watermark for the response.
@@ -42,12 +42,12 @@ impl Partitions {
     /// # Errors
     ///
     /// Fails with `NotLeader` if this broker loses leadership.
-    pub async fn deleted_everywhere(
+    pub async fn wait_for_low_watermark(
         &self,
         replica: &Replica,
         before: i64,
         is_live: impl Fn(NodeId) -> bool,
-    ) -> Result<i64, Fault> {
+    ) -> Result<i64, PartitionError> {
         loop {
             let mut moved = std::pin::pin!(self.starts_moved.notified());
             // Register before checking, so that no notification is missed.
@@ -56,7 +56,7 @@ impl Partitions {
             let (leads, low) =
                 replica.inspect(|core| (core.is_leader(), core.low_watermark(start, &is_live)));
             match low {
-                _ if !leads => return Err(Fault::NotLeader),
+                _ if !leads => return Err(PartitionError::NotLeader),
                 Some(low) if low >= before => return Ok(low),
                 _ => moved.await,
             }
@@ -64,7 +64,7 @@ impl Partitions {
     }
 
     /// Checks the followers of partitions marked as lagging. Idle partitions cost nothing.
-    pub fn look_at_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
+    pub fn check_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
         for replica in self.waiters.take_lagging().iter().filter_map(|key| self.get(key)) {
             // A later append marks the partition again.
             replica.is_lagging.store(false, Ordering::Release);
@@ -74,7 +74,7 @@ impl Partitions {
 
     /// Checks the followers of all partitions, since a cancelled request may append without marking
     /// its partition.
-    pub fn look_at_all_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
+    pub fn check_all_followers(&self, brokers: &dyn Brokers, awake_since_ms: i64) {
         for replica in self.all() {
             self.check_followers_of(&replica, brokers, awake_since_ms);
         }
@@ -98,15 +98,15 @@ impl Partitions {
     }
 
     /// Handles the controller's response to an ISR change.
-    pub fn alter_answered(
+    pub fn on_alter_response(
         &self,
         replica: &Arc<Replica>,
         sent: &AlterPartition,
-        response: AlterPartitionAnswer,
+        response: AlterPartitionOutcome,
         brokers: &dyn Brokers,
     ) {
         let now_ms = self.clock().monotonic_ms();
-        let effects = replica.core().alter_answered(sent, response, brokers, now_ms);
+        let effects = replica.core().on_alter_response(sent, response, brokers, now_ms);
         match effects.isr_change {
             Some(IsrChange::Expanded) => self.metrics.replicas.isr_expands.inc(),
             Some(IsrChange::Shrunk) => self.metrics.replicas.isr_shrinks.inc(),
@@ -135,7 +135,7 @@ impl Partitions {
         self.waiters.progressed(replica, progress, true);
     }
 
-    fn apply_effects(&self, replica: &Arc<Replica>, effects: Effects) {
+    fn apply_effects(&self, replica: &Arc<Replica>, effects: PartitionEffects) {
         if effects.high_watermark_advanced {
             self.high_watermark_moved(replica);
         } else if effects.isr_change.is_some() {

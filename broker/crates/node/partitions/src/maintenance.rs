@@ -173,7 +173,7 @@ async fn flush_waiting(partitions: &Partitions, dir: &LogDir) {
                 && !replica.log.is_deleted()
             {
                 tracing::error!(partition = %key, %error, "failed to sync a log");
-                replica.judge(&error.into());
+                replica.handle_error(&error.into());
             }
             if is_synced && let Some(progress) = replica.synced(clock.monotonic_ms()) {
                 waiters.progressed(&replica, progress, true);
@@ -206,7 +206,7 @@ fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
             }
             if tasks.retention {
                 retain(replica, now_ms);
-                replica.log.looked_at();
+                replica.log.mark_accessed();
             }
             if tasks.cleanup && replica.log.has_failed() && !replica.is_offline() {
                 partitions.report_failed(replica);
@@ -222,7 +222,7 @@ fn run(tasks: Tasks, partitions: &Partitions, dir: &Arc<LogDir>) {
     }
     if let Err(error) = checkpoint(tasks, partitions, dir) {
         tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
-        dir.judge(&error);
+        dir.handle_disk_error(&error);
     }
 }
 
@@ -233,7 +233,7 @@ fn retain(replica: &Replica, now_ms: i64) {
         Ok(deleted) => tracing::info!(topic, partition, deleted, "deleted old segments"),
         Err(error) => {
             tracing::error!(topic, partition, %error, "failed to delete old segments");
-            replica.judge(&error.into());
+            replica.handle_error(&error.into());
         }
     }
 }
@@ -243,11 +243,11 @@ fn cleanup(replica: &Replica, now_ms: i64) -> bool {
     let (topic, partition) = (replica.topic(), replica.key.partition);
     if let Err(error) = replica.log.remove_deleted(now_ms) {
         tracing::error!(topic, partition, %error, "failed to remove files of deleted segments");
-        replica.judge(&error.into());
+        replica.handle_error(&error.into());
     }
     replica.log.release_if_idle().unwrap_or_else(|error| {
         tracing::error!(topic, partition, %error, "failed to close the files of an idle log");
-        replica.judge(&error.into());
+        replica.handle_error(&error.into());
         false
     })
 }
@@ -264,7 +264,7 @@ pub(super) fn checkpoint(
         }
         // Most of the time most partitions are idle: the files are written only after a change.
         let digest = partitions.digest(dir, offset);
-        if dir.checkpoints.has(revision, kind, digest) {
+        if dir.checkpoints.is_up_to_date(revision, kind, digest) {
             return Ok(());
         }
         let replicas = replicas_of(partitions, dir);

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
 
 use barnabas_metadata::image::{
-    Changes, ConfigResourceType, LeaderRecoveryState, PartitionImage, TopicChange, TopicImage,
+    ConfigResourceType, ImageChanges, LeaderRecoveryState, PartitionImage, TopicChange, TopicImage,
 };
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::Metrics;
@@ -197,7 +197,7 @@ impl Partitions {
     /// runs on the log directories' threads.
     ///
     /// Call with every published image in order.
-    pub async fn apply(self: &Arc<Self>, image: &Image, changes: &Changes) {
+    pub async fn apply(self: &Arc<Self>, image: &Image, changes: &ImageChanges) {
         let version = image.features.metadata_version_or_oldest();
         let assigns = version.supports_directory_assignment();
         self.assigns_directories.store(assigns, Ordering::Relaxed);
@@ -237,19 +237,19 @@ impl Partitions {
 
     /// Whether any partition failed to open and should be retried.
     #[must_use]
-    pub fn have_failed(&self) -> bool {
+    pub fn has_open_failures(&self) -> bool {
         self.unopened.have_failed()
     }
 
     /// The partitions that failed to open, as changes that make [`Partitions::apply`] retry them.
     #[must_use]
-    pub fn failed_changes(&self) -> Changes {
+    pub fn failed_changes(&self) -> ImageChanges {
         let mut topics: BTreeMap<[u8; 16], BTreeSet<i32>> = BTreeMap::new();
         for key in self.unopened.failed() {
             topics.entry(key.topic.0).or_default().insert(key.partition);
         }
         let topics = topics.into_iter().map(|(id, numbers)| (id, TopicChange::Changed(numbers)));
-        Changes { topics: topics.collect(), ..Changes::default() }
+        ImageChanges { topics: topics.collect(), ..ImageChanges::default() }
     }
 
     /// Records that the applied metadata includes this process's registration, so it is current.
@@ -305,7 +305,7 @@ impl Partitions {
         let prepare = move || at.remove_shutdown_marker().and_then(|()| at.checkpoints.create());
         if let Ok(Err(error)) = dir.threads.run(prepare).await {
             tracing::error!(%error, "failed to mark a log directory as in use");
-            dir.judge(&error);
+            dir.handle_disk_error(&error);
         }
     }
 
@@ -325,7 +325,7 @@ impl Partitions {
     pub(super) fn report_failed(&self, replica: &Replica) {
         tracing::error!(partition = %replica.key, "the log has failed: restart the broker");
         if self.assigns_directories() {
-            self.assignments.note(replica.key, Uuid::LOST_DIR);
+            self.assignments.enqueue(replica.key, Uuid::LOST_DIR);
         }
     }
 
@@ -343,7 +343,7 @@ impl Partitions {
                 // The log was opened while the report of an earlier failure was in flight.
                 let is_lost = partition.directory(self.node_id) == Some(Uuid::LOST_DIR);
                 if is_lost && !replica.log.has_failed() {
-                    self.assignments.note(key, replica.dir().id);
+                    self.assignments.enqueue(key, replica.dir().id);
                 }
                 self.apply_role(&replica, partition);
             }
@@ -366,7 +366,7 @@ impl Partitions {
         if matches!(change, RoleChange::Leader | RoleChange::Follower) {
             self.waiters.interrupted(&replica.key);
             self.starts_moved.notify_waiters();
-        } else if change == RoleChange::LeadsOn {
+        } else if change == RoleChange::StillLeader {
             self.waiters.on_epoch_bump(replica);
         } else if change == RoleChange::Unchanged && metadata.leader == Some(NodeId(self.node_id)) {
             // A replica that left the ISR no longer holds the high watermark.
@@ -374,7 +374,7 @@ impl Partitions {
         }
     }
 
-    fn apply_configs(&self, image: &Image, changes: &Changes, resolver: &mut Resolver<'_>) {
+    fn apply_configs(&self, image: &Image, changes: &ImageChanges, resolver: &mut Resolver<'_>) {
         let of = |kind| changes.configs.iter().filter(move |changed| changed.resource_type == kind);
         let replicas = if of(ConfigResourceType::Broker).next().is_some() {
             *self.shared() = None;
@@ -414,7 +414,7 @@ impl Partitions {
     }
 
     fn retire_topic(&self, topic: &TopicImage) -> Vec<Removal> {
-        self.metrics.topics.forget(&topic.name);
+        self.metrics.topics.remove(&topic.name);
         let key = |partition: &i32| PartitionKey { topic: topic.id, partition: *partition };
         topic.partitions.keys().filter_map(|partition| self.retire(&key(partition))).collect()
     }
@@ -438,9 +438,9 @@ impl Partitions {
         // The cleaner may have added an entry since the replica was retired.
         dir.checkpoints.remove(replica.log.partition());
         // Rename now, because the topic may be recreated before the deletion runs.
-        if let Err(error) = replica.log.set_aside(&target) {
+        if let Err(error) = replica.log.mark_deleted(&target) {
             tracing::error!(partition = %key, %error, "failed to remove a partition");
-            dir.judge(&error);
+            dir.handle_disk_error(&error);
             return;
         }
         drop(appending);

@@ -52,7 +52,7 @@ pub(super) struct Move {
 impl Moves {
     /// Cancels a replica's move, which removes the copy.
     pub(super) fn cancel(&self, key: &PartitionKey) {
-        if let Some(moving) = self.held().remove(key) {
+        if let Some(moving) = self.active().remove(key) {
             moving.cancel();
         }
     }
@@ -83,12 +83,12 @@ impl Moves {
         if rate == i64::MAX {
             return (Duration::ZERO, 0);
         }
-        let share = rate.max(1) as f64 / self.held().len().max(1) as f64;
+        let share = rate.max(1) as f64 / self.active().len().max(1) as f64;
         let paid = bytes.min((share * PACE_MAX.as_secs_f64()).ceil() as u64);
         (Duration::from_secs_f64(paid as f64 / share), bytes - paid)
     }
 
-    pub(super) fn held(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, Arc<Move>>> {
+    pub(super) fn active(&self) -> MutexGuard<'_, BTreeMap<PartitionKey, Arc<Move>>> {
         self.moves.lock().unpoisoned()
     }
 

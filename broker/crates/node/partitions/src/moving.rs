@@ -19,7 +19,7 @@ use barnabas_wire::ErrorCode;
 use self::copying::{Action, Completion, Conditions, Copying, Event, MoveResult};
 use self::replacing::Replacing;
 use crate::moves::Move;
-use crate::{LogDir, Partitions, Purpose, Replica};
+use crate::{LogDir, Partitions, Replica, WritePurpose};
 
 /// Bytes that are copied at a time.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -30,7 +30,7 @@ const NAME_MAX: usize = 255;
 
 /// The status of a move, for DescribeLogDirs.
 #[derive(Clone, Debug)]
-pub struct Moving {
+pub struct MoveStatus {
     /// The replica that is being copied to another log directory.
     pub replica: Arc<Replica>,
     /// The destination directory.
@@ -53,7 +53,7 @@ pub enum MoveError {
     NoSuchDir,
     /// The replica is not on this broker. If assigned later, it is created in the target.
     #[error("the replica is not on this broker")]
-    NotHere,
+    ReplicaNotAvailable,
     /// One of the log directories failed.
     #[error("a log directory is offline")]
     Offline,
@@ -69,7 +69,7 @@ impl MoveError {
         match self {
             Self::Cordoned => ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             Self::NoSuchDir => ErrorCode::LOG_DIR_NOT_FOUND,
-            Self::NotHere => ErrorCode::REPLICA_NOT_AVAILABLE,
+            Self::ReplicaNotAvailable => ErrorCode::REPLICA_NOT_AVAILABLE,
             Self::Offline => ErrorCode::KAFKA_STORAGE_ERROR,
             Self::TopicName => ErrorCode::INVALID_TOPIC_EXCEPTION,
         }
@@ -101,7 +101,7 @@ impl Partitions {
         };
         let Some(replica) = replica else {
             self.moves.prefer(partition, path);
-            return Err(MoveError::NotHere);
+            return Err(MoveError::ReplicaNotAvailable);
         };
         if replica.is_offline() {
             return Err(MoveError::Offline);
@@ -119,14 +119,14 @@ impl Partitions {
 
     /// The moves in progress, by partition.
     #[must_use]
-    pub fn moving(&self) -> Vec<Moving> {
-        let moves: Vec<_> = self.moves.held().values().cloned().collect();
+    pub fn moving(&self) -> Vec<MoveStatus> {
+        let moves: Vec<_> = self.moves.active().values().cloned().collect();
         let describe = |moving: Arc<Move>| {
             let (size, end) = moving.copy.get().map_or((0, 0), |copy| {
                 let stats = copy.stats();
                 (stats.size, stats.end_offset)
             });
-            Moving {
+            MoveStatus {
                 replica: Arc::clone(&moving.replica),
                 target: Arc::clone(&moving.target),
                 size,
@@ -150,7 +150,7 @@ impl Partitions {
     pub(super) fn resume_move(self: &Arc<Self>, replica: &Arc<Replica>) {
         for dir in self.dirs() {
             let Some(path) = dir.claim_future(replica.log.partition()) else { continue };
-            if replica.is_in(dir) || self.moves.held().contains_key(&replica.key) {
+            if replica.is_in(dir) || self.moves.active().contains_key(&replica.key) {
                 dir.discard(replica.log.partition(), &path);
             } else if replica.settings().log.compact && !is_seeded(Bug::CleanMarkersEarly) {
                 // The log may have lost tombstones and markers that the copy still needs.
@@ -169,7 +169,7 @@ impl Partitions {
         found: Option<PathBuf>,
     ) {
         let key = replica.key;
-        let mut moves = self.moves.held();
+        let mut moves = self.moves.active();
         if let Some(running) = moves.get(&key) {
             if Arc::ptr_eq(&running.target, &target) {
                 return;
@@ -190,7 +190,7 @@ impl Move {
         tracing::info!(topic, partition, to, "moving a replica to another log directory");
         let end = self.execute(&partitions, found).await;
         if end.must_revert_assignment && self.is_current(&partitions) {
-            partitions.assignments.note(self.replica.key, self.replica.dir().id);
+            partitions.assignments.enqueue(self.replica.key, self.replica.dir().id);
         }
         match end.result {
             MoveResult::Moved => {
@@ -202,7 +202,7 @@ impl Move {
             }
             MoveResult::Suspended => {}
         }
-        let mut moves = partitions.moves.held();
+        let mut moves = partitions.moves.active();
         if moves.get(&self.replica.key).is_some_and(|current| Arc::ptr_eq(current, &self)) {
             moves.remove(&self.replica.key);
         }
@@ -245,7 +245,7 @@ impl Move {
     }
 
     async fn copy_some(self: &Arc<Self>, partitions: &Partitions) -> Event {
-        if self.target.admit(CHUNK_BYTES as u64, Purpose::Records).is_err() {
+        if self.target.admit(CHUNK_BYTES as u64, WritePurpose::Records).is_err() {
             return Event::Full;
         }
         let now_ms = partitions.clock().wall_ms();
@@ -346,7 +346,7 @@ impl Move {
                     replacing::Event::Copied { caught_up }
                 }
                 replacing::Action::HoldAppends => {
-                    let cleaning = log.keep_from_cleaning();
+                    let cleaning = log.pause_cleaning();
                     guard = Some((self.replica.appending.lock().unpoisoned(), cleaning));
                     replacing::Event::AppendsHeld
                 }
@@ -382,7 +382,7 @@ impl Move {
         let deleted = source.path.join(partition.deleted_directory(machine::random()));
         if let Err(error) = copy.rename_dir(&deleted).and_then(|()| copy.delete()) {
             tracing::error!(%error, "failed to remove the old log of a moved partition");
-            source.judge(&error);
+            source.handle_disk_error(&error);
         }
     }
 
@@ -390,7 +390,7 @@ impl Move {
     /// and the metadata decides which is used.
     fn install(&self, copy: &Log) -> Result<(), DiskError> {
         let partition = self.replica.log.partition();
-        self.target.checkpoints.start(
+        self.target.checkpoints.add_moved(
             partition,
             copy.recovery_point(),
             copy.start_needs_checkpoint().then(|| copy.start_offset()),
@@ -422,11 +422,11 @@ impl Move {
         match error {
             CopyError::Source(error) => {
                 if let Some(error) = error.disk() {
-                    self.replica.dir().judge(error);
+                    self.replica.dir().handle_disk_error(error);
                 }
             }
             CopyError::Target(error) => self.handle_target_error(error.disk()),
-            CopyError::Cut(error) => self.handle_target_error(error.disk()),
+            CopyError::Truncate(error) => self.handle_target_error(error.disk()),
             _ => {}
         }
         Event::Failed
@@ -434,7 +434,7 @@ impl Move {
 
     fn handle_target_error(&self, error: Option<&DiskError>) {
         if let Some(error) = error {
-            self.target.judge(error);
+            self.target.handle_disk_error(error);
         }
     }
 }
@@ -442,7 +442,7 @@ impl Move {
 fn is_full(error: &CopyError) -> bool {
     let disk = match error {
         CopyError::Target(error) => error.disk(),
-        CopyError::Cut(error) => error.disk(),
+        CopyError::Truncate(error) => error.disk(),
         _ => None,
     };
     disk.is_some_and(DiskError::is_full)

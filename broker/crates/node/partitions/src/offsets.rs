@@ -3,7 +3,7 @@
 use barnabas_replication::LeaderEpoch;
 use barnabas_storage::{EpochEnd, TimestampOffset};
 
-use crate::{Fault, ReadKind, Replica};
+use crate::{PartitionError, ReadKind, Replica};
 
 /// The result of an offset lookup; all -1 if nothing matched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,11 +27,11 @@ impl Replica {
     /// # Errors
     ///
     /// Fails with `Offline`, `Epoch` or `NotLeader`.
-    pub fn check_leader(&self, current_leader_epoch: i32) -> Result<(), Fault> {
+    pub fn check_leader(&self, current_leader_epoch: i32) -> Result<(), PartitionError> {
         self.check_online()?;
         let core = self.core();
         core.check_epoch(LeaderEpoch(current_leader_epoch))?;
-        if core.is_leader() { Ok(()) } else { Err(Fault::NotLeader) }
+        if core.is_leader() { Ok(()) } else { Err(PartitionError::NotLeader) }
     }
 
     /// The first offset.
@@ -69,7 +69,7 @@ impl Replica {
         &self,
         timestamp: i64,
         kind: ReadKind,
-    ) -> Result<Option<FoundOffset>, Fault> {
+    ) -> Result<Option<FoundOffset>, PartitionError> {
         let found = self.log.offset_for_timestamp(timestamp)?;
         Ok(self.below_latest(found, kind))
     }
@@ -80,7 +80,7 @@ impl Replica {
     /// # Errors
     ///
     /// Fails if the log cannot be read.
-    pub fn at_max_timestamp(&self, kind: ReadKind) -> Result<Option<FoundOffset>, Fault> {
+    pub fn at_max_timestamp(&self, kind: ReadKind) -> Result<Option<FoundOffset>, PartitionError> {
         let found = self.log.max_timestamp()?;
         Ok(self.below_latest(found, kind))
     }
@@ -90,7 +90,11 @@ impl Replica {
     /// # Errors
     ///
     /// See [`Replica::check_leader`].
-    pub fn epoch_end(&self, current_leader_epoch: i32, epoch: i32) -> Result<EpochEnd, Fault> {
+    pub fn epoch_end(
+        &self,
+        current_leader_epoch: i32,
+        epoch: i32,
+    ) -> Result<EpochEnd, PartitionError> {
         self.check_leader(current_leader_epoch)?;
         Ok(self.log.end_offset_for_epoch(epoch))
     }

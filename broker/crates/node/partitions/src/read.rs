@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_replication::{LeaderEpoch, NodeId, Partition, Progress};
+use barnabas_replication::{LeaderEpoch, NodeId, Partition, ReadableBytes};
 use barnabas_storage::{AbortedTxn, EpochEnd, FileRange, ReadRequest};
 
 use crate::replica::Bounds;
-use crate::{Fault, Replica};
+use crate::{PartitionError, Replica};
 
 /// The isolation level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum ReadKind {
 
 /// The parameters of a partition read.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted {
+pub struct ReadParams {
     /// First offset.
     pub offset: i64,
     /// Maximum bytes to return.
@@ -41,7 +41,7 @@ pub struct Wanted {
 
 /// The result of a partition read.
 #[derive(Debug)]
-pub struct Read {
+pub struct ReadResult {
     /// The high watermark.
     pub high_watermark: i64,
     /// The last stable offset.
@@ -63,7 +63,7 @@ pub struct Read {
     /// This broker's current leader epoch.
     pub leader_epoch: LeaderEpoch,
     /// The baseline for a delayed fetch.
-    pub progress: Progress,
+    pub progress: ReadableBytes,
     /// The preferred read replica (KIP-392). If set, there are no records.
     pub preferred: Option<NodeId>,
 }
@@ -74,15 +74,15 @@ impl Replica {
     /// # Errors
     ///
     /// Fails with `NotLeader`, `Epoch`, `OutOfRange` or a log error.
-    pub fn read(&self, params: &Wanted) -> Result<Read, Fault> {
+    pub fn read(&self, params: &ReadParams) -> Result<ReadResult, PartitionError> {
         self.check_online()?;
-        self.find(params).inspect_err(|fault| self.judge(fault))
+        self.find(params).inspect_err(|fault| self.handle_error(fault))
     }
 
     /// Whether nothing has changed since `read`. `core` is the replica's own, which the caller
     /// has locked.
     #[must_use]
-    pub fn is_as_read(&self, core: &Partition, read: &Read) -> bool {
+    pub fn is_unchanged_since(&self, core: &Partition, read: &ReadResult) -> bool {
         core.leader_epoch() == read.leader_epoch
             && core.progress() == read.progress
             && (core.end_offset(), core.high_watermark()) == (read.end_offset, read.high_watermark)
@@ -90,7 +90,7 @@ impl Replica {
             && core.removal_bound() == read.removal_bound
     }
 
-    fn find(&self, params: &Wanted) -> Result<Read, Fault> {
+    fn find(&self, params: &ReadParams) -> Result<ReadResult, PartitionError> {
         let bounds = self.check_readable(params)?;
         let mut read = self.without_records(&bounds);
         if params.last_fetched_epoch >= 0 {
@@ -107,7 +107,7 @@ impl Replica {
             ReadKind::Replica => bounds.end,
         };
         if params.offset > bounds.end {
-            return Err(Fault::OutOfRange);
+            return Err(PartitionError::OutOfRange);
         }
         let found = self.log.read(&ReadRequest {
             offset: params.offset,
@@ -124,13 +124,13 @@ impl Replica {
 
     /// A result that redirects the reader to another replica.
     #[must_use]
-    pub fn redirected(&self, preferred: NodeId) -> Read {
+    pub fn redirected(&self, preferred: NodeId) -> ReadResult {
         let bounds = self.bounds(&self.core());
-        Read { preferred: Some(preferred), ..self.without_records(&bounds) }
+        ReadResult { preferred: Some(preferred), ..self.without_records(&bounds) }
     }
 
-    fn without_records(&self, bounds: &Bounds) -> Read {
-        Read {
+    fn without_records(&self, bounds: &Bounds) -> ReadResult {
+        ReadResult {
             high_watermark: bounds.high_watermark,
             last_stable_offset: bounds.last_stable,
             log_start_offset: self.log.start_offset(),
@@ -146,12 +146,12 @@ impl Replica {
         }
     }
 
-    fn check_readable(&self, params: &Wanted) -> Result<Bounds, Fault> {
+    fn check_readable(&self, params: &ReadParams) -> Result<Bounds, PartitionError> {
         let core = self.core();
         core.check_epoch(LeaderEpoch(params.current_leader_epoch))?;
         if !core.is_leader() {
             if params.leader_only {
-                return Err(Fault::NotLeader);
+                return Err(PartitionError::NotLeader);
             }
             self.has_readers.store(true, Ordering::Relaxed);
         }
@@ -159,10 +159,10 @@ impl Replica {
     }
 
     /// The diverging epoch and its end offset, if the reader's log diverges.
-    fn divergence(&self, params: &Wanted) -> Result<Option<EpochEnd>, Fault> {
+    fn divergence(&self, params: &ReadParams) -> Result<Option<EpochEnd>, PartitionError> {
         let end = self.log.end_offset_for_epoch(params.last_fetched_epoch);
         if end == EpochEnd::UNDEFINED {
-            return Err(Fault::OutOfRange);
+            return Err(PartitionError::OutOfRange);
         }
         let diverges = end.epoch < params.last_fetched_epoch || end.end_offset < params.offset;
         let diverges = diverges && !is_seeded(Bug::HideDivergence);

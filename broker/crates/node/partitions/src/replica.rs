@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_metrics::TopicCounters;
-use barnabas_replication::{LeaderEpoch, Metadata, Partition, Progress, RoleChange};
+use barnabas_replication::{LeaderEpoch, Metadata, Partition, ReadableBytes, RoleChange};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
@@ -15,7 +15,7 @@ use crate::deletion::Delete;
 use crate::first_batches::FirstBatches;
 use crate::verification::Verifications;
 use crate::watch::Watcher;
-use crate::{Fault, LogDir, PartitionKey, Purpose, Settings};
+use crate::{LogDir, PartitionError, PartitionKey, Settings, WritePurpose};
 
 /// A replica. Locks are taken in the order of the fields; none is held while waiting for another
 /// task.
@@ -55,7 +55,7 @@ pub(super) struct Bounds {
     pub(super) last_stable: i64,
     pub(super) end: i64,
     pub(super) removal_bound: i64,
-    pub(super) progress: Progress,
+    pub(super) progress: ReadableBytes,
     pub(super) leader_epoch: LeaderEpoch,
 }
 
@@ -111,7 +111,7 @@ impl Replica {
     }
 
     /// Reports the underlying disk error, if any, to the log directory.
-    pub(super) fn judge(&self, fault: &Fault) {
+    pub(super) fn handle_error(&self, fault: &PartitionError) {
         if let Some(error) = fault.disk() {
             self.handle_disk_error(error);
         }
@@ -123,7 +123,7 @@ impl Replica {
             return;
         }
         let dir = self.dir.load();
-        dir.judge(error);
+        dir.handle_disk_error(error);
         if self.log.has_failed() {
             // The end of the log is unknown until a restart recovers it.
             dir.take_offline(error);
@@ -134,9 +134,9 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with [`Fault::Offline`].
-    pub fn check_online(&self) -> Result<(), Fault> {
-        if self.is_offline() { Err(Fault::Offline) } else { Ok(()) }
+    /// Fails with [`PartitionError::Offline`].
+    pub fn check_online(&self) -> Result<(), PartitionError> {
+        if self.is_offline() { Err(PartitionError::Offline) } else { Ok(()) }
     }
 
     /// Topic name.
@@ -146,8 +146,8 @@ impl Replica {
     }
 
     /// The space priority of this replica's records.
-    pub(super) fn purpose(&self) -> Purpose {
-        if is_internal(self.topic()) { Purpose::Own } else { Purpose::Records }
+    pub(super) fn purpose(&self) -> WritePurpose {
+        if is_internal(self.topic()) { WritePurpose::Internal } else { WritePurpose::Records }
     }
 
     /// The current settings.
@@ -194,11 +194,11 @@ impl Replica {
         core: &mut Partition,
         info: &AppendInfo,
         now_ms: i64,
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, PartitionError> {
         let (end, known) = (info.log_end_offset, core.end_offset());
         if !invariant!(end >= known, "{}: the log ends at {end}, not above {known}", self.key) {
             self.log.stop_for_bug(&format!("the log ends at {end}, not above {known}"));
-            return Err(Fault::Offline);
+            return Err(PartitionError::Offline);
         }
         self.end_watches(core);
         Ok(core.appended(end, info.bytes, now_ms))
@@ -234,7 +234,7 @@ impl Replica {
             // Another leader may have ended the transactions meanwhile.
             self.verifications.lock().unpoisoned().clear();
         }
-        let starts_epoch = matches!(change, RoleChange::Leader | RoleChange::LeadsOn);
+        let starts_epoch = matches!(change, RoleChange::Leader | RoleChange::StillLeader);
         if starts_epoch || change == RoleChange::Follower {
             self.has_readers.store(false, Ordering::Relaxed);
         }
@@ -270,7 +270,7 @@ impl Replica {
     }
 
     /// Records a completed sync. Returns the readable bytes if the high watermark moved.
-    pub(super) fn synced(&self, now_ms: i64) -> Option<Progress> {
+    pub(super) fn synced(&self, now_ms: i64) -> Option<ReadableBytes> {
         // A concurrent truncation may have lowered the recovery point.
         let end_offset = self.log.recovery_point();
         let mut core = self.core();
@@ -286,18 +286,18 @@ impl Replica {
     /// # Errors
     ///
     /// Fails with `NotLeader`, or `OutOfRange` above the high watermark.
-    pub fn delete_records(&self, before: i64) -> Result<i64, Fault> {
+    pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
         let high_watermark = {
             let core = self.core();
             if !core.is_leader() {
-                return Err(Fault::NotLeader);
+                return Err(PartitionError::NotLeader);
             }
             core.high_watermark()
         };
         let offset = if before == -1 { high_watermark } else { before };
         if !(0..=high_watermark).contains(&offset) {
-            return Err(Fault::OutOfRange);
+            return Err(PartitionError::OutOfRange);
         }
         self.move_start(|log| log.increment_start_offset(offset))?;
         Ok(self.log.start_offset())

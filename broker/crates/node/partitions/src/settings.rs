@@ -3,14 +3,14 @@
 use barnabas_metadata::config::{
     Compression, ThrottledReplicas, TimestampType as Timestamps, TopicConfig,
 };
-use barnabas_records::{Codec, Levels, Rules, TimestampType};
+use barnabas_records::{Codec, Levels, TimestampType, ValidationRules};
 use barnabas_storage::LogConfig;
 
 /// Effective settings of a partition, derived from its topic's configs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
     /// Validation rules for produced batches. `allow_zstd` depends on the Produce version.
-    pub rules: Rules,
+    pub rules: ValidationRules,
     /// The log's configuration.
     pub log: LogConfig,
     /// `min.cleanable.dirty.ratio`.
@@ -76,7 +76,7 @@ impl Settings {
     }
 }
 
-fn rules(config: &TopicConfig) -> Rules {
+fn rules(config: &TopicConfig) -> ValidationRules {
     let mut levels = Levels::default();
     let codec = config.compression.map(|compression| match compression {
         Compression::None => Codec::None,
@@ -94,7 +94,7 @@ fn rules(config: &TopicConfig) -> Rules {
             Codec::Zstd
         }
     });
-    Rules {
+    ValidationRules {
         timestamp_type: match config.timestamp_type {
             Timestamps::CreateTime => TimestampType::CreateTime,
             Timestamps::LogAppendTime => TimestampType::LogAppendTime,

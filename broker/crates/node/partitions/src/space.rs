@@ -20,7 +20,7 @@ const ALLOWANCE_SHARE: u64 = 4;
 
 /// The purpose of a write. Each variant may use more of the reserve than the previous.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Purpose {
+pub enum WritePurpose {
     /// Produced or replicated records.
     Records,
     /// Replicated records while a transaction is open. The leader appends the marker only while
@@ -29,20 +29,20 @@ pub enum Purpose {
     /// Replicated records that were fetched together with a marker.
     WithMarker,
     /// Internal writes, such as committed offsets.
-    Own,
+    Internal,
     /// Transaction markers. The rest of the reserve covers the segment roll, producer snapshot and
     /// transaction index entry that a marker may cause.
     Marker,
 }
 
-impl Purpose {
+impl WritePurpose {
     /// Sixteenths of the reserve that must stay free.
     fn sixteenths_left(self) -> u64 {
         match self {
             Self::Records => 16,
             Self::OpenTransaction => 13,
             Self::WithMarker => 9,
-            Self::Own => 8,
+            Self::Internal => 8,
             Self::Marker => 4,
         }
     }
@@ -115,7 +115,7 @@ impl Space {
         &self,
         volume: Capacity,
         bytes: u64,
-        purpose: Purpose,
+        purpose: WritePurpose,
     ) -> (bool, SpaceChange) {
         let reserve = reserve(volume.total);
         let free = volume.usable.saturating_sub(reserve);
@@ -131,7 +131,10 @@ impl Space {
             (true, true) => SpaceChange::Freed,
             _ => SpaceChange::None,
         };
-        (fits || purpose != Purpose::Records && fits_in_reserve(volume, bytes, purpose), change)
+        (
+            fits || purpose != WritePurpose::Records && fits_in_reserve(volume, bytes, purpose),
+            change,
+        )
     }
 
     /// Forces a free space check on the next append.
@@ -152,7 +155,7 @@ impl Space {
 }
 
 /// Whether a write leaves the part of the reserve that its purpose must not use.
-pub(super) fn fits_in_reserve(volume: Capacity, bytes: u64, purpose: Purpose) -> bool {
+pub(super) fn fits_in_reserve(volume: Capacity, bytes: u64, purpose: WritePurpose) -> bool {
     volume.usable.saturating_sub(reserve(volume.total) * purpose.sixteenths_left() / 16) >= bytes
 }
 
@@ -191,19 +194,19 @@ mod tests {
     fn records_leave_the_reserve_alone() {
         let space = Space::default();
         let refresh = |usable, purpose| space.refresh(volume(usable), 1000, purpose);
-        assert_eq!(refresh(RESERVE + 1000, Purpose::Records), (true, SpaceChange::None));
-        assert_eq!(refresh(RESERVE + 999, Purpose::Records), (false, SpaceChange::Filled));
-        assert_eq!(refresh(RESERVE, Purpose::Own), (true, SpaceChange::None));
-        assert_eq!(refresh(RESERVE / 2 + 999, Purpose::Own), (false, SpaceChange::None));
+        assert_eq!(refresh(RESERVE + 1000, WritePurpose::Records), (true, SpaceChange::None));
+        assert_eq!(refresh(RESERVE + 999, WritePurpose::Records), (false, SpaceChange::Filled));
+        assert_eq!(refresh(RESERVE, WritePurpose::Internal), (true, SpaceChange::None));
+        assert_eq!(refresh(RESERVE / 2 + 999, WritePurpose::Internal), (false, SpaceChange::None));
         assert!(space.is_full() && !space.take(1));
-        assert_eq!(refresh(RESERVE + 1000, Purpose::Records), (false, SpaceChange::None));
-        assert_eq!(refresh(RESERVE * 2, Purpose::Records), (true, SpaceChange::Freed));
+        assert_eq!(refresh(RESERVE + 1000, WritePurpose::Records), (false, SpaceChange::None));
+        assert_eq!(refresh(RESERVE * 2, WritePurpose::Records), (true, SpaceChange::Freed));
     }
 
     #[test]
     fn no_purpose_can_use_up_the_space_of_a_more_urgent_one() {
-        use Purpose::{Marker, OpenTransaction, Own, Records, WithMarker};
-        for pair in [Records, OpenTransaction, WithMarker, Own, Marker].windows(2) {
+        use WritePurpose::{Internal, Marker, OpenTransaction, Records, WithMarker};
+        for pair in [Records, OpenTransaction, WithMarker, Internal, Marker].windows(2) {
             let left = volume(RESERVE * pair[0].sixteenths_left() / 16);
             let fits = |purpose| Space::default().refresh(left, 1000, purpose).0;
             assert!(!fits(pair[0]) && fits(pair[1]), "{pair:?}");
@@ -215,9 +218,9 @@ mod tests {
         let space = Space::default();
         assert!(!space.take(1), "nothing is known of the volume yet");
         let free = 40 << 20;
-        assert!(space.refresh(volume(RESERVE + free), 0, Purpose::Records).0);
+        assert!(space.refresh(volume(RESERVE + free), 0, WritePurpose::Records).0);
         assert!(space.take(free / ALLOWANCE_SHARE) && !space.take(1));
-        assert!(space.refresh(volume(u64::MAX), 0, Purpose::Records).0);
+        assert!(space.refresh(volume(u64::MAX), 0, WritePurpose::Records).0);
         assert!(space.take(ALLOWANCE_MAX) && !space.take(1));
         assert!(space.exhausted() && !space.exhausted());
     }

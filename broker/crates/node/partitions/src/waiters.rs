@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_replication::{
-    AckOutcome, FetchPurgatory, FetchWait, ProducePurgatory, ProduceWait, Progress, WaitId,
+    AckOutcome, FetchPurgatory, FetchWait, ProducePurgatory, ProduceWait, ReadableBytes, WaitId,
 };
 use barnabas_runtime::{Clock, Unpoisoned};
 use tokio::sync::{Notify, oneshot};
@@ -57,7 +57,7 @@ impl Waiters {
         partitions: Vec<barnabas_replication::WaitingFetch<PartitionKey>>,
         min_bytes: u64,
         deadline_ms: i64,
-        current: impl Fn(&PartitionKey) -> Option<Progress>,
+        current: impl Fn(&PartitionKey) -> Option<ReadableBytes>,
     ) {
         let (token, done) = oneshot::channel();
         let seen: Vec<_> = partitions.iter().map(|wait| (wait.partition, wait.seen)).collect();
@@ -99,7 +99,12 @@ impl Waiters {
     }
 
     /// Completes the requests satisfied by a partition's progress.
-    pub fn progressed(&self, replica: &Replica, progress: Progress, high_watermark_moved: bool) {
+    pub fn progressed(
+        &self,
+        replica: &Replica,
+        progress: ReadableBytes,
+        high_watermark_moved: bool,
+    ) {
         if progress.high_watermark_bytes < progress.log_end_bytes {
             self.mark_lagging(replica);
         }

@@ -3,14 +3,14 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
-use barnabas_replication::{BrokerEpoch, LinePlace, NodeId, Partition, SessionWatch};
+use barnabas_replication::{BrokerEpoch, NodeId, Partition, SessionPosition, SessionWatch};
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Notify;
 
 /// The changes of the idle partitions of one session.
 #[derive(Debug, Default)]
 pub struct Watch {
-    changed: Mutex<Vec<LinePlace>>,
+    changed: Mutex<Vec<SessionPosition>>,
     notify: Notify,
     /// When the session last fetched, monotonic ms. Partitions need it after the session's end.
     fetched_ms: Arc<AtomicI64>,
@@ -34,13 +34,13 @@ impl Watch {
         }
     }
 
-    fn positions(&self) -> MutexGuard<'_, Vec<LinePlace>> {
+    fn positions(&self) -> MutexGuard<'_, Vec<SessionPosition>> {
         self.changed.lock().unpoisoned()
     }
 }
 
 impl SessionWatch for Watch {
-    fn take_changed(&self) -> Vec<LinePlace> {
+    fn take_changed(&self) -> Vec<SessionPosition> {
         std::mem::take(&mut *self.positions())
     }
 }
@@ -49,7 +49,7 @@ impl SessionWatch for Watch {
 #[derive(Debug)]
 pub(super) struct Watcher {
     watch: Weak<Watch>,
-    position: LinePlace,
+    position: SessionPosition,
     follower: Option<(NodeId, BrokerEpoch)>,
     fetched_ms: Arc<AtomicI64>,
 }
@@ -57,7 +57,7 @@ pub(super) struct Watcher {
 impl Watcher {
     pub(super) fn new(
         watch: &Arc<Watch>,
-        position: LinePlace,
+        position: SessionPosition,
         follower: Option<(NodeId, BrokerEpoch)>,
     ) -> Self {
         let fetched_ms = Arc::clone(&watch.fetched_ms);

@@ -2,24 +2,26 @@
 
 use std::sync::{Arc, MutexGuard};
 
-use barnabas_replication::{BrokerEpoch, LinePlace, NodeId, Partition};
+use barnabas_replication::{BrokerEpoch, NodeId, Partition, SessionPosition};
 use barnabas_runtime::Unpoisoned;
 
 use crate::watch::{Watch, Watcher};
-use crate::{Read, Replica};
+use crate::{ReadResult, Replica};
 
 impl Replica {
     /// Watches the partition if it is idle at `offset` and unchanged since `read`. Returns whether
     /// the watch was registered.
     pub fn watch(
         &self,
-        (watch, position): (&Arc<Watch>, LinePlace),
+        (watch, position): (&Arc<Watch>, SessionPosition),
         follower: Option<(NodeId, BrokerEpoch)>,
         offset: i64,
-        read: &Read,
+        read: &ReadResult,
     ) -> bool {
         let mut core = self.core();
-        if !self.is_as_read(&core, read) || !core.is_idle_for(follower, offset) || self.is_offline()
+        if !self.is_unchanged_since(&core, read)
+            || !core.is_idle_for(follower, offset)
+            || self.is_offline()
         {
             return false;
         }

@@ -38,7 +38,7 @@ pub(crate) struct Audit {
 
 /// The request fields common to all audit entries.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Occasion<'a> {
+pub(crate) struct AuditContext<'a> {
     pub requester: Requester<'a>,
     pub api: ApiKey,
     /// Monotonic time, ms.
@@ -59,7 +59,7 @@ impl Default for Audit {
 impl Audit {
     /// Logs a failed authentication or TLS handshake. Omits the user name, which is sometimes a
     /// mistyped password.
-    pub(crate) fn turned_away(
+    pub(crate) fn connection_rejected(
         &self,
         connection: &ConnectionContext,
         what: &str,
@@ -75,13 +75,13 @@ impl Audit {
     }
 
     /// Logs a denied operation.
-    pub(crate) fn refused(
+    pub(crate) fn denied(
         &self,
-        context: Occasion<'_>,
+        context: AuditContext<'_>,
         operation: Operation,
         resource: Resource<'_>,
     ) {
-        let Occasion { requester, api, now_ms } = context;
+        let AuditContext { requester, api, now_ms } = context;
         let client = (requester.principal, requester.address);
         let admitted = self.denials.lock().unpoisoned().admit(&client, now_ms);
         let Some(left_out) = admitted else { return };
@@ -99,14 +99,14 @@ impl Audit {
     }
 
     /// Logs a deletion on this broker.
-    pub(crate) fn deleted(&self, context: Occasion<'_>, resource: &str) {
+    pub(crate) fn deleted(&self, context: AuditContext<'_>, resource: &str) {
         self.changed(context, &name(resource), "");
     }
 
     /// Logs the changed parts of a resource on this broker, if any.
     pub(crate) fn changed_parts(
         &self,
-        context: Occasion<'_>,
+        context: AuditContext<'_>,
         resource: &str,
         parts: impl Iterator<Item = String>,
     ) {
@@ -116,8 +116,8 @@ impl Audit {
     }
 
     /// Logs a change, with the errors of any parts that failed.
-    pub(crate) fn changed(&self, context: Occasion<'_>, what: &str, errors: &str) {
-        let Occasion { requester, api, now_ms } = context;
+    pub(crate) fn changed(&self, context: AuditContext<'_>, what: &str, errors: &str) {
+        let AuditContext { requester, api, now_ms } = context;
         let client = (requester.principal, requester.address);
         let admitted = self.changes.lock().unpoisoned().admit(&client, now_ms);
         let Some(left_out) = admitted else { return };

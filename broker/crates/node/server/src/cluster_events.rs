@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::Changes;
+use barnabas_metadata::image::ImageChanges;
 use barnabas_quorum::Leadership;
 use barnabas_runtime::{Unpoisoned, machine};
 use tokio::sync::{Notify, watch};
@@ -48,7 +48,7 @@ impl ClusterEventLog {
     }
 
     /// Queues the differences between two consecutive images for logging.
-    pub(crate) fn record(&self, before: &Image, after: &Image, changes: &Changes) {
+    pub(crate) fn record(&self, before: &Image, after: &Image, changes: &ImageChanges) {
         let summary = ChangeSummary::between(before, after, changes);
         if !summary.is_empty() {
             self.pending.lock().unpoisoned().merge(summary);

@@ -38,7 +38,7 @@ pub struct QuorumState {
 
 /// The controller that a request targets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Reach {
+pub enum ControllerScope {
     /// The active controller, on any node.
     #[default]
     Cluster,
@@ -48,9 +48,9 @@ pub enum Reach {
 
 /// The outcome of forwarding an envelope.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Delivery {
+pub enum ForwardOutcome {
     /// The response to the embedded request, including its header.
-    Answered(SecretBytes),
+    Responded(SecretBytes),
     /// The controller accepts no envelopes from this node, for example because it is in the same
     /// process or of an earlier release. The request was not applied.
     Declined,
@@ -58,7 +58,7 @@ pub enum Delivery {
     /// fail in the same way.
     Failed,
     /// No controller could be reached.
-    Unanswered,
+    Unreachable,
     /// The controller lost leadership or the connection broke. The request may have been applied.
     Unknown,
 }
@@ -68,10 +68,10 @@ pub trait ControllerLink: Debug + Send + Sync {
     /// Sends an already authorized request to the controller. Completes once the change is
     /// committed and, if visible to clients, applied to this node's image.
     ///
-    /// With [`Reach::Cluster`], retries across controller elections.
-    fn ask(
+    /// With [`ControllerScope::Cluster`], retries across controller elections.
+    fn send(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>>;
 
@@ -83,16 +83,16 @@ pub trait ControllerLink: Debug + Send + Sync {
         api: ApiKey,
         envelope: EnvelopeRequest,
         deadline: Instant,
-    ) -> BoxFuture<'_, Delivery> {
+    ) -> BoxFuture<'_, ForwardOutcome> {
         // The default suits a controller in this process.
         drop((api, envelope, deadline));
-        Box::pin(async { Delivery::Declined })
+        Box::pin(async { ForwardOutcome::Declined })
     }
 
     /// The replication progress of the metadata log.
     fn describe_quorum(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>>;
 
     /// The locally known quorum state.
@@ -101,7 +101,7 @@ pub trait ControllerLink: Debug + Send + Sync {
     /// Adds or removes a voter of the metadata quorum.
     fn change_voters(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
         change: VoterChange,
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         // The default suits a link without a quorum.

@@ -35,13 +35,13 @@ pub(crate) struct NotCreated {
 
 /// Tracks in-flight and rejected topic creations. Clones share state.
 #[derive(Clone, Debug)]
-pub(crate) struct Creations {
+pub(crate) struct AutoTopicCreator {
     clock: Arc<dyn Clock>,
     names: Arc<Mutex<BTreeSet<String>>>,
     rejections: Arc<Mutex<RejectionCache>>,
 }
 
-impl Creations {
+impl AutoTopicCreator {
     #[must_use]
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, names: Arc::default(), rejections: Arc::default() }
@@ -104,7 +104,7 @@ impl Creations {
 }
 
 async fn create(
-    creations: Creations,
+    creations: AutoTopicCreator,
     controller: ControllerHandle,
     topics: Vec<CreatableTopic>,
     pause: Duration,
@@ -112,7 +112,7 @@ async fn create(
 ) -> Vec<NotCreated> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
-    let rejected = match controller.ask(request).await {
+    let rejected = match controller.call(request).await {
         Ok(response) => {
             let failed = response.topics.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
             failed.for_each(|topic| on_not_created(&topic.name));

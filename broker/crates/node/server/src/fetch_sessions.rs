@@ -10,7 +10,7 @@ use barnabas_wire::Uuid;
 pub(crate) type FetchSessions = SessionCache<SessionKey, Watch>;
 
 /// The partitions that one fetch reads.
-pub(crate) type Plan = FetchPlan<SessionKey, Watch>;
+pub(crate) type SessionPlan = FetchPlan<SessionKey, Watch>;
 
 /// A topic as identified in a Fetch request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

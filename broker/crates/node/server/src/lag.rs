@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_groups::Progress;
+use barnabas_groups::GroupProgress;
 use barnabas_metadata::Image;
-use barnabas_metrics::{Ends, GroupLag, LagMeter, PartitionLag, TopicLag};
+use barnabas_metrics::{GroupLag, HighWatermarks, LagMeter, PartitionLag, TopicLag};
 use barnabas_partitions::{PartitionKey, ReadKind};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_offsets::{
@@ -43,7 +43,7 @@ pub async fn measure_lag(node: Arc<Node>) {
     let mut meter = LagMeter::default();
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if node.monitoring.metrics.lags.are_wanted() {
+        if node.monitoring.metrics.lags.should_measure() {
             measure(&node, &mut meter).await;
         } else {
             meter = LagMeter::default();
@@ -94,12 +94,17 @@ async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
 }
 
 /// Builds a group's entry. Share group offsets are taken from `shares`.
-fn group(progress: Progress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> GroupLag {
-    let Progress { group, members, is_share, topics } = progress;
+fn group(progress: GroupProgress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> GroupLag {
+    let GroupProgress { group, members, is_share, topics } = progress;
     if is_share {
         let topics = shares.remove(&group);
         let is_left_out = topics.is_none();
-        return GroupLag { group, members, topics: topics.unwrap_or_default(), is_left_out };
+        return GroupLag {
+            group,
+            members,
+            topics: topics.unwrap_or_default(),
+            is_omitted: is_left_out,
+        };
     }
     let topics = topics.into_iter().map(|(topic, offsets)| {
         let offsets = offsets.into_iter().filter(|(_, offset)| *offset >= 0);
@@ -107,13 +112,13 @@ fn group(progress: Progress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> Gr
             offsets.map(|(partition, offset)| PartitionLag { partition, offset, lag: None });
         TopicLag { topic, partitions: partitions.collect(), age_ms: None }
     });
-    GroupLag { group, members, topics: topics.collect(), is_left_out: false }
+    GroupLag { group, members, topics: topics.collect(), is_omitted: false }
 }
 
 /// The high watermarks of all consumed partitions whose leaders respond.
-async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> Ends {
+async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> HighWatermarks {
     let image = node.cluster.image.load_full();
-    let mut ends = Ends::default();
+    let mut ends = HighWatermarks::default();
     let mut elsewhere: BTreeMap<i32, Vec<Partition>> = BTreeMap::new();
     for (topic, partitions) in read_by(groups).await {
         let Some(topic) = image.topics.by_name(topic) else { continue };
@@ -218,10 +223,10 @@ mod tests {
     #[tokio::test]
     async fn queries_each_partition_once() {
         let with = |name: &str, offsets: &[(i32, i64)]| {
-            let progress = Progress {
+            let progress = GroupProgress {
                 group: name.to_owned(),
                 topics: vec![("t".to_owned(), offsets.to_vec())],
-                ..Progress::default()
+                ..GroupProgress::default()
             };
             group(progress, &mut BTreeMap::new())
         };
@@ -239,9 +244,10 @@ mod tests {
         let mut shares = BTreeMap::from([("a".to_owned(), vec![TopicLag::default()])]);
         let found = ["a", "b"].map(|name| {
             let name = name.to_owned();
-            let progress = Progress { group: name, is_share: true, ..Progress::default() };
+            let progress =
+                GroupProgress { group: name, is_share: true, ..GroupProgress::default() };
             let found = group(progress, &mut shares);
-            (found.topics.len(), found.is_left_out)
+            (found.topics.len(), found.is_omitted)
         });
         assert_eq!(found, [(1, false), (0, true)]);
     }

@@ -130,7 +130,7 @@ pub async fn start(
         let listener = options.inter_broker_listener;
         let options =
             failure_detector::DetectorOptions { listener, silence: options.silence_timeout };
-        let failure_detector = failure_detector::keep(
+        let failure_detector = failure_detector::run(
             Arc::clone(&node),
             link.clone(),
             leadership,

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use barnabas_client::Peers;
-use barnabas_metadata::image::{Changes, QuotasImage};
+use barnabas_metadata::image::{ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::Metrics;
@@ -119,11 +119,11 @@ impl Node {
     }
 
     /// Applies a metadata image. Must be called with every published image, in order.
-    pub async fn apply(&self, image: &Arc<Image>, changes: &Changes) {
+    pub async fn apply(&self, image: &Arc<Image>, changes: &ImageChanges) {
         // Apply ACLs first, because opening logs may be slow.
         self.security.authorizer.apply(&image.acls);
         if changes.acls {
-            self.replicas.sessions.lock().unpoisoned().rights_changed();
+            self.replicas.sessions.lock().unpoisoned().acls_changed();
         }
         // Logs are open and roles known before responses name the new leaders.
         self.replicas.partitions.apply(image, changes).await;
@@ -177,7 +177,7 @@ impl Node {
         self.security.quotas.apply(image);
         let live = LiveConfig::new(Arc::clone(&self.cluster.properties));
         let live = live.with_image(self.cluster.identity.node_id, image);
-        self.connections.arrivals.set_rates(connection_rates(&live, &image.quotas));
+        self.connections.rate_limiter.set_rates(connection_rates(&live, &image.quotas));
     }
 }
 
@@ -190,6 +190,6 @@ fn connections(limits: Limits, live: &LiveConfig) -> Connections {
         by_listener: live.by_listener("max.connections"),
     };
     let connections = Connections::new(limits, admitted);
-    connections.arrivals.set_rates(connection_rates(live, &QuotasImage::default()));
+    connections.rate_limiter.set_rates(connection_rates(live, &QuotasImage::default()));
     connections
 }

@@ -50,7 +50,7 @@ async fn allocate(
     let registered = image.load().cluster.broker(broker_id).map(|broker| broker.epoch);
     let broker_epoch = registered.ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?;
     let request = AllocateProducerIdsRequest { broker_id, broker_epoch };
-    match controller.ask(request).await {
+    match controller.call(request).await {
         Ok(block) if block.error_code == ErrorCode::NONE => {
             let next = block.producer_id_start;
             Ok(Block { next, end: next + i64::from(block.producer_id_len) })

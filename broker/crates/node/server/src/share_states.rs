@@ -95,7 +95,7 @@ where
             }
         }
         let requests = by_coordinator.into_iter().map(|(coordinator, topics)| {
-            node.coordinators.persister.ask_broker(&image, coordinator, (self.build)(topics))
+            node.coordinators.persister.send_to(&image, coordinator, (self.build)(topics))
         });
         let mut results = Results::new();
         for response in join_all(requests).await.into_iter().flatten() {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use barnabas_metadata::Image;
 use barnabas_metadata::config::ClientMetricsConfig;
-use barnabas_metadata::image::{Changes, ConfigResourceType};
+use barnabas_metadata::image::{ConfigResourceType, ImageChanges};
 use barnabas_metrics::TelemetryMetrics;
 use barnabas_records::compression::decompress;
 use barnabas_records::{BatchError, Codec};
@@ -46,7 +46,7 @@ impl ClientTelemetry {
     }
 
     /// Applies the subscriptions of an image, if they changed.
-    pub fn apply(&self, image: &Image, changes: &Changes) {
+    pub fn apply(&self, image: &Image, changes: &ImageChanges) {
         let is_subscription = |kind: ConfigResourceType| kind == ConfigResourceType::ClientMetrics;
         if !changes.configs.iter().any(|resource| is_subscription(resource.resource_type)) {
             return;
@@ -65,7 +65,7 @@ impl ClientTelemetry {
                 }
             }
         }
-        self.ask(|instances| instances.subscribe(Subscriptions::new(subscriptions)));
+        self.with_instances(|instances| instances.subscribe(Subscriptions::new(subscriptions)));
     }
 
     /// Returns a client's subscription.
@@ -77,7 +77,7 @@ impl ClientTelemetry {
         client: &Client<'_>,
         now_ms: i64,
     ) -> Result<Subscription, ErrorCode> {
-        let result = self.ask(|instances| instances.ask(client, now_ms));
+        let result = self.with_instances(|instances| instances.get_subscription(client, now_ms));
         result.inspect_err(|error| self.metrics.count_error(*error))
     }
 
@@ -97,7 +97,7 @@ impl ClientTelemetry {
             codec: request.compression_type,
             bytes: request.metrics.len(),
         };
-        let checked = self.ask(|instances| instances.push(client, push, now_ms));
+        let checked = self.with_instances(|instances| instances.push(client, push, now_ms));
         let result = checked.and_then(|()| {
             let metrics = self.decompress(request)?;
             let Some(collector) = &self.collector else { return Ok(()) };
@@ -122,7 +122,7 @@ impl ClientTelemetry {
     }
 
     /// Runs `action` under the lock and updates the instance gauge.
-    fn ask<T>(&self, action: impl FnOnce(&mut Instances) -> T) -> T {
+    fn with_instances<T>(&self, action: impl FnOnce(&mut Instances) -> T) -> T {
         let mut instances = self.instances.lock().unpoisoned();
         let result = action(&mut instances);
         self.metrics.instances.set(i64::try_from(instances.len()).unwrap_or(i64::MAX));

@@ -59,7 +59,7 @@ impl NodeTls {
             })?;
         }
         let brokers = &config.inter_broker_listener_name;
-        let trusts = |name| live.of_listener(brokers, name).is_some();
+        let trusts = |name| live.for_listener(brokers, name).is_some();
         // A controller only probes brokers for liveness, which works without TLS.
         let needs_brokers = config.roles.broker
             || trusts("ssl.truststore.location")
@@ -192,8 +192,8 @@ fn settings(
     TlsSettings::read(|name| {
         if name == "ssl.client.auth" && protocol.has_sasl() {
             // On SASL listeners, only the listener-prefixed config enables mTLS (KIP-684).
-            return live.set_for_listener(listener, name);
+            return live.listener_override(listener, name);
         }
-        live.of_listener(listener, name)
+        live.for_listener(listener, name)
     })
 }

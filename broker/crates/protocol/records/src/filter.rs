@@ -23,7 +23,7 @@ pub enum Filtered {
 
 /// The delete horizon that a batch gets if it has none and needs one (KIP-534).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Horizon {
+pub struct DeleteHorizon {
     /// Milliseconds since the epoch.
     pub at_ms: i64,
     /// Set the horizon even without a tombstone, for the marker of a transaction that has no
@@ -41,7 +41,7 @@ pub struct Horizon {
 pub fn filter<F>(
     header: &BatchHeader,
     plain: &[u8],
-    horizon: Horizon,
+    horizon: DeleteHorizon,
     mut keep: F,
 ) -> Result<Filtered, BatchError>
 where

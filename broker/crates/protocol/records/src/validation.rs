@@ -22,7 +22,7 @@ pub const MAX_RECORD_ERRORS: usize = 1000;
 
 /// Validation rules from the topic's configuration and the request version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rules {
+pub struct ValidationRules {
     /// `message.timestamp.type`.
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`.
@@ -41,7 +41,7 @@ pub struct Rules {
     pub allow_zstd: bool,
 }
 
-impl Default for Rules {
+impl Default for ValidationRules {
     fn default() -> Self {
         Self {
             timestamp_type: TimestampType::CreateTime,
@@ -129,7 +129,11 @@ pub enum ValidationError {
 /// # Errors
 ///
 /// Fails if the batch is malformed or violates `rules`.
-pub fn validate(bytes: &Bytes, rules: &Rules, now_ms: i64) -> Result<Validated, ValidationError> {
+pub fn validate(
+    bytes: &Bytes,
+    rules: &ValidationRules,
+    now_ms: i64,
+) -> Result<Validated, ValidationError> {
     let header = single_batch(bytes)?;
     let codec = header.codec().map_err(ValidationError::Corrupt)?;
     if codec == Codec::Zstd && !rules.allow_zstd {
@@ -236,7 +240,7 @@ struct CheckedRecords {
 fn check_records(
     header: &BatchHeader,
     records: &[u8],
-    rules: &Rules,
+    rules: &ValidationRules,
     now_ms: i64,
 ) -> Result<CheckedRecords, ValidationError> {
     let mut found = CheckedRecords { max_timestamp: -1, deltas_in_order: true };
@@ -270,7 +274,7 @@ fn fault_of(
     header: &BatchHeader,
     record: RecordMeta,
     timestamp: i64,
-    rules: &Rules,
+    rules: &ValidationRules,
     now_ms: i64,
 ) -> Option<RecordFault> {
     if rules.compacted && !record.has_key {
@@ -287,7 +291,7 @@ fn fault_of(
     (header.timestamp_type() == TimestampType::LogAppendTime).then_some(RecordFault::TimestampType)
 }
 
-fn too_large(size: usize, rules: &Rules) -> ValidationError {
+fn too_large(size: usize, rules: &ValidationRules) -> ValidationError {
     ValidationError::TooLarge { size, max: rules.max_message_bytes }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub struct Principal {
     name: Arc<str>,
-    is_by_token: bool,
+    is_token_authenticated: bool,
 }
 
 impl Principal {
@@ -21,20 +21,20 @@ impl Principal {
     /// The principal of a user.
     #[must_use]
     pub fn user(name: &str) -> Self {
-        Self { name: Arc::from(name), is_by_token: false }
+        Self { name: Arc::from(name), is_token_authenticated: false }
     }
 
     /// The principal of a delegation token's owner.
     #[must_use]
-    pub fn by_token(owner: &str) -> Self {
-        Self { is_by_token: true, ..Self::user(owner) }
+    pub fn token_owner(owner: &str) -> Self {
+        Self { is_token_authenticated: true, ..Self::user(owner) }
     }
 
     /// Whether a delegation token was used (`tokenAuthenticated`). Such a principal cannot obtain
     /// further tokens.
     #[must_use]
-    pub fn is_by_token(&self) -> bool {
-        self.is_by_token
+    pub fn is_token_authenticated(&self) -> bool {
+        self.is_token_authenticated
     }
 
     /// The name without the type.

@@ -1,7 +1,7 @@
 //! SASL authentication (RFC 4422).
 //!
-//! [`Authenticator`] is the server side and [`Login`] the client side. The caller supplies
-//! randomness and time to both.
+//! [`Authenticator`] is the server side and [`SaslCredentials`] the client side. The caller
+//! supplies randomness and time to both.
 
 mod authenticator;
 mod bearer;
@@ -19,12 +19,14 @@ mod token;
 mod token_keys;
 mod users;
 
-pub use authenticator::{Authenticator, Handshake, Reauthentication, Unexpected, Verdict};
-pub use client_credentials::{ClientCredentials, Grant, InvalidGrant, TokenRenewal};
-pub use denied::Denied;
+pub use authenticator::{
+    Authenticator, HandshakeOutcome, ReauthenticationOutcome, SaslOutcome, UnexpectedRequest,
+};
+pub use client_credentials::{AccessToken, ClientCredentials, InvalidTokenResponse, TokenRenewal};
+pub use denied::SaslError;
 pub use jaas::{JaasError, LoginModule};
 pub use key_refresh::{KeyRefresh, RefreshIntervals};
-pub use login::{Login, LoginError, Proof};
+pub use login::{ClientExchange, LoginError, SaslCredentials};
 pub use mechanism::Mechanism;
 pub use scram::{
     DelegationKey, DelegationToken, ITERATIONS_MAX, ITERATIONS_MIN, ScramCredential,
@@ -32,5 +34,5 @@ pub use scram::{
 };
 pub use secret::Secret;
 pub use token::{BearerToken, InvalidToken, TokenRules};
-pub use token_keys::{InvalidKeys, TokenKeys};
+pub use token_keys::{InvalidJwks, Jwks};
 pub use users::Users;

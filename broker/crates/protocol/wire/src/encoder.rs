@@ -6,7 +6,7 @@ use crate::{EncodeError, ErrorCounts, varint};
 
 /// A gap in the output that the sender fills from an external source, such as a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct Gap {
     /// The offset of the gap in the encoder's output.
     pub position: usize,
     /// The length of the gap in bytes.
@@ -17,7 +17,7 @@ pub struct Cut {
 #[derive(Debug, Default)]
 pub struct Encoder {
     buffer: BytesMut,
-    gaps: Vec<Cut>,
+    gaps: Vec<Gap>,
     /// Counts of the error codes written so far.
     pub(crate) errors: ErrorCounts,
 }
@@ -54,7 +54,7 @@ impl Encoder {
     }
 
     /// Returns the output and its gaps, in order of position.
-    pub fn into_parts(self) -> (Bytes, Vec<Cut>) {
+    pub fn into_parts(self) -> (Bytes, Vec<Gap>) {
         (self.buffer.freeze(), self.gaps)
     }
 
@@ -64,8 +64,8 @@ impl Encoder {
     }
 
     /// Leaves a gap of `length` bytes for the sender to fill.
-    pub fn cut(&mut self, length: usize) {
-        self.gaps.push(Cut { position: self.buffer.len(), length });
+    pub fn put_gap(&mut self, length: usize) {
+        self.gaps.push(Gap { position: self.buffer.len(), length });
     }
 
     /// Appends an unsigned variable-length integer.

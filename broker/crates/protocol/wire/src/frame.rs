@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::{
-    ApiKey, Cut, EncodeError, Encoder, ErrorCounts, Message, Request, RequestHeader, ResponseHeader,
+    ApiKey, EncodeError, Encoder, ErrorCounts, Gap, Message, Request, RequestHeader, ResponseHeader,
 };
 
 /// Initial buffer capacity, enough for most messages without records.
@@ -15,12 +15,12 @@ pub struct Frame {
     /// The bytes in memory, the leading size included.
     pub bytes: Bytes,
     /// The gaps for external data, in order of position.
-    pub cuts: Vec<Cut>,
+    pub gaps: Vec<Gap>,
 }
 
 /// A piece of a frame, in the order of sending.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Part {
+pub enum FramePart {
     /// Bytes in memory.
     Bytes(Bytes),
     /// The number of bytes to take from the next external source.
@@ -30,7 +30,7 @@ pub enum Part {
 impl Frame {
     /// Bytes that the frame takes on the wire.
     pub fn len(&self) -> usize {
-        self.cuts.iter().fold(self.bytes.len(), |total, gap| total.saturating_add(gap.length))
+        self.gaps.iter().fold(self.bytes.len(), |total, gap| total.saturating_add(gap.length))
     }
 
     /// Whether the frame is empty. An encoded frame never is.
@@ -40,14 +40,14 @@ impl Frame {
 
     /// The parts of the frame. Empty byte parts are omitted, but empty gaps are kept so that gaps
     /// match their external sources one to one.
-    pub fn parts(&self) -> impl Iterator<Item = Part> {
-        let ends = self.cuts.iter().map(|gap| gap.position).chain([self.bytes.len()]);
+    pub fn parts(&self) -> impl Iterator<Item = FramePart> {
+        let ends = self.gaps.iter().map(|gap| gap.position).chain([self.bytes.len()]);
         let mut start = 0;
         ends.enumerate().flat_map(move |(index, end)| {
             let bytes = self.bytes.slice(start..end);
             start = end;
-            let external = self.cuts.get(index).map(|gap| Part::External(gap.length));
-            let bytes = (!bytes.is_empty()).then_some(Part::Bytes(bytes));
+            let external = self.gaps.get(index).map(|gap| FramePart::External(gap.length));
+            let bytes = (!bytes.is_empty()).then_some(FramePart::Bytes(bytes));
             bytes.into_iter().chain(external)
         })
     }
@@ -115,5 +115,5 @@ fn finish(mut encoder: Encoder) -> Result<Frame, EncodeError> {
     let size = i32::try_from(size).map_err(|_| EncodeError::Length(size))?;
     encoder.patch_i32(0, size);
     let (bytes, cuts) = encoder.into_parts();
-    Ok(Frame { bytes, cuts })
+    Ok(Frame { bytes, gaps: cuts })
 }

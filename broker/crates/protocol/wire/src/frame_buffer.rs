@@ -45,14 +45,14 @@ pub struct FrameBuffer {
 impl FrameBuffer {
     /// A buffer for the server side. Set `has_memory` if the caller reserves memory for the whole
     /// frame before reading it.
-    pub fn of_requests(max_frame: usize, has_memory: bool) -> Self {
+    pub fn for_requests(max_frame: usize, has_memory: bool) -> Self {
         let max_ahead = if has_memory { max_frame } else { MAX_AHEAD };
         Self { buffer: BytesMut::new(), min_frame: MIN_REQUEST, max_frame, max_ahead }
     }
 
     /// A buffer for the client side.
-    pub fn of_responses(max_frame: usize) -> Self {
-        Self { min_frame: MIN_RESPONSE, ..Self::of_requests(max_frame, false) }
+    pub fn for_responses(max_frame: usize) -> Self {
+        Self { min_frame: MIN_RESPONSE, ..Self::for_requests(max_frame, false) }
     }
 
     /// Sets the maximum size of subsequent frames.
@@ -86,7 +86,7 @@ impl FrameBuffer {
     }
 
     /// The number of buffered bytes.
-    pub fn arrived(&self) -> usize {
+    pub fn buffered(&self) -> usize {
         self.buffer.len()
     }
 
@@ -96,7 +96,7 @@ impl FrameBuffer {
     }
 
     /// The spare capacity for the next read.
-    pub fn room(&mut self) -> impl BufMut {
+    pub fn spare_capacity(&mut self) -> impl BufMut {
         let (missing, limit) = match self.announced() {
             Ok(Some(size)) => {
                 let missing = (4 + size).saturating_sub(self.buffer.len()).max(1);
@@ -142,14 +142,14 @@ mod tests {
     use super::*;
 
     fn buffer(bytes: &[u8]) -> FrameBuffer {
-        let mut buffer = FrameBuffer::of_requests(100, false);
+        let mut buffer = FrameBuffer::for_requests(100, false);
         buffer.buffer.extend_from_slice(bytes);
         buffer
     }
 
     /// Simulates one socket read.
     fn fill(buffer: &mut FrameBuffer, arriving: &mut &[u8]) {
-        let mut spare = buffer.room();
+        let mut spare = buffer.spare_capacity();
         let (read, rest) = arriving.split_at(spare.chunk_mut().len().min(arriving.len()));
         spare.put_slice(read);
         *arriving = rest;
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn an_announced_frame_reserves_little() {
-        let mut buffer = FrameBuffer::of_requests(200 << 20, false);
+        let mut buffer = FrameBuffer::for_requests(200 << 20, false);
         buffer.buffer.extend_from_slice(&(100i32 << 20).to_be_bytes());
         for _ in 0..10 {
             fill(&mut buffer, &mut &b"1"[..]);
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn large_frame_gets_a_dedicated_buffer() {
-        let mut buffer = FrameBuffer::of_requests(200 << 20, true);
+        let mut buffer = FrameBuffer::for_requests(200 << 20, true);
         let mut sent = Vec::new();
         for _ in 0..3 {
             sent.extend_from_slice(&(1i32 << 20).to_be_bytes());

@@ -4,7 +4,7 @@
 //! * [`consumer_protocol`]: the payloads that consumers embed in JoinGroup and SyncGroup.
 //! * [`Decoder`]: reads untrusted input and never panics. Lengths are checked against the remaining
 //!   bytes, and allocations against a budget.
-//! * [`Encoder`]: writes messages, leaving a [`Cut`] for record data that is sent from files.
+//! * [`Encoder`]: writes messages, leaving a [`Gap`] for record data that is sent from files.
 //! * [`FrameBuffer`]: splits a connection's input into frames.
 //! * `#[derive(Message)]`: the versioned encoding of messages and of internal topic records.
 
@@ -38,11 +38,11 @@ pub use api_key::{ApiKey, Listeners, UnknownApiKey};
 pub use arbitrary::{Arbitrary, Source, Vocabulary};
 pub use barnabas_wire_derive::Message;
 pub use decoder::Decoder;
-pub use encoder::{Cut, Encoder};
+pub use encoder::{Encoder, Gap};
 pub use error::{DecodeError, EncodeError};
 pub use error_code::ErrorCode;
 pub use error_counts::ErrorCounts;
-pub use frame::{Frame, Part, encode_counted_response, encode_request, encode_response};
+pub use frame::{Frame, FramePart, encode_counted_response, encode_request, encode_response};
 pub use frame_buffer::{FrameBuffer, FrameError, LARGE_FRAME};
 pub use header::{RequestHeader, ResponseHeader};
 pub use message::{Message, Request};

@@ -9,7 +9,7 @@ use crate::{DecodeError, Decoder, EncodeError, Encoder, Nullable, Value, Version
 pub enum Records {
     /// Batches in memory.
     Inline(Bytes),
-    /// Batches in a file. The encoder leaves a [`Cut`](crate::Cut) for them.
+    /// Batches in a file. The encoder leaves a [`Gap`](crate::Gap) for them.
     External {
         /// Size in bytes.
         len: usize,
@@ -61,7 +61,7 @@ impl Value for Records {
             Self::Inline(bytes) => bytes.write(encoder, version),
             Self::External { len } => {
                 encoder.put_length(Some(*len), version.flexible)?;
-                encoder.cut(*len);
+                encoder.put_gap(*len);
                 Ok(())
             }
         }

@@ -7,7 +7,7 @@ use crate::{DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Uuid, Version
 /// A type that can be a message field.
 pub trait Value: Sized {
     /// The minimum encoded size in bytes.
-    const LEAST: usize = 1;
+    const MIN_SIZE: usize = 1;
 
     /// Reads a value.
     ///
@@ -76,7 +76,7 @@ impl<T: Struct> Nullable for T {
 macro_rules! numbers {
     ($($type:ty),*) => {$(
         impl Value for $type {
-            const LEAST: usize = size_of::<$type>();
+            const MIN_SIZE: usize = size_of::<$type>();
 
             fn read(decoder: &mut Decoder, _: Version) -> Result<Self, DecodeError> {
                 Ok(Self::from_be_bytes(decoder.array()?))
@@ -111,7 +111,7 @@ impl Value for bool {
 }
 
 impl Value for ErrorCode {
-    const LEAST: usize = 2;
+    const MIN_SIZE: usize = 2;
 
     fn read(decoder: &mut Decoder, version: Version) -> Result<Self, DecodeError> {
         i16::read(decoder, version).map(Self)
@@ -128,7 +128,7 @@ impl Value for ErrorCode {
 }
 
 impl Value for Uuid {
-    const LEAST: usize = 16;
+    const MIN_SIZE: usize = 16;
 
     fn read(decoder: &mut Decoder, _: Version) -> Result<Self, DecodeError> {
         decoder.array().map(Self)
@@ -237,7 +237,7 @@ impl<T: Value> Value for Vec<T> {
 impl<T: Value> Nullable for Vec<T> {
     fn read_nullable(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError> {
         let Some(length) = d.length(version.flexible)? else { return Ok(None) };
-        let mut values = d.vec(length, T::LEAST)?;
+        let mut values = d.vec(length, T::MIN_SIZE)?;
         for _ in 0..length {
             values.push(T::read(d, version)?);
         }

@@ -9,7 +9,7 @@ use barnabas_wire::api::{
     metadata, offset_commit,
 };
 use barnabas_wire::{
-    ApiKey, DecodeError, Decoder, EncodeError, Encoder, ErrorCode, Message, Part, Records,
+    ApiKey, DecodeError, Decoder, EncodeError, Encoder, ErrorCode, FramePart, Message, Records,
     RequestHeader, Value, encode_counted_response, encode_response,
 };
 use bytes::Bytes;
@@ -39,13 +39,13 @@ fn external_records_fill_gaps_in_the_frame() {
         let whole = encode_response(ApiKey::Fetch, version, 9, &inline).unwrap();
         let frame = encode_response(ApiKey::Fetch, version, 9, &external).unwrap();
         assert_eq!(frame.len(), whole.len());
-        assert_eq!(frame.cuts.len(), 3);
+        assert_eq!(frame.gaps.len(), 3);
 
         let mut sent = Vec::new();
         for part in frame.parts() {
             match part {
-                Part::Bytes(bytes) => sent.extend_from_slice(&bytes),
-                Part::External(length) => sent.extend_from_slice(&data[..length]),
+                FramePart::Bytes(bytes) => sent.extend_from_slice(&bytes),
+                FramePart::External(length) => sent.extend_from_slice(&data[..length]),
             }
         }
         assert_eq!(sent, whole.bytes);

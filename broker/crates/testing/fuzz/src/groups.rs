@@ -1,6 +1,6 @@
 //! Records of `__consumer_offsets`, loaded into a coordinator.
 
-use barnabas_groups::{Config, Coordinator, GroupMetadata, Step, decode};
+use barnabas_groups::{Config, Coordinator, GroupMetadata, GroupOutput, decode};
 use barnabas_wire::{Arbitrary, Encoder, Message, Source};
 use bytes::Bytes;
 
@@ -20,7 +20,7 @@ pub fn run(data: &[u8]) {
         let _ = proportional(2 * length + 16 * 1024, || decode(key.clone(), value.clone()));
         let _ = coordinator.replay(key, value);
     }
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     coordinator.loaded(NOW_MS, &mut step);
     for _ in 0..EXPIRIES {
         let Some(deadline) = coordinator.next_deadline() else { break };

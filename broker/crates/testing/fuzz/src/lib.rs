@@ -31,7 +31,7 @@ pub use barnabas_wire::Source;
 
 /// A fuzz target.
 #[derive(Clone, Copy, Debug)]
-pub struct Target {
+pub struct FuzzTarget {
     /// Name of the target, and of its file in `broker/fuzz/fuzz_targets`.
     pub name: &'static str,
     /// Runs the target on one input.
@@ -41,28 +41,28 @@ pub struct Target {
 }
 
 /// All targets.
-pub const TARGETS: &[Target] = &[
-    Target { name: "request", run: request::run, seed: request::seed },
-    Target { name: "response", run: response::run, seed: response::seed },
-    Target { name: "consumer", run: consumer::run, seed: consumer::seed },
-    Target { name: "records", run: records::run, seed: records::seed },
-    Target { name: "metadata", run: metadata::run, seed: metadata::seed },
-    Target { name: "log", run: log::run, seed: log::seed },
-    Target { name: "directory", run: directory::run, seed: directory::seed },
-    Target { name: "groups", run: groups::run, seed: groups::seed },
-    Target { name: "transactions", run: transactions::run, seed: transactions::seed },
-    Target { name: "shares", run: shares::run, seed: shares::seed },
-    Target { name: "control", run: control::run, seed: control::seed },
-    Target { name: "quorum_state", run: quorum_state::run, seed: quorum_state::seed },
-    Target { name: "properties", run: properties::run, seed: properties::seed },
-    Target { name: "sasl", run: sasl::run, seed: sasl::seed },
-    Target { name: "token", run: token::run, seed: token::seed },
-    Target { name: "certificate", run: certificate::run, seed: certificate::seed },
-    Target { name: "acls", run: acls::run, seed: acls::seed },
+pub const TARGETS: &[FuzzTarget] = &[
+    FuzzTarget { name: "request", run: request::run, seed: request::seed },
+    FuzzTarget { name: "response", run: response::run, seed: response::seed },
+    FuzzTarget { name: "consumer", run: consumer::run, seed: consumer::seed },
+    FuzzTarget { name: "records", run: records::run, seed: records::seed },
+    FuzzTarget { name: "metadata", run: metadata::run, seed: metadata::seed },
+    FuzzTarget { name: "log", run: log::run, seed: log::seed },
+    FuzzTarget { name: "directory", run: directory::run, seed: directory::seed },
+    FuzzTarget { name: "groups", run: groups::run, seed: groups::seed },
+    FuzzTarget { name: "transactions", run: transactions::run, seed: transactions::seed },
+    FuzzTarget { name: "shares", run: shares::run, seed: shares::seed },
+    FuzzTarget { name: "control", run: control::run, seed: control::seed },
+    FuzzTarget { name: "quorum_state", run: quorum_state::run, seed: quorum_state::seed },
+    FuzzTarget { name: "properties", run: properties::run, seed: properties::seed },
+    FuzzTarget { name: "sasl", run: sasl::run, seed: sasl::seed },
+    FuzzTarget { name: "token", run: token::run, seed: token::seed },
+    FuzzTarget { name: "certificate", run: certificate::run, seed: certificate::seed },
+    FuzzTarget { name: "acls", run: acls::run, seed: acls::seed },
 ];
 
 /// Generates input number `seed`: a valid input, usually mutated.
-pub fn input(target: &Target, seed: u64) -> Vec<u8> {
+pub fn input(target: &FuzzTarget, seed: u64) -> Vec<u8> {
     let mut source = Source::new(seed);
     let mut input = (target.seed)(&mut source);
     // Keep some inputs valid to exercise the round-trip checks.

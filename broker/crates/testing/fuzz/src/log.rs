@@ -101,10 +101,10 @@ fn compact(log: &Log) {
         key_load: 0.9,
         buffer_bytes: 4096,
         now_ms: NOW_MS,
-        cuts: None,
+        truncations: None,
         removal_bound: i64::MAX,
         revisits: false,
-        pace: &|_| Pace::Go,
+        pace: &|_| Pace::Continue,
     };
     // Cleaning a corrupt log may fail.
     let _ = bounded(MEMORY, || log.clean(None, &options));

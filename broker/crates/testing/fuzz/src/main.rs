@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use barnabas_fuzz::{Source, TARGETS, Target, input};
+use barnabas_fuzz::{FuzzTarget, Source, TARGETS, input};
 
 /// Inputs written for each target.
 const SEEDS: u64 = 300;
@@ -56,7 +56,7 @@ fn run(name: &str, seconds: &str) -> io::Result<()> {
     Ok(())
 }
 
-fn find(name: &str) -> Option<&'static Target> {
+fn find(name: &str) -> Option<&'static FuzzTarget> {
     TARGETS.iter().find(|target| target.name == name)
 }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use barnabas_metadata_log::state;
-use barnabas_quorum::{Election, Epoch, NodeId, ReplicaKey};
+use barnabas_quorum::{ElectionState, Epoch, NodeId, ReplicaKey};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{Source, Uuid};
 
@@ -31,7 +31,7 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     let kraft_version = source.below(2) as i16;
     let directory = (kraft_version == 1).then_some(Uuid([7; 16]));
     let node = |source: &mut Source| NodeId(source.below(5) as i32);
-    let election = Election {
+    let election = ElectionState {
         epoch: Epoch(source.below(1 << 20) as i32),
         leader: source.chance(2).then(|| node(source)),
         voted: source.chance(2).then(|| ReplicaKey { id: node(source), directory }),

@@ -1,8 +1,8 @@
 //! Record batches from producers and log segments.
 
-use barnabas_records::validation::{Rules, validate};
+use barnabas_records::validation::{ValidationRules, validate};
 use barnabas_records::{
-    BatchBuilder, BatchHeader, BatchOptions, Batches, Codec, Filtered, HEADER_LEN, Horizon,
+    BatchBuilder, BatchHeader, BatchOptions, Batches, Codec, DeleteHorizon, Filtered, HEADER_LEN,
     ProducerFields, RecordBatch, filter,
 };
 use barnabas_wire::Source;
@@ -50,7 +50,7 @@ fn read(bytes: &Bytes) {
 
 /// A compacted batch must be valid and keep its last offset.
 fn compact(batch: &RecordBatch, payload: &Bytes) {
-    let horizon = Horizon { at_ms: 1_700_000_000_000, always: false };
+    let horizon = DeleteHorizon { at_ms: 1_700_000_000_000, always: false };
     let memory = DECOMPRESSION_MEMORY + payload.len() * 8;
     let filtered = bounded(memory, || {
         filter(&batch.header, payload, horizon, |record| record.offset % 2 == 0)
@@ -69,8 +69,8 @@ fn compact(batch: &RecordBatch, payload: &Bytes) {
 
 /// A batch accepted from a producer must have a valid checksum and readable records once stored.
 fn produce(bytes: &Bytes) {
-    let rules = Rules { codec: Some(Codec::Lz4), ..Rules::default() };
-    for rules in [Rules::default(), rules] {
+    let rules = ValidationRules { codec: Some(Codec::Lz4), ..ValidationRules::default() };
+    for rules in [ValidationRules::default(), rules] {
         let Ok(valid) = validate(bytes, &rules, 1_700_000_000_000) else { continue };
         let Ok(stored) = RecordBatch::parse(&valid.batch.to_bytes()) else {
             panic!("an accepted batch does not parse");

@@ -5,8 +5,9 @@ use std::sync::{Arc, LazyLock};
 
 use barnabas_security::Principal;
 use barnabas_security::sasl::{
-    Authenticator, BearerToken, DelegationToken, Handshake, InvalidToken, Login, LoginModule,
-    Mechanism, ScramCredential, ScramMechanism, ScramUsers, Secret, Users, Verdict,
+    Authenticator, BearerToken, DelegationToken, HandshakeOutcome, InvalidToken, LoginModule,
+    Mechanism, SaslCredentials, SaslOutcome, ScramCredential, ScramMechanism, ScramUsers, Secret,
+    Users,
 };
 use barnabas_wire::Source;
 
@@ -31,7 +32,7 @@ pub fn run(data: &[u8]) {
     let mechanism = Mechanism::ALL[usize::from(*mechanism) % Mechanism::ALL.len()];
     let listener = &*LISTENER;
     let mut connection = Authenticator::new(Arc::clone(&listener.enabled));
-    assert_eq!(connection.handshake(mechanism.name()), Ok(Handshake::Accepted));
+    assert_eq!(connection.handshake(mechanism.name()), Ok(HandshakeOutcome::Accepted));
     for (_, message) in split(data, 1) {
         if let Ok(text) = std::str::from_utf8(&message) {
             let _ = proportional(message.len() * 64, || LoginModule::parse(text));
@@ -39,13 +40,13 @@ pub fn run(data: &[u8]) {
         let response =
             proportional(message.len(), || connection.token(0, &message, SERVER_NONCE, listener));
         match response {
-            Ok(Verdict::Continue(_)) => assert_eq!(connection.principal(), None),
-            Ok(Verdict::Accepted { .. }) => {
+            Ok(SaslOutcome::Continue(_)) => assert_eq!(connection.principal(), None),
+            Ok(SaslOutcome::Accepted { .. }) => {
                 let known = listener.messages(mechanism);
                 assert!(has_proved(mechanism, &message, &known), "authenticated without a proof");
                 assert_eq!(connection.principal().map(Principal::name), Some(USER));
             }
-            Ok(Verdict::Denied(error)) => {
+            Ok(SaslOutcome::Denied(error)) => {
                 assert!(connection.has_failed());
                 assert_eq!(connection.principal(), None);
                 assert!(!error.to_string().contains(PASSWORD), "{error}");
@@ -107,15 +108,16 @@ impl Listener {
 
     /// Authenticates the user and returns the client messages.
     fn exchange(&self, mechanism: Mechanism) -> Vec<Vec<u8>> {
-        let login = Login { mechanism, user: USER.to_owned(), password: self.password.clone() };
+        let login =
+            SaslCredentials { mechanism, user: USER.to_owned(), password: self.password.clone() };
         let (mut message, mut proof) = login.begin(CLIENT_NONCE.to_owned());
         let mut connection = Authenticator::new(Arc::clone(&self.enabled));
-        assert_eq!(connection.handshake(mechanism.name()), Ok(Handshake::Accepted));
+        assert_eq!(connection.handshake(mechanism.name()), Ok(HandshakeOutcome::Accepted));
         let mut sent = Vec::new();
         while sent.len() < MESSAGES_MAX {
             let response = connection.token(0, &message, SERVER_NONCE, self);
             sent.push(message);
-            let Ok(Verdict::Continue(response)) = response else { break };
+            let Ok(SaslOutcome::Continue(response)) = response else { break };
             let Ok(Some(next)) = proof.next(&response) else { break };
             message = next;
         }
@@ -132,8 +134,8 @@ impl Users for Listener {
     /// The password is the token, too.
     fn token(&self, token: &str) -> Result<BearerToken, InvalidToken> {
         let is_known = self.password.is(token);
-        let known = BearerToken { user: USER.to_owned(), life_ms: 1000 };
-        is_known.then_some(known).ok_or(InvalidToken::Form)
+        let known = BearerToken { user: USER.to_owned(), lifetime_ms: 1000 };
+        is_known.then_some(known).ok_or(InvalidToken::Malformed)
     }
 }
 

@@ -1,6 +1,6 @@
 //! JSON Web Tokens, and the keys that they are checked with.
 
-use barnabas_security::sasl::{TokenKeys, TokenRules};
+use barnabas_security::sasl::{Jwks, TokenRules};
 use barnabas_wire::Source;
 
 use crate::files::{push, split};
@@ -33,12 +33,12 @@ pub fn run(data: &[u8]) {
         user_claim: "sub".to_owned(),
         scope_claim: "scope".to_owned(),
     };
-    let known = TokenKeys::parse(KEYS.as_bytes()).unwrap_or_default();
+    let known = Jwks::parse(KEYS.as_bytes()).unwrap_or_default();
     let (mut keys, mut are_known) = (known, true);
     for (kind, content) in split(data, 2) {
         if kind == KEY_SET {
             let limit = MEMORY_SLACK + content.len() * MEMORY_PER_BYTE;
-            if let Ok(read) = bounded(limit, || TokenKeys::parse(&content)) {
+            if let Ok(read) = bounded(limit, || Jwks::parse(&content)) {
                 are_known = content == KEYS.as_bytes();
                 keys = read;
             }
@@ -49,7 +49,7 @@ pub fn run(data: &[u8]) {
         let Ok(accepted) = checked else { continue };
         let signed = token.rsplit_once('.').map(|(signed, _)| signed);
         assert!(!are_known || signed == Some(SIGNED), "accepted a forged token");
-        assert!(!accepted.user.is_empty() && accepted.life_ms > 0);
+        assert!(!accepted.user.is_empty() && accepted.lifetime_ms > 0);
     }
 }
 

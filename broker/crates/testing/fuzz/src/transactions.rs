@@ -23,7 +23,7 @@ pub fn run(data: &[u8]) {
     let mut records = Vec::new();
     for _ in 0..EXPIRIES {
         for marker in coordinator.decided() {
-            coordinator.marked(&marker, NOW_MS, &mut records);
+            coordinator.marker_written(&marker, NOW_MS, &mut records);
         }
         let Some(deadline) = coordinator.next_deadline() else { break };
         coordinator.expire(deadline, &mut records);

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use barnabas_broker::{FirstVoters, Service, StartError, prepare};
+use barnabas_broker::{InitialVoters, Service, StartError, prepare};
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::Sandbox;
 use barnabas_server::Node;
@@ -67,7 +67,7 @@ pub struct Host {
     /// Faults of the disk that outlast restarts.
     lasting_faults: Vec<Fault>,
     cluster_id: String,
-    voters: FirstVoters,
+    voters: InitialVoters,
     process: Option<Process>,
 }
 
@@ -92,13 +92,13 @@ impl Host {
         world: &World,
         id: i32,
         cluster_id: &str,
-        voters: FirstVoters,
+        voters: InitialVoters,
         layout: Layout,
         settings: Vec<(String, String)>,
     ) -> Result<Self, SettingsError> {
         let address = address_of(id);
         let disk = SimDisk::new(world.random.number());
-        disk.keep_no_trace();
+        disk.disable_trace();
         world.network.attach_disk(address, disk.clone());
         Ok(Self {
             id,
@@ -231,7 +231,7 @@ impl Host {
             CrashKind::Power => "loses its power",
         });
         let next = self.disk.restart(kind, self.world.random.number());
-        next.keep_no_trace();
+        next.disable_trace();
         match kind {
             CrashKind::Kill => self.world.network.reset_host(self.address),
             CrashKind::Power => self.world.network.power_off(self.address),
@@ -292,7 +292,7 @@ fn config(layout: &Layout, settings: &[(String, String)]) -> Result<BrokerConfig
 async fn run_node(
     config: BrokerConfig,
     cluster_id: String,
-    voters: FirstVoters,
+    voters: InitialVoters,
     machine: Machine,
     published: Arc<OnceLock<Arc<Node>>>,
     mut stopped: oneshot::Receiver<()>,

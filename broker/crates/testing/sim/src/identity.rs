@@ -1,6 +1,6 @@
 //! Settings for clusters with SASL authentication and ACLs.
 
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 
 /// The listener of clients and brokers.
 pub const LISTENER: &str = "SASL_PLAINTEXT";
@@ -11,9 +11,9 @@ const CLIENT: &str = "client";
 
 /// The clients' SASL credentials.
 #[must_use]
-pub fn client() -> Login {
+pub fn client() -> SaslCredentials {
     let (mechanism, user) = (Mechanism::Plain, CLIENT.to_owned());
-    Login { mechanism, user, password: Secret::new(CLIENT) }
+    SaslCredentials { mechanism, user, password: Secret::new(CLIENT) }
 }
 
 /// A node's authentication and authorization settings.

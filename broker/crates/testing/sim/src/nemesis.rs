@@ -147,7 +147,7 @@ impl Nemesis {
         cluster.world().network.heal();
         cluster.world().network.unshape();
         for host in &mut cluster.hosts {
-            host.disk.never_crash();
+            host.disk.cancel_crash();
         }
         self.reap_exited(cluster).await;
         let due = std::mem::take(&mut self.due).into_values();

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{
-    Acceptor, Claim, Dialer, Network, PeerStream, SocketBuffers, Stream,
+    Acceptor, BoundSocket, Dialer, Network, PeerStream, SocketBuffers, Stream,
 };
 use barnabas_server::Node;
 use barnabas_storage::SimDisk;
@@ -196,7 +196,7 @@ impl HostNetwork {
 }
 
 impl Network for HostNetwork {
-    fn bind(&self, address: SocketAddr, _: SocketBuffers) -> io::Result<Box<dyn Claim>> {
+    fn bind(&self, address: SocketAddr, _: SocketBuffers) -> io::Result<Box<dyn BoundSocket>> {
         let id = self.network.hub().claim(address)?;
         Ok(Box::new(SimPort { network: self.network.clone(), address, id }))
     }
@@ -219,7 +219,7 @@ struct SimPort {
     id: u64,
 }
 
-impl Claim for SimPort {
+impl BoundSocket for SimPort {
     fn address(&self) -> SocketAddr {
         self.address
     }

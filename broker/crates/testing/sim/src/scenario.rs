@@ -6,9 +6,9 @@ mod mix;
 
 use std::collections::BTreeMap;
 
-use barnabas_broker::FirstVoters;
+use barnabas_broker::InitialVoters;
 use barnabas_quorum::{Endpoint, NodeId, ReplicaKey, Voter, VoterSet};
-use barnabas_security::sasl::Login;
+use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::Uuid;
 use serde::Serialize;
 
@@ -298,11 +298,11 @@ impl Scenario {
 
     /// The initial voters.
     #[must_use]
-    pub fn first_voters(&self) -> FirstVoters {
+    pub fn first_voters(&self) -> InitialVoters {
         if !self.dynamic {
-            return FirstVoters::Known;
+            return InitialVoters::Known;
         }
-        FirstVoters::Initial(VoterSet::new(self.voters()))
+        InitialVoters::Initial(VoterSet::new(self.voters()))
     }
 
     /// All controllers, with the log directories that they get if they are dynamic voters.
@@ -335,7 +335,7 @@ impl Scenario {
 
     /// The clients' SASL credentials; `None` without authentication.
     #[must_use]
-    pub fn login(&self) -> Option<Login> {
+    pub fn login(&self) -> Option<SaslCredentials> {
         self.faults.access.then(identity::client)
     }
 

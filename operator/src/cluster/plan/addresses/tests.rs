@@ -48,7 +48,7 @@ fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
 /// The address that the broker gets for the external listener, if it gets one.
 fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let actions = missing(cluster, observed);
-    let [Action::SetAddresses { addresses, .. }] = actions.as_slice() else {
+    let [KubeAction::SetAddresses { addresses, .. }] = actions.as_slice() else {
         assert_eq!(actions, []);
         return None;
     };
@@ -108,7 +108,7 @@ fn waits_for_load_balancer_until_timeout() {
     let late = waiting(&cluster, 30, &json!({}));
     let inside = "events-brokers-0.events-brokers.kafka.svc:9095";
     assert_eq!(new_address(&cluster, &late).as_deref(), Some(inside));
-    assert!(absent(&cluster, &late).unwrap().contains("Service events-0-office"));
+    assert!(pending_load_balancer(&cluster, &late).unwrap().contains("Service events-0-office"));
     assert_eq!(
         new_address(&cluster, &waiting(&cluster, 55, &balancer)),
         None,

@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use super::super::roll::tests::well;
+use super::super::roll::tests::healthy;
 use super::super::scale;
 use super::*;
 use crate::cluster::fixtures::{running, three};
@@ -30,25 +30,28 @@ fn wanted(brokers: i32, observed: &Observed) -> Cluster {
     cluster
 }
 
-fn cordoned(cordoned: bool) -> Live {
-    Live { cordoned, ..well() }
+fn cordoned(cordoned: bool) -> KafkaState {
+    KafkaState { cordoned, ..healthy() }
 }
 
-fn mark(id: i32, leaving: bool) -> Step {
+fn mark(id: i32, leaving: bool) -> PlanStep {
     mark_as(id, leaving.then_some(REMOVING))
 }
 
-fn mark_as(id: i32, mark: Option<&'static str>) -> Step {
-    Step::Kubernetes(Action::MarkLeaving { name: format!("data-events-brokers-{id}"), mark })
+fn mark_as(id: i32, mark: Option<&'static str>) -> PlanStep {
+    PlanStep::Kubernetes(KubeAction::MarkLeaving {
+        name: format!("data-events-brokers-{id}"),
+        mark,
+    })
 }
 
-fn cordon(id: i32, leaving: bool) -> Step {
-    Step::Kafka(Request::Cordon { brokers: vec![id], leaving })
+fn cordon(id: i32, leaving: bool) -> PlanStep {
+    PlanStep::Kafka(AdminRequest::Cordon { brokers: vec![id], leaving })
 }
 
 #[test]
 fn cordons_broker_before_removing_it() {
-    let reconcile = |marked: &[i32], live: &Live| {
+    let reconcile = |marked: &[i32], live: &KafkaState| {
         let observed = with_disks(marked);
         let mut cluster = wanted(2, &observed);
         let waits = hold(&mut cluster, &observed, Some(live));
@@ -83,14 +86,14 @@ fn removes_broker_that_never_started() {
 fn uncordons_retained_broker() {
     let observed = with_disks(&[2]);
     let mut cluster = wanted(3, &observed);
-    assert_eq!(hold(&mut cluster, &observed, Some(&well())), None);
+    assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
     let again = [cordon(2, false), mark(2, false)];
-    assert_eq!(steps(&cluster, &observed, Some(&well())), again);
-    let mut live = well();
+    assert_eq!(steps(&cluster, &observed, Some(&healthy())), again);
+    let mut live = healthy();
     live.brokers.remove(&2);
     assert_eq!(steps(&cluster, &observed, Some(&live)), [], "it has not come back yet");
     assert_eq!(steps(&cluster, &observed, None), []);
-    assert_eq!(steps(&cluster, &with_disks(&[]), Some(&well())), []);
+    assert_eq!(steps(&cluster, &with_disks(&[]), Some(&healthy())), []);
 }
 
 #[test]
@@ -98,9 +101,9 @@ fn a_drained_broker_stays_and_gets_no_new_replicas() {
     let observed = with_disks(&[]);
     let mut cluster = wanted(3, &observed);
     cluster.drained = [1].into();
-    assert_eq!(hold(&mut cluster, &observed, Some(&well())), None);
+    assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
     let first = [mark_as(1, Some(DRAINED)), cordon(1, true)];
-    assert_eq!(steps(&cluster, &observed, Some(&well())), first);
+    assert_eq!(steps(&cluster, &observed, Some(&healthy())), first);
     assert_eq!(steps(&cluster, &with_marks(&[1], DRAINED), Some(&cordoned(true))), []);
 }
 

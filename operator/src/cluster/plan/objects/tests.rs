@@ -5,29 +5,29 @@ use kube::ResourceExt;
 use serde_json::json;
 
 use super::super::nodes::nodes;
-use super::super::step::Step;
-use super::{Action, Conflict, RESTARTED, changes};
+use super::super::step::PlanStep;
+use super::{Conflict, KubeAction, RESTARTED, changes};
 use crate::cluster::fixtures::{cluster, pod, running, separate};
 use crate::cluster::plan::decide;
 use crate::cluster::resources::{RACK, build};
 use crate::cluster::spec::image;
-use crate::cluster::spec::{Cluster, Stage};
+use crate::cluster::spec::{Cluster, TlsStage};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::rendered::Rendered;
 
-fn steps(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+fn steps(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let nodes = nodes(cluster, observed);
     let (steps, _) = decide(cluster, &build(cluster), observed, (&nodes, None), false).unwrap();
     let in_kubernetes = |step| match step {
-        Step::Kubernetes(action) => action,
-        Step::Kafka(request) => panic!("unexpected Kafka request {request:?}"),
+        PlanStep::Kubernetes(action) => action,
+        PlanStep::Kafka(request) => panic!("unexpected Kafka request {request:?}"),
     };
     steps.into_iter().map(in_kubernetes).collect()
 }
 
-fn applied(actions: &[Action]) -> Vec<String> {
-    let title = |action: &Action| match action {
-        Action::Apply(rendered) => Some(rendered.title()),
+fn applied(actions: &[KubeAction]) -> Vec<String> {
+    let title = |action: &KubeAction| match action {
+        KubeAction::Apply(rendered) => Some(rendered.title()),
         _ => None,
     };
     actions.iter().filter_map(title).collect()
@@ -90,7 +90,7 @@ fn a_pod_gets_its_rack_once_its_node_is_known() {
     observed.racks.insert("node-1".to_owned(), Some("zone-a".to_owned()));
     let set_rack = |rack: &str| {
         let rack = rack.to_owned();
-        Action::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
+        KubeAction::SetRack { pod: name.clone(), uid: "pod".to_owned(), rack }
     };
     assert_eq!(steps(&cluster, &observed), [set_rack("zone-a")]);
     // Without permission to read Nodes, fall back to the pod's topology label.
@@ -203,7 +203,7 @@ fn a_pod_of_an_older_revision_is_restarted_once() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
-    let restart = Action::Restart {
+    let restart = KubeAction::Restart {
         pod: "events-brokers-0".to_owned(),
         uid: "pod".to_owned(),
         why: "its configuration changed",
@@ -219,19 +219,22 @@ fn a_pod_of_an_older_revision_is_restarted_once() {
 
 #[test]
 fn restart_reason_names_tls_migration() {
-    let at = |stage: Stage| running(&Cluster { stage, ..cluster(|_| {}) });
-    let reason = |from: Stage, to: Stage| {
+    let at = |stage: TlsStage| running(&Cluster { stage, ..cluster(|_| {}) });
+    let reason = |from: TlsStage, to: TlsStage| {
         let mut observed = at(to);
         let set = at(from).stateful_sets["events-brokers"].spec.clone().unwrap();
         let mut old = pod("events-brokers-0", "older");
         old.metadata.annotations = set.template.metadata.unwrap().annotations;
         observed.pods.insert("events-brokers-0".to_owned(), old);
         match steps(&Cluster { stage: to, ..cluster(|_| {}) }, &observed).as_slice() {
-            [Action::Restart { why, .. }] => *why,
+            [KubeAction::Restart { why, .. }] => *why,
             other => panic!("{other:?}"),
         }
     };
-    let (there, back) = (reason(Stage::Open, Stage::Closed), reason(Stage::Closed, Stage::Open));
+    let (there, back) = (
+        reason(TlsStage::Plaintext, TlsStage::TlsOnly),
+        reason(TlsStage::TlsOnly, TlsStage::Plaintext),
+    );
     assert_eq!(there, "inter-node traffic is switching to mutual TLS");
     assert_eq!(back, "inter-node traffic is switching back to plaintext");
 }
@@ -249,7 +252,7 @@ fn restart_reason_names_operator_upgrade() {
         old.spec.as_mut().unwrap().containers[0].image = Some(image.to_owned());
         observed.pods.insert("events-brokers-0".to_owned(), old);
         match steps(cluster, &observed).as_slice() {
-            [Action::Restart { why, .. }] => *why,
+            [KubeAction::Restart { why, .. }] => *why,
             other => panic!("{other:?}"),
         }
     };
@@ -278,7 +281,7 @@ fn restart_reason_names_rollout_restart() {
     containers.insert(0, serde_json::from_value(json!({"name": "proxy", "image": "p"})).unwrap());
     observed.pods.insert("events-brokers-0".to_owned(), old);
     let steps = steps(&cluster, &observed);
-    let [Action::Restart { why, .. }] = steps.as_slice() else { panic!("{steps:?}") };
+    let [KubeAction::Restart { why, .. }] = steps.as_slice() else { panic!("{steps:?}") };
     assert_eq!(*why, "kubectl rollout restart was run");
 }
 
@@ -289,13 +292,13 @@ fn recreated_stateful_set_keeps_restarted_at_annotation() {
     let name = "events-brokers".to_owned();
     observed.stateful_sets.remove(&name);
     observed.objects.remove(&("StatefulSet".to_owned(), name.clone()));
-    assert!(matches!(steps(&cluster, &observed).as_slice(), [Action::Apply(_)]));
+    assert!(matches!(steps(&cluster, &observed).as_slice(), [KubeAction::Apply(_)]));
     let pod = observed.pods.get_mut("events-brokers-0").unwrap();
     let at = "2026-11-21T12:00:00Z".to_owned();
     pod.metadata.annotations = Some([(RESTARTED.to_owned(), at.clone())].into());
     let steps = steps(&cluster, &observed);
-    let [Action::Apply(_), kept] = steps.as_slice() else { panic!("{steps:?}") };
-    assert_eq!(kept, &Action::KeepRestarted { name, at });
+    let [KubeAction::Apply(_), kept] = steps.as_slice() else { panic!("{steps:?}") };
+    assert_eq!(kept, &KubeAction::KeepRestarted { name, at });
 }
 
 #[test]
@@ -309,10 +312,10 @@ fn no_pod_is_restarted_before_the_stateful_set_has_been_seen() {
 }
 
 /// The action that replaces the StatefulSet of `cluster`.
-fn replaced(cluster: &Cluster) -> Action {
+fn replaced(cluster: &Cluster) -> KubeAction {
     let mut wanted = build(cluster).into_iter();
     let successor = wanted.find(|object| object.api.kind == "StatefulSet").unwrap();
-    Action::Replace { name: "events-brokers".to_owned(), uid: "set".to_owned(), successor }
+    KubeAction::Replace { name: "events-brokers".to_owned(), uid: "set".to_owned(), successor }
 }
 
 #[test]
@@ -323,7 +326,7 @@ fn larger_size_expands_pvc_and_replaces_stateful_set() {
     assert_eq!(
         actions,
         [
-            Action::ResizeClaim {
+            KubeAction::ResizeClaim {
                 name: "data-events-brokers-0".to_owned(),
                 size: Quantity("2Gi".to_owned()),
             },
@@ -377,7 +380,7 @@ fn unmanaged_mode_deletes_own_network_policy() {
     observed.objects.get_mut(&key).unwrap()["metadata"]["uid"] = json!("policy");
     let unmanaged = cluster(|raw| raw.spec.network_policy = Some(NetworkPolicyMode::Unmanaged));
     let (name, uid) = ("events".to_owned(), "policy".to_owned());
-    assert_eq!(steps(&unmanaged, &observed), [Action::DropPolicy { name, uid }]);
+    assert_eq!(steps(&unmanaged, &observed), [KubeAction::DropPolicy { name, uid }]);
     let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
     owner["uid"] = json!("another");
     assert_eq!(steps(&unmanaged, &observed), [], "the policy has another owner");
@@ -391,7 +394,7 @@ fn missing_objects_are_create_only() {
     let is_new = |observed: &Observed| -> Vec<bool> {
         let steps = steps(&cluster, observed);
         let applied = steps.iter().filter_map(|action| match action {
-            Action::Apply(object) => Some(object.is_new()),
+            KubeAction::Apply(object) => Some(object.is_new()),
             _ => None,
         });
         applied.collect()
@@ -431,8 +434,8 @@ fn restarts_broken_node_while_another_pool_is_blocked() {
         pod
     };
     let restarts = |observed: &Observed| -> Vec<String> {
-        let restarted = |action: Action| match action {
-            Action::Restart { pod, .. } => Some(pod),
+        let restarted = |action: KubeAction| match action {
+            KubeAction::Restart { pod, .. } => Some(pod),
             _ => None,
         };
         steps(&cluster, observed).into_iter().filter_map(restarted).collect()
@@ -465,7 +468,7 @@ fn deletes_services_of_removed_listener() {
     service["metadata"]["uid"] = json!("one");
     let drops = |cluster: &Cluster| {
         steps(cluster, &observed).iter().any(|step| match step {
-            Action::DeleteExternalObject { api, name: gone, .. } => {
+            KubeAction::DeleteExternalObject { api, name: gone, .. } => {
                 api.kind == "Service" && *gone == name
             }
             _ => false,
@@ -492,7 +495,7 @@ fn deletes_routes_before_their_service() {
     }
     let steps = steps(&cluster(|_| {}), &observed);
     let dropped = steps.iter().filter_map(|step| match step {
-        Action::DeleteExternalObject { api, .. } => Some(api.kind.as_str()),
+        KubeAction::DeleteExternalObject { api, .. } => Some(api.kind.as_str()),
         _ => None,
     });
     assert_eq!(dropped.collect::<Vec<_>>(), kinds);
@@ -512,5 +515,5 @@ fn options_for_a_load_balancer_stay_on_its_service() {
     let service = observed.objects.get_mut(&name).unwrap();
     service["metadata"]["annotations"]["example.com/internal"] = json!("true");
     let steps = steps(&cluster, &observed);
-    assert!(!steps.iter().any(|step| matches!(step, Action::Apply(_))), "{steps:?}");
+    assert!(!steps.iter().any(|step| matches!(step, KubeAction::Apply(_))), "{steps:?}");
 }

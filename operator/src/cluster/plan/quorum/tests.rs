@@ -2,8 +2,8 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use serde_json::json;
 
 use super::super::nodes::nodes;
-use super::super::roll::tests::well;
-use super::{Action, Observed, formed_before, lost, marks, stayed};
+use super::super::roll::tests::healthy;
+use super::{KubeAction, Observed, check_not_moved, formed_before, marks, metadata_loss};
 use crate::cluster::fixtures::{running, three};
 use crate::cluster::spec::Cluster;
 
@@ -35,9 +35,9 @@ fn stopped(observed: &mut Observed, ids: &[i32]) {
 #[test]
 fn marks_pvcs_of_current_voters() {
     let (mut cluster, observed) = formed(&[0]);
-    let mut live = well();
+    let mut live = healthy();
     live.quorum.voters.insert(2, false);
-    let mark = |id: i32, votes_in: Option<&str>| Action::MarkClaim {
+    let mark = |id: i32, votes_in: Option<&str>| KubeAction::MarkClaim {
         name: format!("data-events-brokers-{id}"),
         votes_in: votes_in.map(str::to_owned),
     };
@@ -52,19 +52,19 @@ fn marks_pvcs_of_current_voters() {
     assert_eq!(marks(&cluster, &observed, Some(&live)), []);
     assert_eq!(marks(&cluster, &observed, None), []);
     cluster.quorum_formed = false;
-    assert_eq!(marks(&cluster, &observed, Some(&well())), []);
+    assert_eq!(marks(&cluster, &observed, Some(&healthy())), []);
 }
 
 #[test]
 fn rejects_voter_pvcs_from_another_cluster() {
     let (mut cluster, observed) = formed(&[0, 1]);
-    assert_eq!(stayed(&cluster, &observed), Ok(()));
+    assert_eq!(check_not_moved(&cluster, &observed), Ok(()));
     cluster.namespace = "copy".to_owned();
-    let conflict = stayed(&cluster, &observed).unwrap_err();
+    let conflict = check_not_moved(&cluster, &observed).unwrap_err();
     assert_eq!(conflict.reason(), "DisksOfAnotherCluster");
     assert!(conflict.to_string().contains("of KafkaCluster kafka/events and"), "{conflict}");
     // A single voter contacts no peers.
-    assert_eq!(stayed(&cluster, &formed(&[0]).1), Ok(()));
+    assert_eq!(check_not_moved(&cluster, &formed(&[0]).1), Ok(()));
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn metadata_is_lost_only_with_majority_of_volumes() {
     let of = |marked: &[i32], away: &[i32]| {
         let (cluster, mut observed) = formed(marked);
         stopped(&mut observed, away);
-        lost(&cluster, &observed, &nodes(&cluster, &observed), None)
+        metadata_loss(&cluster, &observed, &nodes(&cluster, &observed), None)
     };
     assert_eq!(of(&[0, 1, 2], &[0, 1, 2]), None);
     assert_eq!(of(&[0, 1], &[0, 1, 2]), None);
@@ -87,5 +87,5 @@ fn metadata_is_lost_only_with_majority_of_volumes() {
     // A quorum with a leader has its metadata.
     let (cluster, observed) = formed(&[]);
     let nodes = nodes(&cluster, &observed);
-    assert_eq!(lost(&cluster, &observed, &nodes, Some(&well())), None);
+    assert_eq!(metadata_loss(&cluster, &observed, &nodes, Some(&healthy())), None);
 }

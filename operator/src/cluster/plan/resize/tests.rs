@@ -34,7 +34,7 @@ fn disk(request: &str, capacity: &str, minutes: i64) -> Observed {
 fn corrected(size: &str, request: &str, capacity: &str) -> Option<String> {
     match steps(&with_size(size).pools[0], &disk(request, capacity, 0)).as_slice() {
         [] => None,
-        [Action::ResizeClaim { size, .. }] => Some(size.0.clone()),
+        [KubeAction::ResizeClaim { size, .. }] => Some(size.0.clone()),
         other => panic!("{other:?}"),
     }
 }
@@ -51,11 +51,11 @@ fn a_request_follows_the_spec_as_long_as_it_can() {
 
 #[test]
 fn expansion_times_out_with_kubernetes_message() {
-    let growth = |size: &str, observed: &Observed| growth(&with_size(size), observed);
+    let growth = |size: &str, observed: &Observed| expansion(&with_size(size), observed);
     let waits = format!("waiting for PVC {NAME} to expand: over the quota");
-    assert_eq!(growth("10Ti", &disk("10Ti", "1Gi", 4)), Some(Growth::Waits(waits)));
+    assert_eq!(growth("10Ti", &disk("10Ti", "1Gi", 4)), Some(Expansion::Pending(waits)));
     let fails = |size: &str| match growth(size, &disk("10Ti", "1Gi", 6)) {
-        Some(Growth::Fails(message)) => message,
+        Some(Expansion::Failed(message)) => message,
         other => panic!("{other:?}"),
     };
     let fact = format!("PVC {NAME} has 1Gi and failed to expand to 10Ti: over the quota; ");
@@ -67,7 +67,7 @@ fn expansion_times_out_with_kubernetes_message() {
     let status = infeasible.claims.get_mut(NAME).unwrap().status.as_mut().unwrap();
     let entry = ("storage".to_owned(), "ControllerResizeInfeasible".to_owned());
     status.allocated_resource_statuses = Some([entry].into());
-    assert!(matches!(growth("10Ti", &infeasible), Some(Growth::Fails(_))));
+    assert!(matches!(growth("10Ti", &infeasible), Some(Expansion::Failed(_))));
 }
 
 #[test]

@@ -1,10 +1,10 @@
 use barnabas_crds::cluster::Role;
 
-use super::super::roll::tests::well;
-use super::{forgotten, hold, wait_for_ids};
+use super::super::roll::tests::healthy;
+use super::{hold, to_unregister, wait_for_ids};
 use crate::cluster::fixtures::{cluster, running, separate};
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::kafka::{Broker, Partition};
 
 /// A controller and `brokers` brokers, whose ids start at 10.
@@ -20,8 +20,8 @@ fn with_brokers(brokers: i32) -> Cluster {
 }
 
 /// Brokers 10 to 12 with 12 fenced, and one topic on each of `brokers`.
-fn with_replicas_on(brokers: &[i32]) -> Live {
-    let mut live = well();
+fn with_replicas_on(brokers: &[i32]) -> KafkaState {
+    let mut live = healthy();
     live.brokers = (10..13).map(|id| (id, Broker { rack: None, fenced: id == 12 })).collect();
     let partition = |id: &i32| Partition {
         topic: format!("t{id}").into(),
@@ -87,12 +87,12 @@ fn unregisters_empty_broker_after_pod_is_gone() {
     let mut wanted = with_brokers(2);
     assert_eq!(hold(&mut wanted, &observed, Some(&live)), None);
     assert_eq!(wanted, with_brokers(2));
-    assert_eq!(forgotten(&wanted, &observed, Some(&live)), Vec::<i32>::new());
+    assert_eq!(to_unregister(&wanted, &observed, Some(&live)), Vec::<i32>::new());
     observed.pods.remove("events-brokers-12");
-    assert_eq!(forgotten(&wanted, &observed, Some(&live)), [12]);
-    assert_eq!(forgotten(&with_brokers(3), &observed, Some(&live)), Vec::<i32>::new());
+    assert_eq!(to_unregister(&wanted, &observed, Some(&live)), [12]);
+    assert_eq!(to_unregister(&with_brokers(3), &observed, Some(&live)), Vec::<i32>::new());
     let holding = with_replicas_on(&[12]);
-    assert_eq!(forgotten(&wanted, &observed, Some(&holding)), Vec::<i32>::new());
+    assert_eq!(to_unregister(&wanted, &observed, Some(&holding)), Vec::<i32>::new());
 }
 
 #[test]

@@ -39,9 +39,9 @@ fn waiting(cluster: &Cluster, claim: PersistentVolumeClaim, set_created: &str) -
 }
 
 /// The claims that are deleted.
-fn dropped(cluster: &Cluster, observed: &Observed) -> Vec<Action> {
+fn dropped(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let steps = changes(cluster, &build(cluster), observed).unwrap();
-    steps.into_iter().filter(|step| matches!(step, Action::DropClaim { .. })).collect()
+    steps.into_iter().filter(|step| matches!(step, KubeAction::DropClaim { .. })).collect()
 }
 
 const CLAIM: &str = "data-events-brokers-0";
@@ -52,7 +52,7 @@ fn recreates_unbound_pvc_to_match_spec() {
     // The spec may be corrected within a second of the PVC's creation.
     for (wrong, created) in [(Some("standart"), NEW), (None, NEW), (Some("standart"), OLD)] {
         let observed = waiting(&fixed, claim(CLAIM, "Pending", wrong), created);
-        let expected = Action::DropClaim {
+        let expected = KubeAction::DropClaim {
             name: CLAIM.to_owned(),
             uid: "claim".to_owned(),
             version: "7".to_owned(),
@@ -64,7 +64,7 @@ fn recreates_unbound_pvc_to_match_spec() {
     let larger = cluster(|raw| raw.spec.node_pools[0].storage.size.0 = "2Gi".to_owned());
     let observed = waiting(&larger, claim(CLAIM, "Pending", None), NEW);
     let steps = changes(&larger, &build(&larger), &observed).unwrap();
-    assert!(matches!(steps.as_slice(), [Action::DropClaim { .. }]), "{steps:?}");
+    assert!(matches!(steps.as_slice(), [KubeAction::DropClaim { .. }]), "{steps:?}");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn another_class_replaces_the_stateful_set_first() {
     let observed = waiting(&with_class(None), claim(CLAIM, "Pending", None), OLD);
     let fixed = with_class(Some("standard"));
     let steps = changes(&fixed, &build(&fixed), &observed).unwrap();
-    assert!(matches!(steps.as_slice(), [Action::Replace { .. }]), "{steps:?}");
+    assert!(matches!(steps.as_slice(), [KubeAction::Replace { .. }]), "{steps:?}");
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn deletes_removed_pool_without_volumes() {
     let other = "data-events-more-disks-9";
     observed.claims.insert(other.to_owned(), claim(other, "Bound", None));
     let (steps, stays) = abandoned(&cluster, &observed).unwrap();
-    let [Action::DropPool { name, uid }, Action::DropClaim { name: claim_name, .. }] =
+    let [KubeAction::DropPool { name, uid }, KubeAction::DropClaim { name: claim_name, .. }] =
         steps.as_slice()
     else {
         panic!("{steps:?}")
@@ -129,7 +129,10 @@ fn renumbers_only_pools_without_volumes() {
     let mut observed = waiting(&before, claim(CLAIM, "Pending", None), OLD);
     observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
     let (steps, _) = abandoned(&moved, &observed).unwrap();
-    assert!(matches!(steps.as_slice(), [Action::DropPool { .. }, Action::DropClaim { .. }]));
+    assert!(matches!(
+        steps.as_slice(),
+        [KubeAction::DropPool { .. }, KubeAction::DropClaim { .. }]
+    ));
     observed.claims.insert(CLAIM.to_owned(), claim(CLAIM, "Bound", None));
     let conflict = abandoned(&moved, &observed).unwrap_err().to_string();
     assert!(conflict.contains("PVC data-events-brokers-0 may hold their data"), "{conflict}");

@@ -6,14 +6,14 @@ use barnabas_wire::Uuid;
 use serde_json::json;
 
 use super::super::nodes::nodes;
-use super::super::roll::Next;
-use super::super::roll::tests::well;
-use super::super::step::{Action, Step};
-use super::{Change, explain, hold, next};
+use super::super::roll::RollAction;
+use super::super::roll::tests::healthy;
+use super::super::step::{KubeAction, PlanStep};
+use super::{VoterChange, explain, hold, next};
 use crate::cluster::fixtures::{cluster, running};
 use crate::cluster::resources::{QUORUM_FORMED, VOTES_IN, build};
 use crate::cluster::spec::Cluster;
-use crate::cluster::state::live::Live;
+use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::status::{StatusInputs, health};
 use crate::condition::Health;
@@ -33,8 +33,8 @@ fn with_controllers(controllers: i32) -> Cluster {
 }
 
 /// A quorum of these controllers, of which some are behind.
-fn quorum(leader: i32, voters: &[i32], behind: &[i32]) -> Live {
-    let mut live = well();
+fn quorum(leader: i32, voters: &[i32], behind: &[i32]) -> KafkaState {
+    let mut live = healthy();
     live.quorum.leader = Some(leader);
     live.quorum.voters = voters.iter().map(|id| (*id, !behind.contains(id))).collect();
     live.quorum.directories = voters.iter().map(|id| (*id, directory(*id))).collect();
@@ -46,7 +46,7 @@ fn directory(id: i32) -> Uuid {
 }
 
 /// Returns the controller count and voter change when the spec changes from `before` to `after`.
-fn change(before: &Cluster, after: &Cluster, live: &Live) -> (i32, Change) {
+fn change(before: &Cluster, after: &Cluster, live: &KafkaState) -> (i32, VoterChange) {
     let observed = running(before);
     let mut held = after.clone();
     hold(&mut held, &observed, Some(live));
@@ -58,10 +58,10 @@ fn change(before: &Cluster, after: &Cluster, live: &Live) -> (i32, Change) {
 fn voters_leave_one_at_a_time_and_the_active_one_last() {
     let (five, three) = (with_controllers(5), with_controllers(3));
     let of = |leader: i32, voters: &[i32]| change(&five, &three, &quorum(leader, voters, &[]));
-    let remove = |id: i32| Change::Remove { id, directory: directory(id) };
+    let remove = |id: i32| VoterChange::Remove { id, directory: directory(id) };
     assert_eq!(of(0, &[0, 1, 2, 3, 4]), (5, remove(4)));
     assert_eq!(of(0, &[0, 1, 2, 3]), (4, remove(3)));
-    assert_eq!(of(0, &[0, 1, 2]), (3, Change::Nothing));
+    assert_eq!(of(0, &[0, 1, 2]), (3, VoterChange::Nothing));
     // The active controller's pod, and thus all lower ordinals, stay until the other voters are
     // removed.
     assert_eq!(of(4, &[0, 1, 2, 3, 4]), (5, remove(3)));
@@ -71,14 +71,14 @@ fn voters_leave_one_at_a_time_and_the_active_one_last() {
 #[test]
 fn reports_changing_voters_between_removals() {
     let observed = running(&with_controllers(5));
-    let reason = |known: &[i32], live: Option<&Live>| {
+    let reason = |known: &[i32], live: Option<&KafkaState>| {
         let mut cluster = with_controllers(3);
         cluster.known_voters = known.iter().copied().collect();
         hold(&mut cluster, &observed, live);
         let nodes = nodes(&cluster, &observed);
         let seen = StatusInputs { observed: &observed, nodes: &nodes, live };
-        let steps = [Step::Kubernetes(Action::Apply(build(&cluster).remove(0)))];
-        health(&cluster, &seen, &steps, &Next::Done).reconciling
+        let steps = [PlanStep::Kubernetes(KubeAction::Apply(build(&cluster).remove(0)))];
+        health(&cluster, &seen, &steps, &RollAction::Done).reconciling
     };
     let (four, three) = ([0, 1, 2, 3], [0, 1, 2]);
     assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some("ChangingVoters"));
@@ -91,25 +91,25 @@ fn a_quorum_shrinks_to_one() {
     let (three, one) = (with_controllers(3), with_controllers(1));
     assert_eq!(
         change(&three, &one, &quorum(2, &[0, 1, 2], &[])),
-        (3, Change::Remove { id: 1, directory: directory(1) })
+        (3, VoterChange::Remove { id: 1, directory: directory(1) })
     );
     assert_eq!(
         change(&three, &one, &quorum(2, &[0, 2], &[])),
-        (3, Change::Remove { id: 2, directory: directory(2) })
+        (3, VoterChange::Remove { id: 2, directory: directory(2) })
     );
-    assert_eq!(change(&three, &one, &quorum(0, &[0], &[])), (1, Change::Nothing));
+    assert_eq!(change(&three, &one, &quorum(0, &[0], &[])), (1, VoterChange::Nothing));
 }
 
 #[test]
 fn removes_lagging_voters_first_and_keeps_majority() {
     let (five, three, one) = (with_controllers(5), with_controllers(3), with_controllers(1));
     let (_, first) = change(&five, &three, &quorum(0, &[0, 1, 2, 3, 4], &[3]));
-    assert_eq!(first, Change::Remove { id: 3, directory: directory(3) });
+    assert_eq!(first, VoterChange::Remove { id: 3, directory: directory(3) });
     // Removing node 2 first would leave only one of two voters caught up.
     let (kept, first) = change(&three, &one, &quorum(0, &[0, 1, 2], &[1]));
-    assert_eq!((kept, first), (3, Change::Remove { id: 1, directory: directory(1) }));
+    assert_eq!((kept, first), (3, VoterChange::Remove { id: 1, directory: directory(1) }));
     let (_, stuck) = change(&five, &one, &quorum(0, &[0, 1, 2, 3], &[1, 2, 3]));
-    assert!(matches!(stuck, Change::Wait(_)), "{stuck:?}");
+    assert!(matches!(stuck, VoterChange::Wait(_)), "{stuck:?}");
 }
 
 #[test]
@@ -118,9 +118,9 @@ fn removal_waits_for_remaining_voters() {
     let (kept, waits) = change(&five, &three, &quorum(0, &[0, 1, 2, 3, 4], &[1]));
     let message =
         "controllers 3, 4 will be removed from the quorum once controller 1 is a caught-up voter";
-    assert_eq!((kept, waits), (5, Change::Wait(message.to_owned())));
+    assert_eq!((kept, waits), (5, VoterChange::Wait(message.to_owned())));
     let (_, waits) = change(&five, &three, &quorum(0, &[0, 2, 3, 4], &[]));
-    assert!(matches!(waits, Change::Wait(_)), "{waits:?}");
+    assert!(matches!(waits, VoterChange::Wait(_)), "{waits:?}");
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn retains_nodes_while_voters_are_unknown() {
     let (five, three) = (with_controllers(5), with_controllers(3));
     let mut without = quorum(0, &[], &[]);
     without.quorum.leader = None;
-    assert_eq!(change(&five, &three, &without), (5, Change::Nothing));
+    assert_eq!(change(&five, &three, &without), (5, VoterChange::Nothing));
     let mut held = three.clone();
     hold(&mut held, &running(&five), None);
     assert_eq!(held.pools[0].replicas, 5);
@@ -166,7 +166,7 @@ fn recreated_smaller_cluster_starts_all_voters() {
     let observed = running(&held);
     let live = quorum(0, &[0, 1, 2], &[]);
     let removed = next(&held, &nodes(&held, &observed), Some(&live));
-    assert_eq!(removed, Change::Remove { id: 2, directory: directory(2) });
+    assert_eq!(removed, VoterChange::Remove { id: 2, directory: directory(2) });
     // Without marks, any controller may be an initial voter.
     let mut first = with_controllers(1);
     first.quorum_formed = false;
@@ -191,14 +191,14 @@ fn a_wait_for_controllers_that_are_not_in_the_spec_is_explained() {
 #[test]
 fn new_controllers_join_automatically() {
     let (one, three) = (with_controllers(1), with_controllers(3));
-    assert_eq!(change(&one, &three, &quorum(0, &[0], &[])), (3, Change::Nothing));
+    assert_eq!(change(&one, &three, &quorum(0, &[0], &[])), (3, VoterChange::Nothing));
 }
 
 #[test]
 fn a_voter_without_a_node_leaves() {
     let three = with_controllers(3);
     let (_, stray) = change(&three, &three, &quorum(0, &[0, 1, 2, 7], &[7]));
-    assert_eq!(stray, Change::Remove { id: 7, directory: directory(7) });
+    assert_eq!(stray, VoterChange::Remove { id: 7, directory: directory(7) });
 }
 
 #[test]
@@ -212,7 +212,7 @@ fn the_first_voters_stay_as_configured_until_they_are_a_quorum() {
         let mut held = first(wanted);
         hold(&mut held, &running(&first(configured)), None);
         assert_eq!(held.pools[0].replicas, configured);
-        assert_eq!(next(&held, &[], Some(&quorum(0, &[0, 1, 2, 3, 4], &[]))), Change::Nothing);
+        assert_eq!(next(&held, &[], Some(&quorum(0, &[0, 1, 2, 3, 4], &[]))), VoterChange::Nothing);
     }
     // An operator killed between two pools still creates the second.
     let wanted = first(3);

@@ -2,19 +2,19 @@ use serde_json::json;
 
 use super::*;
 use crate::cluster::fixtures::cluster;
-use crate::pki::Authorities;
+use crate::pki::CaSet;
 
 const NOW: i64 = 1_800_000_000;
 const YEAR: i64 = 366 * 24 * 60 * 60;
 
-fn ca() -> Authorities {
-    let mut ca = Authorities::default();
+fn ca() -> CaSet {
+    let mut ca = CaSet::default();
     ca.renew("example", NOW).unwrap();
     ca
 }
 
 /// Secret data as written by cert-manager.
-fn secret(ca: &Authorities, host: &str) -> SecretData {
+fn secret(ca: &CaSet, host: &str) -> SecretData {
     let own = ca.issue("kafka", &[host.to_owned()], NOW).unwrap();
     let key = own.key.reveal().to_owned();
     let all = [(CERTIFICATE, own.certificate), (KEY, key), (CA_CERTIFICATE, ca.certificates())];
@@ -34,19 +34,22 @@ fn rejects_certificates_that_clients_would_reject() {
         rejected(Some(&found), "broker-0.example.com", NOW)
     };
     assert_eq!(rejected(Some(&good), "broker-0.example.com", NOW), None);
-    assert_eq!(rejected(None, "broker-0.example.com", NOW), Some(Unusable::Missing));
-    assert_eq!(rejected(Some(&good), "broker-0.example.com", NOW + YEAR), Some(Unusable::Ended));
+    assert_eq!(rejected(None, "broker-0.example.com", NOW), Some(CertificateError::Missing));
+    assert_eq!(
+        rejected(Some(&good), "broker-0.example.com", NOW + YEAR),
+        Some(CertificateError::Expired)
+    );
     for host in ["example.com", "a.b.example.com", "broker-0.example.org"] {
-        assert_eq!(rejected(Some(&good), host, NOW), Some(Unusable::Host(host.to_owned())));
+        assert_eq!(rejected(Some(&good), host, NOW), Some(CertificateError::Host(host.to_owned())));
     }
     let early = rejected(Some(&good), "broker-0.example.com", NOW - YEAR);
-    assert_eq!(early, Some(Unusable::NotYetValid));
-    assert_eq!(with(CA_CERTIFICATE, "none"), Some(Unusable::Malformed(CA_CERTIFICATE)));
+    assert_eq!(early, Some(CertificateError::NotYetValid));
+    assert_eq!(with(CA_CERTIFICATE, "none"), Some(CertificateError::Malformed(CA_CERTIFICATE)));
     let unrelated = with(CA_CERTIFICATE, &self::ca().certificates());
-    assert!(matches!(unrelated, Some(Unusable::Chain(ChainError::MissingIssuer(_)))));
-    assert_eq!(with(CERTIFICATE, "none"), Some(Unusable::Malformed(CERTIFICATE)));
+    assert!(matches!(unrelated, Some(CertificateError::Chain(ChainError::MissingIssuer(_)))));
+    assert_eq!(with(CERTIFICATE, "none"), Some(CertificateError::Malformed(CERTIFICATE)));
     let other = secret(&ca, "*.example.com");
-    assert_eq!(with(KEY, &other[KEY]), Some(Unusable::KeyMismatch));
+    assert_eq!(with(KEY, &other[KEY]), Some(CertificateError::KeyMismatch));
 }
 
 #[test]
@@ -62,13 +65,17 @@ fn a_certificate_is_served_without_ca_crt() {
             served: [("web".to_owned(), given)].into(),
             ..CustomTls::default()
         };
-        let written = texts(&SecretData::new(), own, &all(Some(given)));
+        let written = listener_entries(&SecretData::new(), own, &all(Some(given)));
         assert!(written["listener-web.pem"].contains(found[CERTIFICATE].trim()));
         assert_eq!(ca_bundle(&written)["web"].trim(), "");
         assert!(served(&written).contains_key("web"), "its expiry is reported");
-        assert_eq!(texts(&written, own, &all(None)), written, "it outlasts a broken renewal");
+        assert_eq!(
+            listener_entries(&written, own, &all(None)),
+            written,
+            "it outlasts a broken renewal"
+        );
         let for_clients = trust(Some(&found));
-        assert_eq!(for_clients, Err(Unusable::Lacks(CA_CERTIFICATE)));
+        assert_eq!(for_clients, Err(CertificateError::MissingKey(CA_CERTIFICATE)));
     }
 }
 
@@ -86,16 +93,16 @@ fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
     found.insert(CA_CERTIFICATE.to_owned(), ca().certificates());
     assert!(warning(&found).unwrap().contains("listener web is from a public CA"));
     let private = accept(Some(&found), &[], NOW);
-    assert!(matches!(private, Err(Unusable::Chain(_))), "{private:?}");
+    assert!(matches!(private, Err(CertificateError::Chain(_))), "{private:?}");
 }
 
 #[test]
 fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
     let found = secret(&ca(), "a.example");
-    let begins = pki::outline(&found[CERTIFICATE]).unwrap().begins;
+    let begins = pki::summarize(&found[CERTIFICATE]).unwrap().not_before;
     let error = |now: i64| accept(Some(&found), &[], now).err();
     assert_eq!(error(begins - CLOCK_SKEW), None);
-    assert_eq!(error(begins - CLOCK_SKEW - 1), Some(Unusable::NotYetValid));
+    assert_eq!(error(begins - CLOCK_SKEW - 1), Some(CertificateError::NotYetValid));
 }
 
 #[test]
@@ -103,12 +110,18 @@ fn parent_ca_must_be_able_to_sign_cas() {
     let ca = ca();
     let own = secret(&ca, "*.example.com");
     let rejected = |found: Option<&SecretData>, now: i64| parent(found, now).err();
-    assert_eq!(rejected(None, NOW), Some(Unusable::Missing));
-    assert_eq!(rejected(Some(&own), NOW), Some(Unusable::Unfit(Unfit::Last)));
-    assert_eq!(rejected(Some(&own), NOW + YEAR), Some(Unusable::Ended));
+    assert_eq!(rejected(None, NOW), Some(CertificateError::Missing));
+    assert_eq!(
+        rejected(Some(&own), NOW),
+        Some(CertificateError::Unfit(ParentCaError::CannotSignCas))
+    );
+    assert_eq!(rejected(Some(&own), NOW + YEAR), Some(CertificateError::Expired));
     // A CA certificate without its key, as clients have it.
     let certificate = (CA_CERTIFICATE.to_owned(), ca.certificates());
-    assert_eq!(rejected(Some(&[certificate].into()), NOW), Some(Unusable::Lacks(CERTIFICATE)));
+    assert_eq!(
+        rejected(Some(&[certificate].into()), NOW),
+        Some(CertificateError::MissingKey(CERTIFICATE))
+    );
 }
 
 #[test]
@@ -122,26 +135,27 @@ fn keeps_last_valid_certificate() {
         let name = || "web".to_owned();
         CustomTls { served: [(name(), served)].into(), trusted: [(name(), trusted)].into() }
     };
-    let first = texts(&SecretData::new(), own, &all(false));
+    let first = listener_entries(&SecretData::new(), own, &all(false));
     let files = ["listener-web.clients", "listener-web.pem"];
     assert_eq!(files.map(|file| first[file].as_str()), [own.trusted, own.served]);
     assert!(ca_bundle(&first).is_empty());
-    let second = texts(&first, own, &all(true));
+    let second = listener_entries(&first, own, &all(true));
     assert!(second["listener-web.pem"].contains("PRIVATE KEY"));
     assert!(second["listener-web.clients"].starts_with("its authority\n-----BEGIN"));
     assert_eq!(ca_bundle(&second)["web"].trim(), ca.certificates().trim());
-    let outline = pki::outline(&secret[CERTIFICATE]).unwrap();
+    let outline = pki::summarize(&secret[CERTIFICATE]).unwrap();
     assert_eq!(served(&second), BTreeMap::from([("web".to_owned(), outline)]));
     assert!(served(&first).is_empty(), "the operator replaces its own");
-    assert_eq!(texts(&second, own, &all(false)), second);
+    assert_eq!(listener_entries(&second, own, &all(false)), second);
     // Nodes that were not restarted yet still read the files.
-    assert_eq!(texts(&second, own, &CustomTls::default()), first);
+    assert_eq!(listener_entries(&second, own, &CustomTls::default()), first);
 
     // The operator's CA has changed.
     let mut found = second.clone();
     found.insert(CLIENTS_CA.to_owned(), own.trusted.to_owned());
     let new = OperatorTls { trusted: "another one\n", ..own };
-    let clients = texts(&found, new, &all(false)).remove("listener-web.clients").unwrap();
+    let clients =
+        listener_entries(&found, new, &all(false)).remove("listener-web.clients").unwrap();
     assert_eq!(clients, second["listener-web.clients"].replace(own.trusted, new.trusted));
 }
 

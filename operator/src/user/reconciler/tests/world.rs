@@ -11,11 +11,11 @@ use kube::runtime::watcher::Event;
 use serde_json::{Value, json};
 
 use super::super::UserReconciler;
-use crate::connections::{Reach, Trust};
+use crate::connections::{ClusterTrust, Connections};
 use crate::event::Events;
-use crate::failure::Failure;
-use crate::key::Key;
-use crate::managed::Context;
+use crate::failure::ReconcileError;
+use crate::key::ClusterKey;
+use crate::managed::WorkerContext;
 use crate::metrics::Metrics;
 use crate::tenant::{Tenants, tenant};
 use crate::user::FINALIZER;
@@ -48,9 +48,9 @@ impl World {
     pub(super) async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
         let (client, address) = (api.client(), kafka.listen().await);
-        let key = Key { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let reach = Arc::new(Reach::new(Box::new(move |_| address.clone())));
-        reach.set_trust(&key, Some(Arc::new(Trust::default())));
+        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
+        let reach = Arc::new(Connections::new(Box::new(move |_| address.clone())));
+        reach.set_trust(&key, Some(Arc::new(ClusterTrust::default())));
         let (tenants, tenant_writer) = Tenants::new();
         // The controller runs only until it has marked the KafkaTenants as listed.
         let listed = tenants.grants(&client, &key, BTreeSet::from(["shop".to_owned()])).map(drop);
@@ -60,7 +60,15 @@ impl World {
         tenants.set_clusters(&clusters);
         let (members, user_writer) = reflector::store();
         let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
-        let context = Context { client, members, clusters, reach, tenants, events, metrics };
+        let context = WorkerContext {
+            client,
+            members,
+            clusters,
+            connections: reach,
+            tenants,
+            events,
+            metrics,
+        };
         let mut world = Self {
             api,
             kafka,
@@ -145,7 +153,7 @@ impl World {
     }
 
     /// Lets the watches catch up, and reconciles one resource or all.
-    pub(super) async fn reconcile(&mut self, only: Option<Id>) -> Result<(), Failure> {
+    pub(super) async fn reconcile(&mut self, only: Option<Id>) -> Result<(), ReconcileError> {
         let mut tenants = Vec::new();
         for (namespace, overrides) in &self.tenants {
             let mut spec = json!({"namespaceSelector": {"matchLabels": {"team": namespace}}});

@@ -10,7 +10,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use rand::RngCore;
 
 use crate::record_budget::BYTES_PER_OPERATION_MAX;
-use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 /// Size of an entry in a batch, excluding its strings, in bytes.
 const ENTRY_OVERHEAD: usize = 40;
@@ -20,12 +20,12 @@ impl Controller {
     pub(crate) fn create_acls(
         &mut self,
         request: &CreateAclsRequest,
-    ) -> Outcome<CreateAclsResponse> {
+    ) -> ControllerResult<CreateAclsResponse> {
         let checked: Vec<_> = request.creations.iter().map(check).collect();
         let valid = request.creations.iter().zip(&checked).filter(|(_, checked)| checked.is_ok());
         let mut new: Vec<_> = valid
             .map(|(creation, _)| entry(creation))
-            .filter(|entry| !self.state.acls.says(entry))
+            .filter(|entry| !self.state.acls.contains(entry))
             .collect();
         new.sort_unstable_by(|a, b| a.content().cmp(&b.content()));
         new.dedup_by(|a, b| a.content() == b.content());
@@ -38,11 +38,11 @@ impl Controller {
         });
         let response = CreateAclsResponse { throttle_time_ms: 0, results: results.collect() };
         if fits.is_err() {
-            return Outcome::new(Vec::new(), response);
+            return ControllerResult::new(Vec::new(), response);
         }
         let with_id = |entry| AccessControlEntryRecord { id: self.new_acl_id(), ..entry };
         let records = new.into_iter().map(with_id).map(MetadataRecord::from).collect();
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     fn new_acl_id(&mut self) -> Uuid {

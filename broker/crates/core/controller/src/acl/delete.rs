@@ -12,7 +12,7 @@ use barnabas_wire::api::delete_acls::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 /// Maximum number of entries scanned per request. The scan blocks other requests.
 const SCANNED_MAX: usize = 5_000_000;
@@ -20,7 +20,10 @@ const SCANNED_MAX: usize = 5_000_000;
 impl Controller {
     /// Deletes the matching ACLs. An oversized request is rejected entirely, because a partial
     /// deletion is easy to miss.
-    pub(crate) fn delete_acls(&self, request: &DeleteAclsRequest) -> Outcome<DeleteAclsResponse> {
+    pub(crate) fn delete_acls(
+        &self,
+        request: &DeleteAclsRequest,
+    ) -> ControllerResult<DeleteAclsResponse> {
         let mut removed = BTreeSet::new();
         let (mut scanned, mut matches) = (0, 0);
         let mut filter_results = Vec::with_capacity(request.filters.len());
@@ -42,7 +45,7 @@ impl Controller {
                 }
                 if let Err(error) = check_size(scanned, matches) {
                     let results = vec![error_result(error); request.filters.len()];
-                    return Outcome::new(Vec::new(), response(results));
+                    return ControllerResult::new(Vec::new(), response(results));
                 }
             }
             filter_results.push(result);
@@ -50,7 +53,7 @@ impl Controller {
         let records = removed
             .into_iter()
             .map(|id| MetadataRecord::from(RemoveAccessControlEntryRecord { id: Uuid(id) }));
-        Outcome::new(records.collect(), response(filter_results))
+        ControllerResult::new(records.collect(), response(filter_results))
     }
 }
 

@@ -10,7 +10,7 @@ use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbe
 use super::registration_change;
 use crate::error::Fault;
 use crate::partition::Departure;
-use crate::{Controller, Outcome};
+use crate::{Controller, ControllerResult};
 
 /// The state of a broker after a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,14 +26,14 @@ impl Controller {
         &mut self,
         now_ms: u64,
         request: &BrokerHeartbeatRequest,
-    ) -> Result<Outcome<BrokerHeartbeatResponse>, Fault> {
+    ) -> Result<ControllerResult<BrokerHeartbeatResponse>, Fault> {
         let id = request.broker_id;
         if let Err(error) = self.check_broker_epoch(id, request.broker_epoch) {
             let response = BrokerHeartbeatResponse { error_code: error.code, ..Default::default() };
-            return Ok(Outcome::new(Vec::new(), response));
+            return Ok(ControllerResult::new(Vec::new(), response));
         }
         let Some(broker) = self.state.cluster.broker(id).cloned() else {
-            return Ok(Outcome::new(Vec::new(), BrokerHeartbeatResponse::default()));
+            return Ok(ControllerResult::new(Vec::new(), BrokerHeartbeatResponse::default()));
         };
         self.sessions.touch(id, broker.epoch, now_ms);
         self.sessions.set_metadata_offset(id, request.current_metadata_offset);
@@ -55,7 +55,7 @@ impl Controller {
             should_shut_down: next == BrokerState::ShutdownNow,
             ..Default::default()
         };
-        Ok(Outcome::new(records, response))
+        Ok(ControllerResult::new(records, response))
     }
 
     fn next_state(&self, broker: &BrokerImage, request: &BrokerHeartbeatRequest) -> BrokerState {

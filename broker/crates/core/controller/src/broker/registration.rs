@@ -15,18 +15,18 @@ use barnabas_wire::api::controller_registration::{
 
 use crate::error::Fault;
 use crate::partition::Departure;
-use crate::{ApiError, Controller, Outcome};
+use crate::{ApiError, Controller, ControllerResult};
 
 impl Controller {
     pub(crate) fn register_broker(
         &mut self,
         now_ms: u64,
         request: &BrokerRegistrationRequest,
-    ) -> Result<Outcome<BrokerRegistrationResponse>, Fault> {
+    ) -> Result<ControllerResult<BrokerRegistrationResponse>, Fault> {
         if let Err(error) = self.check_registration(now_ms, request) {
             let response =
                 BrokerRegistrationResponse { error_code: error.code, ..Default::default() };
-            return Ok(Outcome::new(Vec::new(), response));
+            return Ok(ControllerResult::new(Vec::new(), response));
         }
         let id = request.broker_id;
         let existing = self.state.cluster.broker(id).cloned();
@@ -60,20 +60,20 @@ impl Controller {
         self.sessions.touch(id, epoch, now_ms);
         self.sessions.set_registration_offset(id, offset);
         let response = BrokerRegistrationResponse { broker_epoch: epoch, ..Default::default() };
-        Ok(Outcome::new(records, response))
+        Ok(ControllerResult::new(records, response))
     }
 
     pub(crate) fn register_controller(
         &mut self,
         request: &ControllerRegistrationRequest,
-    ) -> Outcome<ControllerRegistrationResponse> {
+    ) -> ControllerResult<ControllerRegistrationResponse> {
         let mut response = ControllerRegistrationResponse::default();
         if !self.metadata_version().supports_controller_registration() {
             response.error_code = ErrorCode::UNSUPPORTED_VERSION;
             response.error_message = Some(
                 "controller registration requires metadata.version 3.7-IV0 or later".to_owned(),
             );
-            return Outcome::new(Vec::new(), response);
+            return ControllerResult::new(Vec::new(), response);
         }
         let end_points = request.listeners.iter().map(|listener| ControllerEndpoint {
             name: listener.name.clone(),
@@ -93,7 +93,7 @@ impl Controller {
             end_points: end_points.collect(),
             features: features.collect(),
         };
-        Outcome::new(vec![record.into()], response)
+        ControllerResult::new(vec![record.into()], response)
     }
 
     fn check_registration(

@@ -1,6 +1,6 @@
 //! Fences an unreachable broker before its session expires.
 
-use crate::{Controller, Outcome};
+use crate::{Controller, ControllerResult};
 
 impl Controller {
     /// Handles a report that `broker` at `epoch` refuses connections or does not respond. Returns
@@ -14,13 +14,13 @@ impl Controller {
         now_ms: u64,
         broker: i32,
         epoch: i64,
-    ) -> Outcome<bool> {
+    ) -> ControllerResult<bool> {
         let pause_ms = self.config.session_timeout_ms;
         let registered = self.state.cluster.broker(broker);
         let is_unfenced = registered.is_some_and(|broker| broker.epoch == epoch && !broker.fenced);
         if !is_unfenced || !self.sessions.suspect(broker, now_ms, pause_ms) {
-            return Outcome::new(Vec::new(), false);
+            return ControllerResult::new(Vec::new(), false);
         }
-        Outcome::new(self.fence_records(&self.state, broker, epoch), true)
+        ControllerResult::new(self.fence_records(&self.state, broker, epoch), true)
     }
 }

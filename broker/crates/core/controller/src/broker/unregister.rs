@@ -5,14 +5,14 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
 
 use crate::partition::Departure;
-use crate::{Controller, Outcome};
+use crate::{Controller, ControllerResult};
 
 impl Controller {
     /// Unregisters a broker. It keeps its replica assignments but leaves every ISR and ELR.
     pub(crate) fn unregister_broker(
         &mut self,
         request: &UnregisterBrokerRequest,
-    ) -> Outcome<UnregisterBrokerResponse> {
+    ) -> ControllerResult<UnregisterBrokerResponse> {
         let broker_id = request.broker_id;
         let Some(broker) = self.state.cluster.broker(broker_id) else {
             let response = UnregisterBrokerResponse {
@@ -20,12 +20,12 @@ impl Controller {
                 error_message: Some(format!("broker {broker_id} is not registered")),
                 ..UnregisterBrokerResponse::default()
             };
-            return Outcome::new(Vec::new(), response);
+            return ControllerResult::new(Vec::new(), response);
         };
         let record = UnregisterBrokerRecord { broker_id, broker_epoch: broker.epoch };
         let mut records = self.departure(&self.state, broker_id, Departure::Unclean);
         records.push(record.into());
         self.sessions.remove(broker_id);
-        Outcome::new(records, UnregisterBrokerResponse::default())
+        ControllerResult::new(records, UnregisterBrokerResponse::default())
     }
 }

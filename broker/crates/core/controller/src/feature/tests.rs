@@ -81,7 +81,7 @@ fn upgrades_kraft_version_unless_blocked() {
     let (raised, response) = send(&mut cluster, false);
     assert_eq!((raised, response.error_code), (Some(1), ErrorCode::NONE));
     let obstacle = Some("voter 3 is missing".to_owned());
-    cluster.controller.set_quorum(Quorum { obstacle, ..static_voters });
+    cluster.controller.set_quorum(Quorum { upgrade_blocker: obstacle, ..static_voters });
     for validate_only in [true, false] {
         let (raised, response) = send(&mut cluster, validate_only);
         assert_eq!((raised, response.error_code), (None, ErrorCode::INVALID_UPDATE_VERSION));

@@ -14,7 +14,7 @@ use barnabas_wire::api::update_features::{
 
 use super::ELR_VERSION;
 use crate::configs::MIN_ISR;
-use crate::{ApiError, Controller, Outcome};
+use crate::{ApiError, Controller, ControllerResult};
 
 /// Highest kraft.version.
 const KRAFT_VERSION_MAX: i16 = 1;
@@ -40,7 +40,7 @@ impl Controller {
     pub(crate) fn update_features(
         &self,
         request: &UpdateFeaturesRequest,
-    ) -> Outcome<UpdateFeaturesResponse> {
+    ) -> ControllerResult<UpdateFeaturesResponse> {
         let mut changes = match self.feature_changes(&request.feature_updates) {
             Ok(changes) => changes,
             Err(error) => {
@@ -52,7 +52,7 @@ impl Controller {
                     )),
                     ..UpdateFeaturesResponse::default()
                 };
-                return Outcome::new(Vec::new(), response);
+                return ControllerResult::new(Vec::new(), response);
             }
         };
         if request.validate_only {
@@ -65,7 +65,7 @@ impl Controller {
         let results = results.collect();
         let response = UpdateFeaturesResponse { results, ..Default::default() };
         let FeatureChanges { records, kraft_version } = changes;
-        Outcome { kraft_version, ..Outcome::new(records, response) }
+        ControllerResult { kraft_version, ..ControllerResult::new(records, response) }
     }
 
     fn feature_changes(&self, updates: &[FeatureUpdateKey]) -> Result<FeatureChanges, ApiError> {
@@ -132,7 +132,7 @@ impl Controller {
             return Err(format!("a downgrade cannot raise the level above {current}"));
         }
         if name == KRAFT_VERSION {
-            return match &self.config.quorum.obstacle {
+            return match &self.config.quorum.upgrade_blocker {
                 _ if level == current => Ok(false),
                 // There is no way back to voters without directory ids.
                 _ if level < current => Err(format!("it cannot be downgraded from {current}")),

@@ -9,18 +9,18 @@ use barnabas_wire::api::alter_partition::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{Change, is_acceptable};
-use crate::{Controller, Outcome};
+use super::{PartitionChangeBuilder, is_acceptable};
+use crate::{Controller, ControllerResult};
 
 impl Controller {
     pub(crate) fn alter_partition(
         &mut self,
         request: &AlterPartitionRequest,
-    ) -> Outcome<AlterPartitionResponse> {
+    ) -> ControllerResult<AlterPartitionResponse> {
         let mut response = AlterPartitionResponse::default();
         if let Err(error) = self.check_broker_epoch(request.broker_id, request.broker_epoch) {
             response.error_code = error.code;
-            return Outcome::new(Vec::new(), response);
+            return ControllerResult::new(Vec::new(), response);
         }
         let mut records = Vec::new();
         for topic in &request.topics {
@@ -35,7 +35,7 @@ impl Controller {
             let partitions = partitions.collect();
             response.topics.push(ResponseTopicData { topic_id: topic.topic_id, partitions });
         }
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     fn alter_isr(
@@ -62,7 +62,13 @@ impl Controller {
         }
         let acceptable = |id: i32| is_acceptable(&self.state, partition, id);
         let rules = self.rules(&self.state, &topic.name);
-        let change = Change::new(topic_id, data.partition_index, partition, &acceptable, rules);
+        let change = PartitionChangeBuilder::new(
+            topic_id,
+            data.partition_index,
+            partition,
+            &acceptable,
+            rules,
+        );
         let ids = isr.iter().map(|member| member.broker_id).collect();
         let change =
             change.isr(ids).recovery(recovery).election(self.election_of(&self.state, &topic.name));

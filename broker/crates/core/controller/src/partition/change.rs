@@ -27,13 +27,13 @@ pub(crate) enum Election {
 }
 
 /// Builder for a `PartitionChangeRecord`.
-pub(crate) struct Change<'a> {
+pub(crate) struct PartitionChangeBuilder<'a> {
     pub(crate) topic_id: Uuid,
     pub(crate) partition_id: i32,
     partition: &'a PartitionImage,
     /// Whether a broker may lead now.
     acceptable: &'a dyn Fn(i32) -> bool,
-    rules: Rules,
+    rules: ElectionRules,
     election: Election,
     target_isr: Vec<i32>,
     target_replicas: Vec<i32>,
@@ -48,7 +48,7 @@ pub(crate) struct Change<'a> {
 
 /// The settings that govern partition changes of a topic.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rules {
+pub(crate) struct ElectionRules {
     pub(crate) version: MetadataVersion,
     pub(crate) elr_enabled: bool,
     /// `min.insync.replicas`, before it is capped by the replica count (excluding adding replicas).
@@ -57,7 +57,7 @@ pub(crate) struct Rules {
 
 /// A new replica assignment for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Target {
+pub(crate) struct TargetAssignment {
     /// All replicas with their directories, including those being removed.
     pub(crate) replicas: Vec<(i32, Uuid)>,
     pub(crate) adding: Vec<i32>,
@@ -70,13 +70,13 @@ struct Elected {
     unclean: bool,
 }
 
-impl<'a> Change<'a> {
+impl<'a> PartitionChangeBuilder<'a> {
     pub(crate) fn new(
         topic_id: Uuid,
         partition_id: i32,
         partition: &'a PartitionImage,
         acceptable: &'a dyn Fn(i32) -> bool,
-        rules: Rules,
+        rules: ElectionRules,
     ) -> Self {
         Self {
             topic_id,
@@ -111,7 +111,7 @@ impl<'a> Change<'a> {
         self
     }
 
-    pub(crate) fn reassign(mut self, target: Target) -> Self {
+    pub(crate) fn reassign(mut self, target: TargetAssignment) -> Self {
         (self.target_replicas, self.target_directories) = target.replicas.into_iter().unzip();
         self.target_adding = target.adding;
         self.target_removing = target.removing;

@@ -12,17 +12,17 @@ use barnabas_wire::api::assign_replicas_to_dirs::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::{Change, Election, is_acceptable};
-use crate::{Controller, Outcome};
+use super::{Election, PartitionChangeBuilder, is_acceptable};
+use crate::{Controller, ControllerResult};
 
 impl Controller {
     pub(crate) fn assign_replicas_to_dirs(
         &self,
         request: &AssignReplicasToDirsRequest,
-    ) -> Outcome<AssignReplicasToDirsResponse> {
+    ) -> ControllerResult<AssignReplicasToDirsResponse> {
         let reject = |error_code| {
             let response = AssignReplicasToDirsResponse { error_code, ..Default::default() };
-            Outcome::new(Vec::new(), response)
+            ControllerResult::new(Vec::new(), response)
         };
         if !self.metadata_version().supports_directory_assignment() {
             return reject(ErrorCode::UNSUPPORTED_VERSION);
@@ -36,7 +36,10 @@ impl Controller {
             ResponseDirectoryData { id: directory.id, topics }
         });
         let directories = directories.collect();
-        Outcome::new(records, AssignReplicasToDirsResponse { directories, ..Default::default() })
+        ControllerResult::new(
+            records,
+            AssignReplicasToDirsResponse { directories, ..Default::default() },
+        )
     }
 
     fn assign_topics(
@@ -91,7 +94,7 @@ impl Controller {
             is_acceptable(&self.state, partition, candidate)
         };
         let rules = self.rules(&self.state, &topic.name);
-        let mut change = Change::new(topic_id, id, partition, &acceptable, rules)
+        let mut change = PartitionChangeBuilder::new(topic_id, id, partition, &acceptable, rules)
             .directory(broker, directory)
             .incomplete(is_lost.then_some(broker))
             .election(self.election_of(&self.state, &topic.name));

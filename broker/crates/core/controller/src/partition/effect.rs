@@ -7,7 +7,7 @@ use barnabas_metadata::image::{Image, PartitionImage};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_wire::Uuid;
 
-use super::{Change, Election, Rules};
+use super::{Election, ElectionRules, PartitionChangeBuilder};
 use crate::Controller;
 
 /// Why a broker leaves ISRs.
@@ -128,7 +128,12 @@ impl Controller {
         &self,
         image: &Image,
         select: impl Fn(&PartitionImage) -> bool,
-        build: impl Fn(&Self, &str, Change<'_>, &PartitionImage) -> Option<PartitionChangeRecord>,
+        build: impl Fn(
+            &Self,
+            &str,
+            PartitionChangeBuilder<'_>,
+            &PartitionImage,
+        ) -> Option<PartitionChangeRecord>,
         excluded: Option<i32>,
     ) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
@@ -140,7 +145,8 @@ impl Controller {
                     Some(broker) != excluded && is_acceptable(image, partition, broker)
                 };
                 let rules = self.rules_with(min_isr);
-                let change = Change::new(topic.id, *id, partition, &acceptable, rules);
+                let change =
+                    PartitionChangeBuilder::new(topic.id, *id, partition, &acceptable, rules);
                 let record = build(self, &topic.name, change, partition);
                 records.extend(record.map(MetadataRecord::from));
             }
@@ -148,12 +154,12 @@ impl Controller {
         records
     }
 
-    pub(crate) fn rules(&self, image: &Image, topic: &str) -> Rules {
+    pub(crate) fn rules(&self, image: &Image, topic: &str) -> ElectionRules {
         self.rules_with(self.min_isr(image, topic))
     }
 
-    fn rules_with(&self, min_isr: usize) -> Rules {
-        Rules { version: self.metadata_version(), elr_enabled: self.elr_enabled(), min_isr }
+    fn rules_with(&self, min_isr: usize) -> ElectionRules {
+        ElectionRules { version: self.metadata_version(), elr_enabled: self.elr_enabled(), min_isr }
     }
 
     pub(crate) fn election_of(&self, image: &Image, topic: &str) -> Election {

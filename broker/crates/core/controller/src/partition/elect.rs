@@ -10,8 +10,8 @@ use barnabas_wire::api::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
 
-use super::{Change, Election, is_acceptable};
-use crate::{ApiError, Controller, Outcome};
+use super::{Election, PartitionChangeBuilder, is_acceptable};
+use crate::{ApiError, Controller, ControllerResult};
 
 const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
@@ -20,14 +20,14 @@ impl Controller {
     pub(crate) fn elect_leaders(
         &self,
         request: &ElectLeadersRequest,
-    ) -> Outcome<ElectLeadersResponse> {
+    ) -> ControllerResult<ElectLeadersResponse> {
         let election = match request.election_type {
             PREFERRED => Election::Preferred,
             UNCLEAN => Election::Unclean,
             _ => {
                 let error_code = ErrorCode::INVALID_REQUEST;
                 let response = ElectLeadersResponse { error_code, ..Default::default() };
-                return Outcome::new(Vec::new(), response);
+                return ControllerResult::new(Vec::new(), response);
             }
         };
         let mut records = Vec::new();
@@ -51,7 +51,7 @@ impl Controller {
                 .collect(),
         };
         let response = ElectLeadersResponse { replica_election_results, ..Default::default() };
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     /// Runs the election for all partitions. The result omits partitions that need none.
@@ -100,7 +100,8 @@ impl Controller {
         }
         let acceptable = |broker: i32| is_acceptable(&self.state, partition, broker);
         let rules = self.rules(&self.state, &topic.name);
-        let change = Change::new(topic.id, id, partition, &acceptable, rules).election(election);
+        let change = PartitionChangeBuilder::new(topic.id, id, partition, &acceptable, rules)
+            .election(election);
         change.build().map(MetadataRecord::from).ok_or_else(|| match election {
             Election::Preferred => {
                 let message = "the preferred replica is not in sync or not available";

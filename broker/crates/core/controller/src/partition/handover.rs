@@ -8,7 +8,7 @@ use barnabas_metadata::image::PartitionImage;
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 
-use super::{Change, is_acceptable};
+use super::{PartitionChangeBuilder, is_acceptable};
 use crate::Controller;
 
 impl Controller {
@@ -41,7 +41,8 @@ impl Controller {
                     continue;
                 }
                 let acceptable = |broker: i32| successors.contains(&broker);
-                let change = Change::new(topic.id, *id, partition, &acceptable, rules);
+                let change =
+                    PartitionChangeBuilder::new(topic.id, *id, partition, &acceptable, rules);
                 records.extend(change.build().map(MetadataRecord::from));
                 if records.len() >= limit {
                     return records;

@@ -1,7 +1,7 @@
 //! AlterPartitionReassignments: moves replicas to other brokers (KIP-455).
 //!
 //! A reassignment adds the new replicas and waits until they are in sync. The record that completes
-//! it also drops the old replicas ([`Change`]).
+//! it also drops the old replicas ([`PartitionChangeBuilder`]).
 
 #[cfg(test)]
 mod tests;
@@ -14,15 +14,18 @@ use barnabas_wire::api::alter_partition_reassignments::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 
-use super::{Change, Election, Rules, Target, default_directory, is_acceptable};
+use super::{
+    Election, ElectionRules, PartitionChangeBuilder, TargetAssignment, default_directory,
+    is_acceptable,
+};
 use crate::duplicates::duplicates;
-use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 impl Controller {
     pub(crate) fn alter_partition_reassignments(
         &self,
         request: &AlterPartitionReassignmentsRequest,
-    ) -> Outcome<AlterPartitionReassignmentsResponse> {
+    ) -> ControllerResult<AlterPartitionReassignmentsResponse> {
         let allow_replication_factor_change = request.allow_replication_factor_change;
         let mut records = Vec::new();
         let mut responses = Vec::with_capacity(request.topics.len());
@@ -65,7 +68,7 @@ impl Controller {
                 "a request can reassign at most {RECORDS_PER_OPERATION_MAX} partitions"
             ));
         }
-        Outcome::new(records, response)
+        ControllerResult::new(records, response)
     }
 
     fn reassign(
@@ -84,7 +87,7 @@ impl Controller {
             .ok_or_else(|| unknown(format!("topic {name} has no partition {id}")))?;
         let acceptable = |broker: i32| is_acceptable(&self.state, partition, broker);
         let rules = self.rules(&self.state, name);
-        let change = Change::new(topic.id, id, partition, &acceptable, rules);
+        let change = PartitionChangeBuilder::new(topic.id, id, partition, &acceptable, rules);
         let change = match &target.replicas {
             None => self.cancel(topic, id, partition, change)?,
             Some(replicas) => {
@@ -104,8 +107,8 @@ impl Controller {
         topic: &TopicImage,
         id: i32,
         partition: &'a PartitionImage,
-        change: Change<'a>,
-    ) -> Result<Change<'a>, ApiError> {
+        change: PartitionChangeBuilder<'a>,
+    ) -> Result<PartitionChangeBuilder<'a>, ApiError> {
         if !partition.is_reassigning() {
             let message = format!("no reassignment of {}-{id} is in progress", topic.name);
             return Err(ApiError::new(ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, message));
@@ -113,7 +116,7 @@ impl Controller {
         let stays = |broker: &i32| !partition.adding_replicas.contains(broker);
         let replicas: Vec<i32> = partition.replicas.iter().copied().filter(stays).collect();
         let isr: Vec<i32> = partition.isr.iter().copied().filter(stays).collect();
-        let change = change.reassign(Target {
+        let change = change.reassign(TargetAssignment {
             replicas: self.with_directories(partition, &replicas),
             adding: Vec::new(),
             removing: Vec::new(),
@@ -142,9 +145,9 @@ impl Controller {
         &self,
         partition: &'a PartitionImage,
         target: &[i32],
-        rules: Rules,
-        change: Change<'a>,
-    ) -> Change<'a> {
+        rules: ElectionRules,
+        change: PartitionChangeBuilder<'a>,
+    ) -> PartitionChangeBuilder<'a> {
         let origin: Vec<i32> = without(&partition.replicas, &partition.adding_replicas);
         // Drop adding replicas that are no longer in the target, unless the ISR needs them.
         let mut obsolete = without(&partition.adding_replicas, target);
@@ -158,7 +161,7 @@ impl Controller {
         let removing = sorted(without(&present, target));
         let all: Vec<i32> = target.iter().chain(&removing).copied().collect();
         let replicas = self.with_directories(partition, &all);
-        change.reassign(Target { replicas, adding, removing }).isr(isr)
+        change.reassign(TargetAssignment { replicas, adding, removing }).isr(isr)
     }
 
     /// Pairs each replica with its current directory, or the default for a new replica.

@@ -6,13 +6,13 @@ use barnabas_wire::api::list_partition_reassignments::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 
-use crate::{Controller, Outcome};
+use crate::{Controller, ControllerResult};
 
 impl Controller {
     pub(crate) fn list_partition_reassignments(
         &self,
         request: &ListPartitionReassignmentsRequest,
-    ) -> Outcome<ListPartitionReassignmentsResponse> {
+    ) -> ControllerResult<ListPartitionReassignmentsResponse> {
         let topics: Vec<_> = match &request.topics {
             None => self
                 .state
@@ -29,7 +29,7 @@ impl Controller {
                 .collect(),
         };
         let topics = topics.into_iter().filter(|topic| !topic.partitions.is_empty()).collect();
-        Outcome::new(
+        ControllerResult::new(
             Vec::new(),
             ListPartitionReassignmentsResponse { topics, ..Default::default() },
         )

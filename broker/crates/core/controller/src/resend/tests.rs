@@ -48,7 +48,7 @@ fn creation(num_partitions: i32, before: &Image, now: &Image) -> CreatableTopicR
     };
     let response = CreateTopicsResponse { topics: vec![rejected], ..Default::default() };
     let (request, response) = (Request::CreateTopics(request), Response::CreateTopics(response));
-    match settle(&request, response, before, now) {
+    match adjust_response(&request, response, before, now) {
         Response::CreateTopics(mut response) => response.topics.remove(0),
         other => panic!("{other:?}"),
     }
@@ -74,7 +74,9 @@ fn retried_deletion_uses_the_topic_id() {
     let named = DeleteTopicState { name: Some("t".into()), topic_id: Uuid::ZERO };
     let request = DeleteTopicsRequest { topics: vec![named], ..DeleteTopicsRequest::default() };
     let first = Request::DeleteTopics(request);
-    let Request::DeleteTopics(second) = again(first.clone(), &image(1)) else { unreachable!() };
+    let Request::DeleteTopics(second) = prepare_retry(first.clone(), &image(1)) else {
+        unreachable!()
+    };
     assert_eq!(second.topics, [DeleteTopicState { name: None, topic_id: ID }]);
     let gone = DeletableTopicResult {
         topic_id: ID,
@@ -83,7 +85,8 @@ fn retried_deletion_uses_the_topic_id() {
     };
     let response = DeleteTopicsResponse { responses: vec![gone], ..Default::default() };
     let response = Response::DeleteTopics(response);
-    let Response::DeleteTopics(settled) = settle(&first, response, &image(1), &image(0)) else {
+    let Response::DeleteTopics(settled) = adjust_response(&first, response, &image(1), &image(0))
+    else {
         unreachable!()
     };
     assert_eq!(settled.responses[0].error_code, ErrorCode::NONE);
@@ -102,7 +105,7 @@ fn retried_partition_creation_succeeds() {
         };
         let response = CreatePartitionsResponse { results: vec![rejected], ..Default::default() };
         let request = Request::CreatePartitions(request);
-        match settle(&request, Response::CreatePartitions(response), before, now) {
+        match adjust_response(&request, Response::CreatePartitions(response), before, now) {
             Response::CreatePartitions(response) => response.results[0].error_code,
             other => panic!("{other:?}"),
         }
@@ -145,7 +148,7 @@ fn retried_cancellation_and_election_succeed() {
         Request::AlterPartitionReassignments(AlterPartitionReassignmentsRequest::default());
     let cancelled = |before: &Image| {
         let response = Response::AlterPartitionReassignments(response.clone());
-        match settle(&request, response, before, &after) {
+        match adjust_response(&request, response, before, &after) {
             Response::AlterPartitionReassignments(it) => it.responses[0].partitions[0].error_code,
             other => panic!("{other:?}"),
         }
@@ -159,7 +162,7 @@ fn retried_cancellation_and_election_succeed() {
         vec![ReplicaElectionResult { topic: "t".into(), partition_result: vec![result] }];
     let response = ElectLeadersResponse { replica_election_results, ..Default::default() };
     let request = Request::ElectLeaders(ElectLeadersRequest::default());
-    let elected = |before: &Image| match settle(
+    let elected = |before: &Image| match adjust_response(
         &request,
         Response::ElectLeaders(response.clone()),
         before,

@@ -27,7 +27,7 @@ impl TokenPrincipal {
 
     /// Parses a principal stored in a record (`SecurityUtils.parseKafkaPrincipal`).
     #[must_use]
-    pub fn of_record(text: &str) -> Self {
+    pub fn parse(text: &str) -> Self {
         let (principal_type, name) = text.split_once(':').unwrap_or((USER, text));
         Self { principal_type: principal_type.to_owned(), name: name.to_owned() }
     }

@@ -22,8 +22,8 @@ fn cluster() -> Cluster {
     cluster
 }
 
-fn by<R>(user: &str, request: R) -> ByUser<R> {
-    ByUser { user: Principal::user(user), request }
+fn by<R>(user: &str, request: R) -> WithPrincipal<R> {
+    WithPrincipal { user: Principal::user(user), request }
 }
 
 fn create(

@@ -17,13 +17,15 @@ use super::name;
 use crate::duplicates::duplicates;
 use crate::placement::{Load, Loads};
 use crate::record_budget::RecordBudget;
-use crate::{ApiError, Controller, Outcome, PARTITIONS_PER_REQUEST_MAX, RECORDS_PER_OPERATION_MAX};
+use crate::{
+    ApiError, Controller, ControllerResult, PARTITIONS_PER_REQUEST_MAX, RECORDS_PER_OPERATION_MAX,
+};
 
 impl Controller {
     pub(crate) fn create_topics(
         &mut self,
         request: &CreateTopicsRequest,
-    ) -> Outcome<CreateTopicsResponse> {
+    ) -> ControllerResult<CreateTopicsResponse> {
         let duplicated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut budget = RecordBudget::default();
         let mut topics = Vec::with_capacity(request.topics.len());

@@ -10,13 +10,13 @@ use barnabas_wire::api::delete_topics::{
 };
 
 use crate::duplicates::duplicates;
-use crate::{ApiError, Controller, Outcome, RECORDS_PER_OPERATION_MAX};
+use crate::{ApiError, Controller, ControllerResult, RECORDS_PER_OPERATION_MAX};
 
 impl Controller {
     pub(crate) fn delete_topics(
         &mut self,
         request: &DeleteTopicsRequest,
-    ) -> Outcome<DeleteTopicsResponse> {
+    ) -> ControllerResult<DeleteTopicsResponse> {
         // Versions up to 5 have only names; later versions have names or ids.
         let mut requested = request.topics.clone();
         requested.extend(request.topic_names.iter().map(|name| DeleteTopicState {
@@ -57,7 +57,7 @@ impl Controller {
                 },
             });
         }
-        Outcome::new(records, DeleteTopicsResponse { throttle_time_ms: 0, responses })
+        ControllerResult::new(records, DeleteTopicsResponse { throttle_time_ms: 0, responses })
     }
 
     fn find(&self, topic: &DeleteTopicState) -> Result<Arc<TopicImage>, ApiError> {

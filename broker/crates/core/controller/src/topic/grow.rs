@@ -11,13 +11,13 @@ use barnabas_wire::api::create_partitions::{
 
 use crate::duplicates::duplicates;
 use crate::placement::{Load, Loads};
-use crate::{ApiError, Controller, Outcome, PARTITIONS_PER_REQUEST_MAX};
+use crate::{ApiError, Controller, ControllerResult, PARTITIONS_PER_REQUEST_MAX};
 
 impl Controller {
     pub(crate) fn create_partitions(
         &mut self,
         request: &CreatePartitionsRequest,
-    ) -> Outcome<CreatePartitionsResponse> {
+    ) -> ControllerResult<CreatePartitionsResponse> {
         let mut records = Vec::new();
         let mut results = Vec::with_capacity(request.topics.len());
         let duplicated = duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
@@ -42,7 +42,7 @@ impl Controller {
         if request.validate_only {
             records.clear();
         }
-        Outcome::new(records, CreatePartitionsResponse { throttle_time_ms: 0, results })
+        ControllerResult::new(records, CreatePartitionsResponse { throttle_time_ms: 0, results })
     }
 
     fn grow(

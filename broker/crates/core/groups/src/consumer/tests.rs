@@ -16,7 +16,7 @@ use barnabas_wire::api::consumer_group_heartbeat::{
 };
 
 use crate::fixture::{Fixture, GROUP, Topics, id, set_topics};
-use crate::{Client, Config, ConsumerConfig, MemberHeartbeat, Randomness, Step};
+use crate::{Client, Config, ConsumerConfig, GroupOutput, MemberHeartbeat, Randomness};
 
 const REBALANCE_MS: i32 = 60_000;
 
@@ -34,7 +34,7 @@ fn send(fixture: &mut Fixture, request: &ConsumerGroupHeartbeatRequest) -> Membe
     if let Some(response) = fixture.coordinator.quiet_heartbeat(request, &client, now_ms) {
         return MemberHeartbeat { response, unmatched: Vec::new() };
     }
-    let (random, mut step) = (Randomness([7; 16]), Step::default());
+    let (random, mut step) = (Randomness([7; 16]), GroupOutput::default());
     let result = fixture.coordinator.member_heartbeat(request, &client, random, now_ms, &mut step);
     fixture.take(step);
     result

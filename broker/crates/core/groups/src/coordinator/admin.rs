@@ -11,7 +11,7 @@ use barnabas_wire::api::share_group_describe::DescribedGroup as DescribedShareGr
 use super::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::output::Step;
+use crate::output::GroupOutput;
 
 /// The first DescribeGroups version that returns an error for an unknown group (KIP-1043).
 const UNKNOWN_GROUP_IS_ERROR_SINCE: i16 = 6;
@@ -81,7 +81,7 @@ impl Coordinator {
     /// # Errors
     ///
     /// Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
-    pub fn delete_group(&mut self, name: &str, step: &mut Step) -> Result<(), GroupError> {
+    pub fn delete_group(&mut self, name: &str, step: &mut GroupOutput) -> Result<(), GroupError> {
         let group = self.group(name).ok_or(GroupError::GroupIdNotFound)?;
         group.check_delete()?;
         let tombstones = group.tombstones(name).map_err(|_| GroupError::InvalidRequest)?;

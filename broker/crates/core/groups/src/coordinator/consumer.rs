@@ -17,7 +17,7 @@ use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
 use crate::member_id::Randomness;
-use crate::output::{Client, Reply, Step, Ticket};
+use crate::output::{Client, GroupOutput, Reply, Ticket};
 use crate::record::{self, ConsumerRecord, Record, RecordError};
 
 /// The result of a ConsumerGroupHeartbeat.
@@ -26,7 +26,7 @@ pub struct MemberHeartbeat {
     /// The response to send.
     pub response: ConsumerGroupHeartbeatResponse,
     /// Patterns to resolve against the topics that the member is authorized to see. Pass the result
-    /// to [`Coordinator::take_matches`].
+    /// to [`Coordinator::apply_matches`].
     pub unmatched: Vec<String>,
 }
 
@@ -59,7 +59,7 @@ impl Coordinator {
         client: &Client,
         random: Randomness,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> MemberHeartbeat {
         let checked = consumer::check_request(request, client.version, &self.config);
         let result = checked.and_then(|()| match request.member_epoch {
@@ -82,13 +82,13 @@ impl Coordinator {
     ///
     /// Fails with INVALID_REGULAR_EXPRESSION, changing nothing, if the matches do not fit in a
     /// record.
-    pub fn take_matches(
+    pub fn apply_matches(
         &mut self,
         name: &str,
         matches: BTreeMap<String, Vec<String>>,
         version: i64,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let changes = find(&self.groups, name)?.take_matches(matches, version, context);
@@ -104,7 +104,7 @@ impl Coordinator {
         client: &Client,
         random: Randomness,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<MemberHeartbeat, GroupError> {
         let name = &request.group_id;
         let new_id = random.member_id(&client.id);
@@ -132,7 +132,7 @@ impl Coordinator {
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<MemberHeartbeat, GroupError> {
         let name = &request.group_id;
         let group = find(&self.groups, name)?;
@@ -161,7 +161,7 @@ impl Coordinator {
         &mut self,
         joining: &JoinAttempt<'_>,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let JoinAttempt { request, client, ticket, random } = *joining;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
@@ -197,7 +197,7 @@ impl Coordinator {
         request: &SyncGroupRequest,
         ticket: Ticket,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
@@ -247,7 +247,7 @@ impl Coordinator {
         name: &str,
         leaving: &[MemberIdentity],
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Vec<Result<(), GroupError>> {
         let Ok(group) = find(&self.groups, name) else {
             return vec![Err(GroupError::UnknownMemberId); leaving.len()];
@@ -269,7 +269,7 @@ impl Coordinator {
         name: &str,
         members: &[String],
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
@@ -304,7 +304,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let tombstones = self.groups.get(name).map(|group| group.tombstones(name)).transpose();
         let tombstones = tombstones.map_err(|_| GroupError::InvalidGroupId)?;
@@ -335,7 +335,7 @@ impl Coordinator {
     }
 
     /// Installs the consumer group. Classic members with pending requests must rejoin.
-    fn convert(&mut self, name: &str, conversion: Conversion, now_ms: i64, step: &mut Step) {
+    fn convert(&mut self, name: &str, conversion: Conversion, now_ms: i64, step: &mut GroupOutput) {
         if let Some(mut classic) = self.groups.remove(name) {
             classic.cancel_timers(&mut self.timers);
             classic.fail_waiting(GroupError::RebalanceInProgress, step);
@@ -347,7 +347,7 @@ impl Coordinator {
     }
 
     /// Converts a consumer group to a classic group if all members use the classic protocol.
-    fn downgrade(&mut self, name: &str, now_ms: i64, step: &mut Step) {
+    fn downgrade(&mut self, name: &str, now_ms: i64, step: &mut GroupOutput) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
         let Some(metadata) = group.to_classic(context) else { return };

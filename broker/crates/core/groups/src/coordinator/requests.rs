@@ -13,7 +13,7 @@ use crate::classic::{self, JoinAttempt, join_error, sync_error};
 use crate::error::GroupError;
 use crate::group::Group;
 use crate::member_id::Randomness;
-use crate::output::{Client, Reply, Step, Ticket};
+use crate::output::{Client, GroupOutput, Reply, Ticket};
 
 /// The first LeaveGroup version with a list of members.
 const BATCHED_LEAVE_SINCE: i16 = 3;
@@ -28,7 +28,7 @@ impl Coordinator {
         ticket: Ticket,
         random: Randomness,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) {
         let joining = JoinAttempt { request, client, ticket, random };
         let outcome = self.check_join(request).and_then(|()| {
@@ -61,7 +61,7 @@ impl Coordinator {
         request: &SyncGroupRequest,
         ticket: Ticket,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) {
         let outcome = non_empty(&request.group_id).and_then(|()| {
             if self.is_consumer_group(&request.group_id) {
@@ -77,7 +77,7 @@ impl Coordinator {
 
     /// Handles Heartbeat.
     pub fn heartbeat(&mut self, request: &HeartbeatRequest, now_ms: i64) -> HeartbeatResponse {
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         let outcome = non_empty(&request.group_id).and_then(|()| {
             if self.is_consumer_group(&request.group_id) {
                 return self.classic_member_heartbeat(request, now_ms);
@@ -98,7 +98,7 @@ impl Coordinator {
         request: &LeaveGroupRequest,
         version: i16,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> LeaveGroupResponse {
         let mut response = LeaveGroupResponse::default();
         if let Err(error) = non_empty(&request.group_id) {
@@ -154,7 +154,7 @@ impl Coordinator {
         &mut self,
         request: &JoinGroupRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<bool, GroupError> {
         let known = self.groups.get(&request.group_id);
         if known.is_some_and(|group| group.as_classic().is_some()) {

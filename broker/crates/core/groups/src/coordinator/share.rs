@@ -14,7 +14,7 @@ use crate::assignment::Partitions;
 use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::output::{Client, Step};
+use crate::output::{Client, GroupOutput};
 use crate::record::{self, Record, ShareRecord};
 use crate::share::{self, GroupUpdate};
 
@@ -27,7 +27,7 @@ pub struct ShareHeartbeat {
     /// The response to send.
     pub response: ShareGroupHeartbeatResponse,
     /// The state to initialize in the share coordinator. Pass the result to
-    /// [`Coordinator::take_share_states`].
+    /// [`Coordinator::complete_share_initialization`].
     pub uninitialized: InitialStates,
 }
 
@@ -61,7 +61,7 @@ impl Coordinator {
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> ShareHeartbeat {
         let result = share::check_request(request).and_then(|()| match request.member_epoch {
             0.. => self.share_join_or_heartbeat(request, client, now_ms, step),
@@ -83,13 +83,13 @@ impl Coordinator {
     /// # Errors
     ///
     /// Fails with GROUP_ID_NOT_FOUND if the group has been deleted.
-    pub fn take_share_states(
+    pub fn complete_share_initialization(
         &mut self,
         name: &str,
         initialized: &Partitions,
         rejected: &Partitions,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish(initialized);
@@ -113,7 +113,7 @@ impl Coordinator {
         name: &str,
         member: &str,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
@@ -128,7 +128,7 @@ impl Coordinator {
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<ShareHeartbeat, GroupError> {
         let name = &request.group_id;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
@@ -153,7 +153,7 @@ impl Coordinator {
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<ShareHeartbeat, GroupError> {
         self.remove_share_member(&request.group_id, &request.member_id, now_ms, step)?;
         let response = ShareGroupHeartbeatResponse {
@@ -170,7 +170,7 @@ impl Coordinator {
         name: &str,
         changes: GroupUpdate,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let encode = |record: &ShareRecord| self.check_record_size(record::share(name, record));
         let records: Result<Vec<Record>, _> = changes.records.iter().map(encode).collect();

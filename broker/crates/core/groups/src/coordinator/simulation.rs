@@ -193,7 +193,7 @@ impl Simulation {
         let step = before.unload();
         assert!(step.records.is_empty());
         self.fixture.take(step);
-        let mut step = crate::Step::default();
+        let mut step = crate::GroupOutput::default();
         let now_ms = self.fixture.now_ms;
         self.fixture.coordinator.loaded(now_ms, &mut step);
         self.fixture.take(step);

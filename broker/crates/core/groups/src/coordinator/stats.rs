@@ -9,7 +9,7 @@ use crate::events::Events;
 
 /// Group and offset counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Census {
+pub struct GroupStats {
     /// Group counts by Kafka's type and state names, such as `classic` and `Stable`.
     pub groups: BTreeMap<(&'static str, &'static str), usize>,
     /// The number of committed offsets.
@@ -20,7 +20,7 @@ pub struct Census {
 
 /// The committed offsets of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub struct GroupProgress {
     /// The group id.
     pub group: String,
     /// The number of members.
@@ -34,17 +34,17 @@ pub struct Progress {
 impl Coordinator {
     /// Counts groups and offsets.
     #[must_use]
-    pub fn census(&self) -> Census {
+    pub fn stats(&self) -> GroupStats {
         let mut groups: BTreeMap<_, usize> = BTreeMap::new();
         for group in self.groups.values() {
             *groups.entry((group.type_name(), group.state_name())).or_default() += 1;
         }
-        Census { groups, offsets: self.offsets.len(), events: self.events }
+        GroupStats { groups, offsets: self.offsets.len(), events: self.events }
     }
 
     /// Returns the offsets of up to `groups_max` groups whose ids sort after `after`, in id order.
     #[must_use]
-    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<Progress> {
+    pub fn progress(&self, after: Option<&str>, groups_max: usize) -> Vec<GroupProgress> {
         let after = after.map_or(Bound::Unbounded, Bound::Excluded);
         let groups = self.groups.range::<str, _>((after, Bound::Unbounded)).take(groups_max);
         let groups = groups.map(|(name, group)| {
@@ -52,7 +52,7 @@ impl Coordinator {
                 let offsets = partitions.iter().map(|(number, it)| (*number, it.offset));
                 (topic.clone(), offsets.collect())
             });
-            Progress {
+            GroupProgress {
                 group: name.clone(),
                 members: group.members_len(),
                 is_share: group.as_share().is_some(),

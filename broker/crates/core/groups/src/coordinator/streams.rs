@@ -12,7 +12,7 @@ use super::Coordinator;
 use crate::context::GroupContext;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::output::{Client, Step};
+use crate::output::{Client, GroupOutput};
 use crate::record::{self, Record, StreamsRecord};
 use crate::streams::{self, GroupUpdate, HeartbeatInput, LEAVE_EPOCH, Member, check_request};
 
@@ -60,7 +60,7 @@ impl Coordinator {
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> StreamsHeartbeat {
         let result = check_request(request).and_then(|()| match request.member_epoch {
             LEAVE_EPOCH => self.leave_streams_group(request, now_ms, step),
@@ -90,7 +90,7 @@ impl Coordinator {
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<StreamsHeartbeat, GroupError> {
         let name = &request.group_id;
         let created = self.new_streams_group(name, request.member_epoch == 0)?;
@@ -122,7 +122,7 @@ impl Coordinator {
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<StreamsHeartbeat, GroupError> {
         let (name, member) = (&request.group_id, &request.member_id);
         let group = find(&self.groups, name)?;
@@ -146,7 +146,7 @@ impl Coordinator {
         name: &str,
         member: &str,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) {
         let Ok(group) = find(&self.groups, name) else { return };
         let changes = group.remove_member(member);
@@ -154,7 +154,7 @@ impl Coordinator {
     }
 
     /// Computes the first assignment after the initial rebalance delay.
-    pub(super) fn assign_streams_group(&mut self, name: &str, now_ms: i64, step: &mut Step) {
+    pub(super) fn assign_streams_group(&mut self, name: &str, now_ms: i64, step: &mut GroupOutput) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
         let changes = group.assign_first(context);
@@ -201,7 +201,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         group: streams::Group,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if let Some(former) = self.groups.get(name) {
             let tombstones = former.tombstones(name).map_err(|_| GroupError::InvalidGroupId)?;
@@ -213,7 +213,13 @@ impl Coordinator {
     }
 
     /// Emits and applies a member removal or a task assignment.
-    fn write_streams(&mut self, name: &str, changes: GroupUpdate, now_ms: i64, step: &mut Step) {
+    fn write_streams(
+        &mut self,
+        name: &str,
+        changes: GroupUpdate,
+        now_ms: i64,
+        step: &mut GroupOutput,
+    ) {
         // If a member's tasks do not fit in a record, leave the group unchanged. Later heartbeats
         // retry and return the error.
         let Ok(records) = self.encode_streams(name, &changes.records) else { return };

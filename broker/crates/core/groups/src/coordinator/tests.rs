@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::error::GroupError;
 use crate::fixture::{Fixture, GROUP, SESSION_MS, join};
-use crate::{Decoded, Events, Progress, Step};
+use crate::{Decoded, Events, GroupOutput, GroupProgress};
 
 fn listed(fixture: &Fixture, states: &[&str], types: &[&str]) -> usize {
     let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
@@ -33,17 +33,17 @@ fn groups_offsets_and_rebalances_are_counted() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     fixture.commit(&members[0], 1, 5);
-    let stats = fixture.coordinator.census();
+    let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("classic", "Stable"), 1)]);
     let events = Events { classic_rebalances: 1, offset_commits: 1, ..Events::default() };
     assert_eq!((stats.offsets, stats.events), (1, events));
     let topics = vec![("t".to_owned(), vec![(0, 5)])];
-    let progress = Progress { group: GROUP.to_owned(), members: 2, is_share: false, topics };
+    let progress = GroupProgress { group: GROUP.to_owned(), members: 2, is_share: false, topics };
     assert_eq!(fixture.coordinator.progress(None, 10), [progress]);
     assert!(fixture.coordinator.progress(None, 0).is_empty());
     assert!(fixture.coordinator.progress(Some(GROUP), 10).is_empty());
     assert_eq!(
-        fixture.replayed().census().events,
+        fixture.replayed().stats().events,
         Events::default(),
         "replay must not count events"
     );
@@ -62,7 +62,7 @@ fn an_unknown_group_is_dead_or_an_error_in_newer_versions() {
 #[test]
 fn a_group_is_deleted_only_when_empty_and_with_its_offsets() {
     let mut fixture = Fixture::new();
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let gone = fixture.coordinator.delete_group(GROUP, &mut step);
     assert_eq!(gone, Err(GroupError::GroupIdNotFound));
     let members = fixture.stable(1);
@@ -82,7 +82,7 @@ fn restart_keeps_live_members_and_expires_others() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     fixture.coordinator = fixture.replayed();
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut step);
     fixture.take(step);
     assert_eq!(fixture.state(), "Stable");

@@ -10,7 +10,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::assignment::Partitions;
 use crate::fixture::{Fixture, GROUP, id, join, set_topics};
-use crate::{Client, Config, InitialStates, ShareConfig, ShareHeartbeat, Step};
+use crate::{Client, Config, GroupOutput, InitialStates, ShareConfig, ShareHeartbeat};
 
 /// Creates a coordinator with no assignment interval and a topic `t` of two partitions.
 fn start() -> Fixture {
@@ -35,7 +35,7 @@ fn send(fixture: &mut Fixture, request: &ShareGroupHeartbeatRequest) -> ShareHea
     if let Some(response) = fixture.coordinator.quiet_share_heartbeat(request, &client, now_ms) {
         return ShareHeartbeat { response, ..ShareHeartbeat::default() };
     }
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let result = fixture.coordinator.share_heartbeat(request, &client, now_ms, &mut step);
     fixture.take(step);
     result
@@ -60,9 +60,14 @@ fn initialize(fixture: &mut Fixture, requested: &InitialStates, is_granted: bool
     let none = Partitions::new();
     let (initialized, rejected) =
         if is_granted { (&requested, &none) } else { (&none, &requested) };
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
-    let taken =
-        fixture.coordinator.take_share_states(GROUP, initialized, rejected, now_ms, &mut step);
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
+    let taken = fixture.coordinator.complete_share_initialization(
+        GROUP,
+        initialized,
+        rejected,
+        now_ms,
+        &mut step,
+    );
     assert_eq!(taken, Ok(()));
     fixture.take(step);
 }
@@ -146,7 +151,7 @@ fn shares_and_reassigns_partitions() {
 fn each_new_epoch_counts_as_a_rebalance() {
     let mut fixture = start();
     with_one_member(&mut fixture);
-    let stats = fixture.coordinator.census();
+    let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("share", "Stable"), 1)]);
     // The first epoch is that of the empty group.
     let epochs = u64::from(describe(&fixture).group_epoch.unsigned_abs());
@@ -218,7 +223,7 @@ fn state_survives_failover() {
     let before = describe(&fixture);
     fixture.coordinator = fixture.replayed();
     set_topics(&mut fixture, 1, &[("t", 2)]);
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut step);
     fixture.take(step);
     assert_eq!(describe(&fixture), before);

@@ -10,7 +10,7 @@ use barnabas_wire::api::streams_group_heartbeat::{
 };
 
 use crate::fixture::{Fixture, GROUP, set_topics};
-use crate::{Client, Config, Step, StreamsConfig, StreamsHeartbeat};
+use crate::{Client, Config, GroupOutput, StreamsConfig, StreamsHeartbeat};
 
 const REBALANCE_MS: i32 = 60_000;
 const CHANGELOG: &str = "app-n-changelog";
@@ -75,7 +75,7 @@ fn send(fixture: &mut Fixture, request: &StreamsGroupHeartbeatRequest) -> Stream
     if let Some(result) = fixture.coordinator.quiet_streams_heartbeat(request, &client, now_ms) {
         return result;
     }
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let result = fixture.coordinator.streams_heartbeat(request, &client, now_ms, &mut step);
     fixture.take(step);
     result
@@ -98,7 +98,7 @@ fn describe(fixture: &Fixture) -> DescribedGroup {
 fn fail_over(fixture: &mut Fixture) {
     fixture.coordinator = fixture.replayed();
     set_topics(fixture, 9, &[("words", 4), (CHANGELOG, 4)]);
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut step);
     fixture.take(step);
 }

@@ -41,7 +41,7 @@ pub enum ConfigSource {
 
 /// A config as DescribeConfigs shows it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Described {
+pub struct DescribedConfig {
     /// Name.
     pub name: String,
     /// Effective value; none for null and for secrets.
@@ -156,8 +156,8 @@ pub fn topic_synonyms(name: &str) -> impl Iterator<Item = &'static str> {
 
 /// Every config of a topic, in name order.
 #[must_use]
-pub fn describe_topic(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<Described> {
-    let mut described: Vec<Described> = visible(Scope::Topic, overrides)
+pub fn describe_topic(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<DescribedConfig> {
+    let mut described: Vec<DescribedConfig> = visible(Scope::Topic, overrides)
         .map(|definition| {
             let name = definition.name;
             let anchor = TOPIC_SYNONYMS.iter().find(|(topic, _)| *topic == name);
@@ -176,8 +176,8 @@ pub fn describe_topic(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<De
 
 /// Every config of a group, in name order. A config without a broker synonym uses its own default.
 #[must_use]
-pub fn describe_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<Described> {
-    let mut described: Vec<Described> = visible(Scope::Group, overrides)
+pub fn describe_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<DescribedConfig> {
+    let mut described: Vec<DescribedConfig> = visible(Scope::Group, overrides)
         .map(|group| {
             let synonym = format!("group.{}", group.name);
             let synonym = definition(Scope::Broker, &synonym).map(|broker| broker.name);
@@ -205,7 +205,7 @@ pub fn describe_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Vec<De
 
 /// Every config of a client metrics subscription, in name order. Unset configs have no synonyms.
 #[must_use]
-pub fn describe_client_metrics(overrides: &ResourceConfigs) -> Vec<Described> {
+pub fn describe_client_metrics(overrides: &ResourceConfigs) -> Vec<DescribedConfig> {
     let described = visible(Scope::ClientMetrics, overrides).map(|definition| {
         let default = definition.default.and_then(|text| definition.config_type.parse(text));
         overridden(definition, overrides, ConfigSource::ClientMetrics, Vec::new(), default)
@@ -215,11 +215,11 @@ pub fn describe_client_metrics(overrides: &ResourceConfigs) -> Vec<Described> {
 
 /// Every config of a broker, in name order.
 #[must_use]
-pub fn describe_broker(layers: Layers<'_>) -> Vec<Described> {
+pub fn describe_broker(layers: Layers<'_>) -> Vec<DescribedConfig> {
     let mut set = layers.file.clone();
     set.extend(layers.default_broker.clone());
     set.extend(layers.broker.clone());
-    let mut described: Vec<Described> = visible(Scope::Broker, &set)
+    let mut described: Vec<DescribedConfig> = visible(Scope::Broker, &set)
         .map(|definition| {
             let name = definition.name;
             let value = layers.value(name).map(|value| value.to_string());
@@ -237,7 +237,7 @@ pub fn describe_broker(layers: Layers<'_>) -> Vec<Described> {
 
 /// The dynamic configs of all brokers, in name order.
 #[must_use]
-pub fn describe_default_broker(layers: Layers<'_>) -> Vec<Described> {
+pub fn describe_default_broker(layers: Layers<'_>) -> Vec<DescribedConfig> {
     let set = layers.default_broker.iter();
     set.map(|(name, value)| {
         let definition = super::alter::find(Scope::Broker, name).ok();
@@ -254,11 +254,11 @@ fn described_broker(
     definition: Option<&'static ConfigDef>,
     value: Option<String>,
     layers: Layers<'_>,
-) -> Described {
+) -> DescribedConfig {
     let synonyms = layers.synonyms(name, &broker_synonyms(name));
     // An unknown config may hold a secret, so treat it as sensitive.
     let sensitive = definition.is_none_or(ConfigDef::is_sensitive);
-    Described {
+    DescribedConfig {
         name: name.to_owned(),
         value: value.filter(|_| !sensitive),
         definition,
@@ -274,7 +274,7 @@ fn overridden(
     source: ConfigSource,
     mut synonyms: Vec<Synonym>,
     default: Option<Value>,
-) -> Described {
+) -> DescribedConfig {
     let set = overrides.get(definition.name);
     let value = match set {
         Some(text) => definition.config_type.parse(text),
@@ -285,7 +285,7 @@ fn overridden(
         let own = Synonym { name: definition.name.to_owned(), value: value.clone(), source };
         synonyms.insert(0, own);
     }
-    Described {
+    DescribedConfig {
         name: definition.name.to_owned(),
         value,
         definition: Some(definition),
@@ -309,9 +309,9 @@ fn unknown(
     scope: Scope,
     overrides: &ResourceConfigs,
     source: ConfigSource,
-) -> impl Iterator<Item = Described> {
+) -> impl Iterator<Item = DescribedConfig> {
     let unknown = overrides.keys().filter(move |name| definition(scope, name).is_none());
-    unknown.map(move |name| Described {
+    unknown.map(move |name| DescribedConfig {
         name: name.clone(),
         value: None,
         definition: None,

@@ -34,7 +34,7 @@ pub use address_limits::address_limits;
 pub use alter::{AlterOp, Alteration, alter, check, check_dynamic, find};
 pub use client_metrics_config::{ClientAttribute, ClientMetricsConfig, ClientPattern};
 pub use definition::{ConfigDef, Importance, Support, UpdateMode};
-pub use describe::{ConfigSource, Described, Layers, Synonym, topic_synonyms};
+pub use describe::{ConfigSource, DescribedConfig, Layers, Synonym, topic_synonyms};
 pub use describe::{describe_broker, describe_default_broker};
 pub use describe::{describe_client_metrics, describe_group, describe_topic};
 pub use error::ConfigError;

@@ -33,7 +33,7 @@ impl Broker {
         TopicConfig::resolve(&map(overrides), self.layers())
     }
 
-    fn described(&self, overrides: &[(&str, &str)], name: &str) -> Described {
+    fn described(&self, overrides: &[(&str, &str)], name: &str) -> DescribedConfig {
         let described = describe_topic(&map(overrides), self.layers());
         described.into_iter().find(|described| described.name == name).expect(name)
     }

@@ -42,7 +42,7 @@ impl AclsImage {
 
     /// Whether an identical entry exists, ignoring the id.
     #[must_use]
-    pub fn says(&self, entry: &AccessControlEntryRecord) -> bool {
+    pub fn contains(&self, entry: &AccessControlEntryRecord) -> bool {
         let first = AccessControlEntryRecord { id: Uuid::ZERO, ..entry.clone() };
         let found = self.by_resource.get_next(&ByResource(Arc::new(first)));
         found.is_some_and(|found| found.0.content() == entry.content())
@@ -187,7 +187,7 @@ mod tests {
                 };
                 let expected = later.iter().filter(|entry| entry.resource_name == name);
                 let expected: BTreeSet<_> = expected.map(|entry| entry.id.0).collect();
-                prop_assert_eq!(later.says(&entry(77, name)), !expected.is_empty());
+                prop_assert_eq!(later.contains(&entry(77, name)), !expected.is_empty());
                 let found = later.candidates(&filter).map(|entry| entry.id.0).collect();
                 prop_assert_eq!(expected, found);
             }

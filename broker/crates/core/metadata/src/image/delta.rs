@@ -16,12 +16,12 @@ use super::{ConfigResource, ConfigResourceType, Image, Provenance, ReplayError, 
 #[derive(Clone, Debug)]
 pub struct Delta {
     image: Image,
-    changes: Changes,
+    changes: ImageChanges,
 }
 
 /// The parts of an image that a delta changed, for incremental updates.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Changes {
+pub struct ImageChanges {
     /// Topics created, changed or removed, by id.
     pub topics: BTreeMap<[u8; 16], TopicChange>,
     /// Brokers registered, changed or removed.
@@ -49,7 +49,7 @@ impl Delta {
     /// A delta that starts from an image.
     #[must_use]
     pub fn new(base: &Image) -> Self {
-        Self { image: base.clone(), changes: Changes::default() }
+        Self { image: base.clone(), changes: ImageChanges::default() }
     }
 
     /// The image with every record so far.
@@ -60,7 +60,7 @@ impl Delta {
 
     /// Returns the new image and its changes.
     #[must_use]
-    pub fn finish(mut self, provenance: Provenance) -> (Image, Changes) {
+    pub fn finish(mut self, provenance: Provenance) -> (Image, ImageChanges) {
         self.image.provenance = provenance;
         (self.image, self.changes)
     }
@@ -215,7 +215,7 @@ impl Delta {
     }
 }
 
-impl Changes {
+impl ImageChanges {
     /// Compares two images of one cluster, for when a snapshot has replaced the records between
     /// them.
     #[must_use]

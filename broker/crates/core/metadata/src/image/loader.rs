@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use crate::record::MetadataRecord;
 
-use super::{Changes, Delta, Image, Provenance, ReplayError};
+use super::{Delta, Image, ImageChanges, Provenance, ReplayError};
 
 /// Replays the committed metadata log and produces images to publish.
 ///
@@ -22,11 +22,11 @@ pub struct Loader {
 
 /// A new image and its changes.
 #[derive(Clone, Debug)]
-pub struct Published {
+pub struct PublishedImage {
     /// The new image, which already contains the changes.
     pub image: Arc<Image>,
     /// The changes since the previous image.
-    pub changes: Changes,
+    pub changes: ImageChanges,
 }
 
 /// A committed batch that cannot be applied: the log is corrupt.
@@ -97,7 +97,7 @@ impl Loader {
         epoch: i32,
         timestamp: i64,
         records: &[MetadataRecord],
-    ) -> Result<Option<Published>, LoadError> {
+    ) -> Result<Option<PublishedImage>, LoadError> {
         self.load(base_offset, epoch, timestamp, records)?;
         Ok(self.publish())
     }
@@ -123,13 +123,13 @@ impl Loader {
     }
 
     /// Advances past a control batch and publishes, unless a transaction is open.
-    pub fn skip(&mut self, last_offset: i64, epoch: i32, timestamp: i64) -> Option<Published> {
-        self.pass(last_offset, epoch, timestamp);
+    pub fn skip(&mut self, last_offset: i64, epoch: i32, timestamp: i64) -> Option<PublishedImage> {
+        self.advance(last_offset, epoch, timestamp);
         self.publish()
     }
 
     /// Like [`Loader::skip`], but without publishing.
-    pub fn pass(&mut self, last_offset: i64, epoch: i32, timestamp: i64) {
+    pub fn advance(&mut self, last_offset: i64, epoch: i32, timestamp: i64) {
         self.provenance =
             Provenance { offset: last_offset, epoch, last_contained_log_timestamp: timestamp };
     }
@@ -141,14 +141,14 @@ impl Loader {
     }
 
     /// The image with everything loaded so far; none while a transaction is open.
-    pub fn publish(&mut self) -> Option<Published> {
+    pub fn publish(&mut self) -> Option<PublishedImage> {
         if self.transaction.is_some() {
             return None;
         }
         let delta = self.pending.take().unwrap_or_else(|| Delta::new(&self.published));
         let (image, changes) = delta.finish(self.provenance);
         self.published = Arc::new(image);
-        Some(Published { image: Arc::clone(&self.published), changes })
+        Some(PublishedImage { image: Arc::clone(&self.published), changes })
     }
 
     fn replay(&mut self, offset: i64, record: &MetadataRecord) -> Result<(), LoadError> {

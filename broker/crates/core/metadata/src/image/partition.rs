@@ -65,14 +65,14 @@ impl PartitionImage {
 
     /// The number of replicas, excluding those that a reassignment is adding.
     #[must_use]
-    pub fn settled(&self) -> usize {
+    pub fn original_replica_count(&self) -> usize {
         self.replicas.len().saturating_sub(self.adding_replicas.len())
     }
 
     /// The effective minimum ISR size when `min.insync.replicas` is `configured`.
     #[must_use]
     pub fn min_isr(&self, configured: usize) -> usize {
-        configured.min(self.settled())
+        configured.min(self.original_replica_count())
     }
 
     /// Whether a broker is unfenced and the log directory of its replica online.

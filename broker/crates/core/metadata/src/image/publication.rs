@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::{Changes, Image, Published};
+use super::{Image, ImageChanges, PublishedImage};
 
 /// Images not yet delivered to the broker. They are coalesced while the broker is busy, for example
 /// during log recovery.
@@ -11,13 +11,13 @@ use super::{Changes, Image, Published};
 pub struct PublicationQueue {
     /// The last image delivered to the broker.
     delivered: Arc<Image>,
-    waiting: VecDeque<Published>,
+    waiting: VecDeque<PublishedImage>,
     is_open: bool,
 }
 
 impl PublicationQueue {
     /// Adds an image that was committed.
-    pub fn push(&mut self, published: Published) {
+    pub fn push(&mut self, published: PublishedImage) {
         if !self.is_open {
             self.waiting.clear();
         }
@@ -47,17 +47,17 @@ impl PublicationQueue {
     }
 
     /// Takes the next image for the broker.
-    pub fn pop(&mut self) -> Option<Published> {
+    pub fn pop(&mut self) -> Option<PublishedImage> {
         if self.is_open { self.waiting.pop_front() } else { None }
     }
 
     /// Records that `image` was delivered.
-    pub fn shown(&mut self, image: Arc<Image>) {
+    pub fn mark_delivered(&mut self, image: Arc<Image>) {
         self.delivered = image;
     }
 
     /// Requeues an image that the broker could not accept, and coalesces all queued images.
-    pub fn put_back(&mut self, published: Published) {
+    pub fn put_back(&mut self, published: PublishedImage) {
         match self.waiting.pop_back() {
             Some(newest) => self.merge_into(newest),
             None => self.waiting.push_back(published),
@@ -69,10 +69,10 @@ impl PublicationQueue {
         self.waiting.clear();
     }
 
-    fn merge_into(&mut self, newest: Published) {
-        let changes = Changes::between(&self.delivered, &newest.image);
+    fn merge_into(&mut self, newest: PublishedImage) {
+        let changes = ImageChanges::between(&self.delivered, &newest.image);
         self.waiting.clear();
-        self.waiting.push_back(Published { changes, ..newest });
+        self.waiting.push_back(PublishedImage { changes, ..newest });
     }
 }
 
@@ -89,9 +89,9 @@ mod tests {
 
     /// Pops an image and returns its topic names and changed topic ids.
     fn next(queue: &mut PublicationQueue) -> Option<(Vec<String>, Vec<u8>)> {
-        let Published { image, changes } = queue.pop()?;
+        let PublishedImage { image, changes } = queue.pop()?;
         let topics = image.topics.iter().map(|topic| topic.name.to_string()).collect();
-        queue.shown(image);
+        queue.mark_delivered(image);
         Some((topics, changes.topics.keys().map(|id| id[0]).collect()))
     }
 

@@ -40,7 +40,7 @@ fn broker(id: i32, epoch: i64) -> MetadataRecord {
         .into()
 }
 
-fn apply(base: &Image, records: &[MetadataRecord]) -> (Image, Changes) {
+fn apply(base: &Image, records: &[MetadataRecord]) -> (Image, ImageChanges) {
     let mut delta = Delta::new(base);
     for record in records {
         delta.replay(record).expect("valid");
@@ -71,8 +71,8 @@ fn image_diff_matches_replayed_changes() {
     records.extend(topic(7, 1));
     records.extend([named(3), broker(2, 9)]);
     let (after, changes) = apply(&before, &records);
-    assert_eq!(Changes::between(&before, &after), changes);
-    assert_eq!(Changes::between(&after, &after), Changes::default());
+    assert_eq!(ImageChanges::between(&before, &after), changes);
+    assert_eq!(ImageChanges::between(&after, &after), ImageChanges::default());
 }
 
 #[test]

@@ -25,13 +25,13 @@ pub struct DelegationTokenRecord {
 impl DelegationTokenRecord {
     /// The remaining lifetime in milliseconds; negative if the token has expired.
     #[must_use]
-    pub fn life_ms(&self, now_ms: i64) -> i64 {
+    pub fn remaining_ms(&self, now_ms: i64) -> i64 {
         self.max_timestamp.min(self.expiration_timestamp).saturating_sub(now_ms)
     }
 
     /// Whether the token has expired.
     #[must_use]
     pub fn has_expired(&self, now_ms: i64) -> bool {
-        self.life_ms(now_ms) < 0
+        self.remaining_ms(now_ms) < 0
     }
 }

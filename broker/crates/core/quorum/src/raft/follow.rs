@@ -6,8 +6,8 @@ use super::Raft;
 use crate::connection::Peer;
 use crate::role::{Role, SnapshotFetch};
 use crate::{
-    Action, Endpoint, Fault, FetchBody, FetchRequest, FetchResponse, FetchSnapshotRequest,
-    LogPosition, LogView, NodeId, Request,
+    Action, Endpoint, FetchBody, FetchRequest, FetchResponse, FetchSnapshotRequest, LogPosition,
+    LogView, NodeId, RaftFault, Request,
 };
 
 impl Raft {
@@ -46,7 +46,7 @@ impl Raft {
             && is_checked
         {
             let end_offset = id.offset;
-            return self.fail(Fault::SnapshotBelowHighWatermark { end_offset, high_watermark });
+            return self.fail(RaftFault::SnapshotBelowHighWatermark { end_offset, high_watermark });
         }
         if let Role::Follower(role) = &mut self.role
             && !(is_checked && role.snapshot.is_some_and(|fetch| fetch.id == id))
@@ -63,7 +63,7 @@ impl Raft {
         if let Some(high_watermark) = self.high_watermark
             && end_offset < high_watermark
         {
-            return self.fail(Fault::DivergedBelowHighWatermark { end_offset, high_watermark });
+            return self.fail(RaftFault::DivergedBelowHighWatermark { end_offset, high_watermark });
         }
         if end_offset >= log.end().offset {
             return;
@@ -204,7 +204,7 @@ impl Raft {
 
     /// Whether this node is an observer with no leader, voter or bootstrap server to fetch from.
     #[must_use]
-    pub fn has_nobody_to_ask(&self) -> bool {
+    pub fn has_no_peers(&self) -> bool {
         matches!(self.role, Role::Unattached(_))
             && !self.is_voter()
             && self.discovery_peers(None).is_empty()

@@ -6,7 +6,7 @@ use barnabas_wire::ErrorCode;
 use super::Raft;
 use crate::connection::Peer;
 use crate::role::Role;
-use crate::{Epoch, Fault, LogView, NodeId, RequestId, Response};
+use crate::{Epoch, LogView, NodeId, RaftFault, RequestId, Response};
 
 /// Approximate time for all voters on a low-latency network to detect that a process exited.
 const DETECTION_MS: u64 = 30;
@@ -143,7 +143,7 @@ impl Raft {
         let known = self.leader().is_some();
         match error {
             ErrorCode::INVALID_REQUEST => {
-                self.fail(Fault::RefusedAsInvalid { peer });
+                self.fail(RaftFault::RejectedAsInvalid { peer });
                 return ResponseHandling::Done;
             }
             ErrorCode::UNKNOWN_LEADER_EPOCH => return ResponseHandling::BackOff,

@@ -72,12 +72,12 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn with(election: Election) -> Self {
+    fn with(election: ElectionState) -> Self {
         let voters = VoterHistory::new(VoterSet::new([voter(1), voter(2), voter(3)]), 1);
         Self::with_voters(election, voters)
     }
 
-    fn with_voters(election: Election, voters: VoterHistory) -> Self {
+    fn with_voters(election: ElectionState, voters: VoterHistory) -> Self {
         let config = Config {
             node: NodeId(1),
             directory: Uuid([1; 16]),
@@ -92,21 +92,21 @@ impl Fixture {
             seed: 1,
         };
         let log = Log { epochs: vec![(4, 10)], ..Log::default() };
-        let initial = Initial { election, voters, high_watermark: None };
+        let initial = InitialState { election, voters, high_watermark: None };
         let (raft, _) = Raft::start(config, initial, 0, &log);
         Self { raft, log, now: 0 }
     }
 
     fn unattached() -> Self {
-        Self::with(Election { epoch: Epoch(5), leader: None, voted: None })
+        Self::with(ElectionState { epoch: Epoch(5), leader: None, voted: None })
     }
 
     fn follower() -> Self {
-        Self::with(Election { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None })
+        Self::with(ElectionState { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None })
     }
 
     fn candidate() -> Self {
-        Self::with(Election { epoch: Epoch(5), leader: None, voted: Some(key(1)) })
+        Self::with(ElectionState { epoch: Epoch(5), leader: None, voted: Some(key(1)) })
     }
 
     fn leader() -> Self {
@@ -197,9 +197,10 @@ fn the_first_role_follows_from_the_stored_election() {
     assert_eq!(Fixture::unattached().raft.role(), RoleName::Unattached);
     assert_eq!(Fixture::follower().raft.role(), RoleName::Follower);
     assert_eq!(Fixture::candidate().raft.role(), RoleName::Candidate);
-    let led = Election { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
+    let led = ElectionState { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
     assert_eq!(Fixture::with(led).raft.role(), RoleName::Resigned);
-    let old = Fixture::with(Election { epoch: Epoch(3), leader: Some(NodeId(2)), voted: None });
+    let old =
+        Fixture::with(ElectionState { epoch: Epoch(3), leader: Some(NodeId(2)), voted: None });
     assert_eq!((old.raft.role(), old.raft.epoch()), (RoleName::Unattached, Epoch(4)));
 }
 
@@ -223,19 +224,19 @@ fn a_vote_is_stored_before_it_is_sent() {
         pre_vote: false,
     });
     let actions = fixture.step(Event::Request { token: Token(1), request });
-    let stored = Election { epoch: Epoch(5), leader: None, voted: Some(key(3)) };
+    let stored = ElectionState { epoch: Epoch(5), leader: None, voted: Some(key(3)) };
     assert_eq!(actions[0], Action::WriteQuorumState(stored));
     assert!(matches!(actions[1], Action::Respond { .. }));
 }
 
 #[test]
 fn one_vote_per_epoch() {
-    let voted = Election { epoch: Epoch(5), leader: None, voted: Some(key(2)) };
+    let voted = ElectionState { epoch: Epoch(5), leader: None, voted: Some(key(2)) };
     assert!(!Fixture::with(voted).vote(false, 5, (10, 4)).granted);
-    let voted = Election { voted: Some(key(3)), ..voted };
+    let voted = ElectionState { voted: Some(key(3)), ..voted };
     assert!(Fixture::with(voted).vote(false, 5, (10, 4)).granted);
     let elsewhere = ReplicaKey::new(NodeId(3), Uuid([9; 16]));
-    let voted = Election { voted: Some(elsewhere), ..voted };
+    let voted = ElectionState { voted: Some(elsewhere), ..voted };
     assert!(!Fixture::with(voted).vote(false, 5, (10, 4)).granted);
 }
 
@@ -468,10 +469,10 @@ fn stalled_leader_is_replaced_before_fetch_timeout() {
     fixture.now = 1_000;
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_900;
-    fixture.step(Event::Silent { node: NodeId(3) });
+    fixture.step(Event::Unresponsive { node: NodeId(3) });
     assert_eq!(election_at(&fixture), Some(3_000), "not the leader");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(2_030), "two fetch waits after last contact");
     assert!(fixture.vote(true, 5, (10, 4)).granted, "another voter may start first");
     fixture.now = 2_030;
@@ -479,7 +480,7 @@ fn stalled_leader_is_replaced_before_fetch_timeout() {
     assert_eq!(fixture.raft.role(), RoleName::Prospective);
     fixture.raft.abandon_pre_vote(2_050);
     fixture.now = 2_300;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(2_330), "last contact predates the pre-vote");
 }
 
@@ -489,11 +490,11 @@ fn ignores_probe_timeout_while_fetches_succeed() {
     fixture.now = 1_000;
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_500;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(3_000));
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
     fixture.now = 1_900;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     assert_eq!(election_at(&fixture), Some(3_900), "the response was only late");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
@@ -514,10 +515,10 @@ fn only_the_leader_describes_the_quorum() {
 
 #[test]
 fn restarted_sole_voter_never_reuses_its_epoch() {
-    let election = Election { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
+    let election = ElectionState { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
     let fixture = Fixture::with(election);
     let voters = VoterHistory::new(VoterSet::new([voter(1)]), 1);
-    let initial = Initial { election, voters, high_watermark: None };
+    let initial = InitialState { election, voters, high_watermark: None };
     let (raft, actions) = Raft::start(fixture.raft.config.clone(), initial, 0, &fixture.log);
     let stored: Vec<_> = actions
         .iter()

@@ -8,14 +8,19 @@ use super::Raft;
 use crate::progress::ReplicaTracker;
 use crate::role::{Candidate, Follower, Leader, Prospective, Resigned, Role, Unattached, Votes};
 use crate::{
-    Action, ControlRecord, Election, Endpoint, Epoch, Fault, LeaderChange, LogView, NodeId,
-    ReplicaKey,
+    Action, ControlRecord, ElectionState, Endpoint, Epoch, LeaderChange, LogView, NodeId,
+    RaftFault, ReplicaKey,
 };
 
 impl Raft {
     /// Selects the initial role. A former leader never leads the same epoch again, because it may
     /// have lost unflushed records.
-    pub(super) fn take_first_role(&mut self, now_ms: u64, log: &impl LogView, stored: Election) {
+    pub(super) fn take_first_role(
+        &mut self,
+        now_ms: u64,
+        log: &impl LogView,
+        stored: ElectionState,
+    ) {
         let log_epoch = log.end().epoch;
         if log_epoch > stored.epoch {
             self.become_unattached(now_ms, log_epoch, None);
@@ -73,7 +78,7 @@ impl Raft {
             && known != leader
         {
             let epoch = self.epoch;
-            return self.fail(Fault::TwoLeaders { epoch, known, claimed: leader });
+            return self.fail(RaftFault::TwoLeaders { epoch, known, claimed: leader });
         }
         match (&mut self.role, endpoint) {
             (Role::Leader(_) | Role::Resigned(_), _) => {}
@@ -245,7 +250,7 @@ impl Raft {
             _ => self.voted(),
         };
         let leader = self.leader();
-        let election = Election { epoch: self.epoch, leader, voted };
+        let election = ElectionState { epoch: self.epoch, leader, voted };
         if election != self.durable {
             self.durable = election;
             self.out.push(Action::WriteQuorumState(election));

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use barnabas_quorum::{
     Action, AddVoterRequest, Config, Endpoint, Epoch, Event, FetchBody, FetchResponse,
-    FetchSnapshotResponse, Initial, Limits, LogView, NodeId, Peer, Raft, ReplicaKey, Request,
+    FetchSnapshotResponse, InitialState, Limits, LogView, NodeId, Peer, Raft, ReplicaKey, Request,
     RequestId, Response, Timeouts, Token, Voter, VoterHistory, VoterSet,
 };
 use barnabas_wire::{ErrorCode, Uuid};
@@ -339,7 +339,8 @@ impl Cluster {
         for (offset, entry) in (0..).zip(&node.disk.entries) {
             entry.control.iter().for_each(|record| voters.apply(offset, record));
         }
-        let initial = Initial { election: node.disk.election, voters, high_watermark: snapshot };
+        let initial =
+            InitialState { election: node.disk.election, voters, high_watermark: snapshot };
         let (raft, actions) = Raft::start(config, initial, self.now, &node.disk);
         node.raft = Some(raft);
         self.execute(n, actions);
@@ -419,7 +420,7 @@ impl Cluster {
                 self.nodes[n].raft = None;
                 self.nodes[n].restart_at = now + 1_000_000;
             }
-            Action::Refuse { .. } | Action::LeadershipEstablished { .. } => {}
+            Action::RejectProposal { .. } | Action::LeadershipEstablished { .. } => {}
             Action::Fatal(fault) => panic!("node {n}: {fault}"),
             other => self.change_disk(n, other, events),
         }

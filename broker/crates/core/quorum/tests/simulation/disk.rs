@@ -1,6 +1,6 @@
 //! A log whose unflushed tail is lost in a crash.
 
-use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView};
+use barnabas_quorum::{ControlRecord, ElectionState, Epoch, LogPosition, LogView};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -53,7 +53,7 @@ pub(crate) fn decode(mut bytes: Bytes) -> Vec<Entry> {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
-    pub election: Election,
+    pub election: ElectionState,
     /// All entries from offset 0, those below the start only for the checks.
     pub entries: Vec<Entry>,
     pub start: i64,

@@ -21,7 +21,7 @@ pub struct FetchPosition {
 
 /// The outcome of a fetch for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FetchAnswer {
+pub enum PartitionFetchOutcome {
     /// Success, with or without records.
     Fetched,
     /// The logs diverge. Holds the leader's diverging epoch and its end offset.
@@ -38,14 +38,14 @@ pub enum FetchFailure {
     /// FENCED_LEADER_EPOCH: metadata with a newer leader is on the way.
     Fenced,
     /// Any other error, such as a leader that is not ready. Retried after a backoff.
-    Later,
+    Retriable,
 }
 
 /// The action that the shell must take for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchTask {
     /// Append the records, update the high watermark and log start offset, then call
-    /// [`super::Fetcher::moved`].
+    /// [`super::Fetcher::update_position`].
     Store,
     /// Truncate the log to [`crate::truncation`] of this epoch and end offset, then report.
     Truncate(LeaderEpoch, i64),

@@ -23,7 +23,7 @@ pub enum SessionFailure {
     /// FETCH_SESSION_ID_NOT_FOUND.
     NotFound,
     /// Any other error code. The session state is unknown.
-    Refused,
+    Rejected,
     /// No response.
     Unreachable,
 }
@@ -88,7 +88,7 @@ impl<K: Copy + Ord> Session<K> {
         FetcherRequest { session_id: self.id, session_epoch: self.epoch, partitions, forgotten }
     }
 
-    pub(super) fn answered(&mut self, session_id: i32) {
+    pub(super) fn on_response(&mut self, session_id: i32) {
         if session_id == 0 {
             // The leader has no free session slot, or closed the session.
             (self.id, self.epoch) = (0, 0);
@@ -104,7 +104,7 @@ impl<K: Copy + Ord> Session<K> {
     }
 
     /// Resets the state after the leader has dropped the session.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn reset(&mut self) {
         (self.id, self.epoch) = (0, 0);
     }
 }

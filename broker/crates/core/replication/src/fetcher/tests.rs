@@ -25,7 +25,7 @@ fn in_session() -> Fetcher<u8> {
     let first = fetcher.request(0).unwrap();
     assert_eq!((first.session_id, first.session_epoch), (0, 0));
     assert_eq!(first.partitions, [(1, at(5, 10)), (2, at(5, 20))]);
-    fetcher.session_answered(7);
+    fetcher.on_session_response(7);
     fetcher
 }
 
@@ -35,9 +35,12 @@ fn a_session_carries_only_changes() {
     let idle = fetcher.request(1).unwrap();
     assert_eq!((idle.session_id, idle.session_epoch), (7, 1));
     assert!(idle.partitions.is_empty() && idle.forgotten.is_empty());
-    fetcher.session_answered(7);
-    assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 2), Some((at(5, 10), FetchTask::Store)));
-    fetcher.moved(1, at(5, 15));
+    fetcher.on_session_response(7);
+    assert_eq!(
+        fetcher.on_partition_response(1, PartitionFetchOutcome::Fetched, 2),
+        Some((at(5, 10), FetchTask::Store))
+    );
+    fetcher.update_position(1, at(5, 15));
     fetcher.unfollow(&2);
     let next = fetcher.request(3).unwrap();
     assert_eq!(next.session_epoch, 2);
@@ -51,12 +54,12 @@ fn recreates_lost_session() {
     fetcher.session_failed(SessionFailure::NotFound, 2);
     let full = fetcher.request(2).unwrap();
     assert_eq!((full.session_id, full.session_epoch, full.partitions.len()), (0, 0, 2));
-    fetcher.session_answered(8);
+    fetcher.on_session_response(8);
     fetcher.request(3).unwrap();
-    fetcher.session_failed(SessionFailure::Refused, 4);
+    fetcher.session_failed(SessionFailure::Rejected, 4);
     let full = fetcher.request(4).unwrap();
     assert_eq!((full.session_id, full.session_epoch, full.partitions.len()), (8, 0, 2));
-    fetcher.session_answered(0);
+    fetcher.on_session_response(0);
     let full = fetcher.request(5).unwrap();
     assert_eq!((full.session_id, full.session_epoch, full.partitions.len()), (0, 0, 2));
 }
@@ -76,7 +79,7 @@ fn backs_off_from_unreachable_broker() {
     fetcher.session_failed(SessionFailure::Unreachable, now);
     fetcher.retry_now();
     assert!(fetcher.request(now).is_some());
-    fetcher.session_answered(9);
+    fetcher.on_session_response(9);
     fetcher.session_failed(SessionFailure::Unreachable, now);
     assert_eq!(fetcher.next_deadline(), Some(now + 20));
 }
@@ -84,30 +87,33 @@ fn backs_off_from_unreachable_broker() {
 #[test]
 fn failing_partition_does_not_block_others() {
     let mut fetcher = in_session();
-    let later = FetchAnswer::Failed(FetchFailure::Later);
-    assert_eq!(fetcher.answered(1, later, 0), Some((at(5, 10), FetchTask::Nothing)));
+    let later = PartitionFetchOutcome::Failed(FetchFailure::Retriable);
+    assert_eq!(fetcher.on_partition_response(1, later, 0), Some((at(5, 10), FetchTask::Nothing)));
     let next = fetcher.request(1).unwrap();
     assert_eq!((next.partitions, next.forgotten), (vec![], vec![1]));
-    fetcher.session_answered(7);
+    fetcher.on_session_response(7);
     let again = fetcher.request(20).unwrap();
     assert_eq!(again.partitions, [(1, at(5, 10))]);
-    fetcher.session_answered(7);
-    fetcher.answered(1, later, 20);
+    fetcher.on_session_response(7);
+    fetcher.on_partition_response(1, later, 20);
     assert!(fetcher.request(59).unwrap().partitions.is_empty());
-    fetcher.session_answered(7);
+    fetcher.on_session_response(7);
     assert_eq!(fetcher.request(60).unwrap().partitions.len(), 1, "twice the pause");
 }
 
 #[test]
 fn truncation_and_reset_take_the_partition_out_until_they_are_done() {
     let mut fetcher = in_session();
-    let diverging = FetchAnswer::Diverging(LeaderEpoch(3), 4);
+    let diverging = PartitionFetchOutcome::Diverging(LeaderEpoch(3), 4);
     let task = FetchTask::Truncate(LeaderEpoch(3), 4);
-    assert_eq!(fetcher.answered(1, diverging, 0), Some((at(5, 10), task)));
-    let out_of_range = FetchAnswer::Failed(FetchFailure::OutOfRange);
-    assert_eq!(fetcher.answered(2, out_of_range, 0), Some((at(5, 20), FetchTask::Reset)));
+    assert_eq!(fetcher.on_partition_response(1, diverging, 0), Some((at(5, 10), task)));
+    let out_of_range = PartitionFetchOutcome::Failed(FetchFailure::OutOfRange);
+    assert_eq!(
+        fetcher.on_partition_response(2, out_of_range, 0),
+        Some((at(5, 20), FetchTask::Reset))
+    );
     assert_eq!((fetcher.request(1), fetcher.next_deadline()), (None, None));
-    fetcher.moved(1, at(5, 4));
+    fetcher.update_position(1, at(5, 4));
     let next = fetcher.request(2).unwrap();
     assert_eq!((next.session_id, next.session_epoch), (7, 0), "the empty session was abandoned");
     assert_eq!(next.partitions, [(1, at(5, 4))]);
@@ -118,20 +124,23 @@ fn truncation_and_reset_take_the_partition_out_until_they_are_done() {
 #[test]
 fn suspended_partition_leaves_session_temporarily() {
     let mut fetcher = in_session();
-    assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 0), Some((at(5, 10), FetchTask::Store)));
+    assert_eq!(
+        fetcher.on_partition_response(1, PartitionFetchOutcome::Fetched, 0),
+        Some((at(5, 10), FetchTask::Store))
+    );
     fetcher.suspend(1, LeaderEpoch(4), 5_000);
     fetcher.suspend(1, LeaderEpoch(5), 3_000);
     assert_eq!(fetcher.request(1).unwrap().forgotten, [1]);
-    fetcher.session_answered(7);
+    fetcher.on_session_response(7);
     assert!(fetcher.request(2_999).unwrap().partitions.is_empty());
-    fetcher.session_answered(7);
+    fetcher.on_session_response(7);
     assert_eq!(fetcher.request(3_000).unwrap().partitions, [(1, at(5, 10))]);
 }
 
 #[test]
 fn a_fenced_partition_waits_for_the_next_epoch() {
     let mut fetcher = in_session();
-    fetcher.answered(1, FetchAnswer::Failed(FetchFailure::Fenced), 0);
+    fetcher.on_partition_response(1, PartitionFetchOutcome::Failed(FetchFailure::Fenced), 0);
     assert_eq!(fetcher.counts(), (2, 1));
     fetcher.follow(1, at(5, 10));
     assert_eq!(fetcher.counts(), (2, 1), "nothing new");
@@ -143,12 +152,16 @@ fn a_fenced_partition_waits_for_the_next_epoch() {
 fn ignores_stale_responses() {
     let mut fetcher = in_session();
     fetcher.follow(1, at(6, 10));
-    assert_eq!(fetcher.answered(1, FetchAnswer::Fetched, 0), None, "requested in another epoch");
-    fetcher.moved(1, at(5, 12));
+    assert_eq!(
+        fetcher.on_partition_response(1, PartitionFetchOutcome::Fetched, 0),
+        None,
+        "requested in another epoch"
+    );
+    fetcher.update_position(1, at(5, 12));
     assert_eq!(fetcher.request(1).unwrap().partitions, [(1, at(6, 10))]);
     fetcher.unfollow(&2);
-    assert_eq!(fetcher.answered(2, FetchAnswer::Fetched, 0), None);
-    fetcher.moved(2, at(5, 25));
+    assert_eq!(fetcher.on_partition_response(2, PartitionFetchOutcome::Fetched, 0), None);
+    fetcher.update_position(2, at(5, 25));
     assert!(!fetcher.follows(&2));
 }
 
@@ -156,13 +169,13 @@ fn ignores_stale_responses() {
 fn new_partitions_supersede_in_flight_request() {
     let mut fetcher = in_session();
     fetcher.request(1).unwrap();
-    assert!(!fetcher.has_new());
+    assert!(!fetcher.has_new_partitions());
     fetcher.follow(3, at(5, 0));
-    assert!(fetcher.has_new());
+    assert!(fetcher.has_new_partitions());
     fetcher.supersede();
     let full = fetcher.request(2).unwrap();
     assert_eq!((full.session_id, full.session_epoch, full.partitions.len()), (7, 0, 3));
-    assert!(!fetcher.has_new());
+    assert!(!fetcher.has_new_partitions());
 }
 
 #[test]
@@ -199,10 +212,10 @@ fn follower_truncates_to_divergence_point() {
 
 #[test]
 fn out_of_range_follower_resets_to_leader_bounds() {
-    use crate::Fit;
-    assert_eq!(Fit::new(10, 0, 7), Fit::Cut(7));
-    assert_eq!(Fit::new(10, 12, 20), Fit::StartAt(12));
-    assert_eq!(Fit::new(10, 10, 20), Fit::Stay);
+    use crate::OutOfRangeAction;
+    assert_eq!(OutOfRangeAction::new(10, 0, 7), OutOfRangeAction::Truncate(7));
+    assert_eq!(OutOfRangeAction::new(10, 12, 20), OutOfRangeAction::StartAt(12));
+    assert_eq!(OutOfRangeAction::new(10, 10, 20), OutOfRangeAction::Continue);
 }
 
 #[test]
@@ -226,6 +239,6 @@ fn a_rejected_full_request_is_not_repeated_at_once() {
     let mut fetcher = fetcher();
     fetcher.follow(1, at(5, 10));
     fetcher.request(0).unwrap();
-    fetcher.session_failed(SessionFailure::Refused, 0);
+    fetcher.session_failed(SessionFailure::Rejected, 0);
     assert_eq!((fetcher.request(0), fetcher.next_deadline()), (None, Some(20)));
 }

@@ -33,11 +33,11 @@ pub struct AlteredPartition {
 /// The controller's response, classified by the leader's next action
 /// (`Partition.handleAlterPartitionError`).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AlterPartitionAnswer {
+pub enum AlterPartitionOutcome {
     /// The change is committed.
     Committed(AlteredPartition),
     /// INELIGIBLE_REPLICA, OPERATION_NOT_ATTEMPTED: back to the last committed ISR.
-    Refused,
+    Rejected,
     /// UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION,
     /// INVALID_REQUEST, NEW_LEADER_ELECTED: the metadata log will show the outcome.
     AwaitMetadata,

@@ -8,7 +8,7 @@ use crate::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 
 use super::follower::Follower;
 use super::{
-    AlterPartition, AlterPartitionAnswer, Brokers, Config, FollowerFetch, FollowerFetchError,
+    AlterPartition, AlterPartitionOutcome, Brokers, Config, FollowerFetch, FollowerFetchError,
     Metadata, RecoveryState,
 };
 
@@ -36,7 +36,7 @@ type Epochs = (LeaderEpoch, PartitionEpoch);
 
 /// Criteria for shrinking the ISR.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Shrink {
+pub(super) struct ShrinkCriteria {
     pub(super) now_ms: i64,
     /// Members that delay appends and have not fetched since this time are removed early.
     pub(super) silence_cutoff_ms: i64,
@@ -215,7 +215,7 @@ impl Leader {
         end_offset: i64,
         epochs: Epochs,
         brokers: &dyn Brokers,
-        shrink: Shrink,
+        shrink: ShrinkCriteria,
     ) -> Option<AlterPartition> {
         if self.pending.is_some() {
             return None;
@@ -238,15 +238,15 @@ impl Leader {
 
     /// Handles an AlterPartition response. Returns the new partition epoch and any request to
     /// resend.
-    pub(super) fn answered(
+    pub(super) fn on_alter_response(
         &mut self,
-        response: AlterPartitionAnswer,
+        response: AlterPartitionOutcome,
         epochs: Epochs,
         brokers: &dyn Brokers,
     ) -> (PartitionEpoch, Option<AlterPartition>) {
         let (leader_epoch, partition_epoch) = epochs;
         match response {
-            AlterPartitionAnswer::Committed(altered)
+            AlterPartitionOutcome::Committed(altered)
                 if altered.leader_epoch == leader_epoch
                     && altered.partition_epoch >= partition_epoch =>
             {
@@ -256,14 +256,14 @@ impl Leader {
                 (altered.partition_epoch, None)
             }
             // Another leader epoch or an older partition epoch: newer metadata has arrived since.
-            AlterPartitionAnswer::Committed(_) | AlterPartitionAnswer::AwaitMetadata => {
+            AlterPartitionOutcome::Committed(_) | AlterPartitionOutcome::AwaitMetadata => {
                 (partition_epoch, None)
             }
-            AlterPartitionAnswer::Refused => {
+            AlterPartitionOutcome::Rejected => {
                 self.pending = None;
                 (partition_epoch, None)
             }
-            AlterPartitionAnswer::Retry => (partition_epoch, self.request(epochs, brokers)),
+            AlterPartitionOutcome::Retry => (partition_epoch, self.request(epochs, brokers)),
         }
     }
 

@@ -11,7 +11,7 @@ const TRACKED_APPENDS_MAX: usize = 1_024;
 /// Bytes that became readable since the log was opened. Monotonic within an epoch, so a delayed
 /// fetch can compute the growth since its read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Progress {
+pub struct ReadableBytes {
     /// Bytes appended, readable by followers.
     pub log_end_bytes: u64,
     /// Bytes below the high watermark, readable by consumers.
@@ -24,7 +24,7 @@ pub struct Progress {
 pub(super) struct Tail {
     end_offset: i64,
     high_watermark: i64,
-    progress: Progress,
+    progress: ReadableBytes,
     unreplicated: VecDeque<Append>,
 }
 
@@ -43,7 +43,7 @@ impl Tail {
         Self {
             end_offset,
             high_watermark: log.high_watermark.clamp(start_offset, end_offset),
-            progress: Progress::default(),
+            progress: ReadableBytes::default(),
             unreplicated: VecDeque::new(),
         }
     }
@@ -56,7 +56,7 @@ impl Tail {
         self.high_watermark
     }
 
-    pub(super) fn progress(&self) -> Progress {
+    pub(super) fn progress(&self) -> ReadableBytes {
         self.progress
     }
 

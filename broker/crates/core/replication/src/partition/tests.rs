@@ -70,13 +70,17 @@ fn sent(leader: &Partition) -> AlterPartition {
     }
 }
 
-fn respond(leader: &mut Partition, response: AlterPartitionAnswer, now_ms: i64) -> Effects {
+fn respond(
+    leader: &mut Partition,
+    response: AlterPartitionOutcome,
+    now_ms: i64,
+) -> PartitionEffects {
     let sent = sent(leader);
-    leader.alter_answered(&sent, response, &brokers(&[1, 2, 3]), now_ms)
+    leader.on_alter_response(&sent, response, &brokers(&[1, 2, 3]), now_ms)
 }
 
-fn committed(isr: &[i32], partition_epoch: i32) -> AlterPartitionAnswer {
-    AlterPartitionAnswer::Committed(AlteredPartition {
+fn committed(isr: &[i32], partition_epoch: i32) -> AlterPartitionOutcome {
+    AlterPartitionOutcome::Committed(AlteredPartition {
         leader_epoch: LeaderEpoch(5),
         partition_epoch: PartitionEpoch(partition_epoch),
         isr: isr.iter().map(|node| NodeId(*node)).collect(),
@@ -122,7 +126,7 @@ fn a_single_replica_is_its_own_quorum() {
     assert!(alone.appended(10, 300, 1));
     assert_eq!(alone.high_watermark(), 10);
     assert_eq!(alone.ack(alone.leader_epoch(), 10), Ack::Done);
-    let all = Progress { log_end_bytes: 300, high_watermark_bytes: 300 };
+    let all = ReadableBytes { log_end_bytes: 300, high_watermark_bytes: 300 };
     assert_eq!(alone.progress(), all);
 }
 
@@ -203,9 +207,9 @@ fn a_replica_being_added_holds_the_high_watermark_already() {
     let effects = leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
     assert!(effects.alter_partition.is_some());
     assert!(!leader.appended(10, 100, 2));
-    respond(&mut leader, AlterPartitionAnswer::AwaitMetadata, 3);
+    respond(&mut leader, AlterPartitionOutcome::AwaitMetadata, 3);
     assert_eq!(leader.high_watermark(), 0);
-    let effects = respond(&mut leader, AlterPartitionAnswer::Refused, 4);
+    let effects = respond(&mut leader, AlterPartitionOutcome::Rejected, 4);
     assert!(!effects.high_watermark_advanced, "the follower is caught up and may still join");
     assert!(leader.brokers_changed(&Cluster(BTreeMap::new()), 5), "fenced");
     assert_eq!(leader.high_watermark(), 10);
@@ -329,13 +333,13 @@ fn ignores_stale_alter_responses_and_retries_errors() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2, 3]);
     let first = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 1).unwrap().alter_partition;
-    let again = respond(&mut leader, AlterPartitionAnswer::Retry, 2);
+    let again = respond(&mut leader, AlterPartitionOutcome::Retry, 2);
     assert_eq!(again.alter_partition, first);
     respond(&mut leader, committed(&[1], 0), 3);
     assert_eq!(leader.isr().len(), 2, "an older partition epoch");
     let superseded = sent(&leader);
     leader.apply_metadata(&metadata(&[1, 2, 3], 4), 4);
-    leader.alter_answered(&superseded, committed(&[1, 2], 5), &brokers, 5);
+    leader.on_alter_response(&superseded, committed(&[1, 2], 5), &brokers, 5);
     assert_eq!(leader.isr().len(), 3);
 }
 
@@ -383,7 +387,7 @@ fn a_leader_elected_again_starts_a_new_epoch() {
     leader.appended(10, 100, 1);
     let mut again = metadata(&[1, 2], 2);
     again.leader_epoch = LeaderEpoch(6);
-    assert_eq!(leader.apply_metadata(&again, 2), RoleChange::LeadsOn);
+    assert_eq!(leader.apply_metadata(&again, 2), RoleChange::StillLeader);
     assert!(!leader.is_caught_up_with_epoch());
     let brokers = brokers(&[1, 2]);
     let read_before = leader.follower_fetched(&fetch(2, 10, 10), &brokers, 3);
@@ -396,7 +400,7 @@ fn a_leader_elected_again_starts_a_new_epoch() {
 #[test]
 fn an_append_is_acknowledged_in_a_later_epoch_unless_another_led_in_between() {
     for (epoch, change, ack) in
-        [(6, RoleChange::LeadsOn, Ack::Done), (7, RoleChange::Leader, Ack::NotLeader)]
+        [(6, RoleChange::StillLeader, Ack::Done), (7, RoleChange::Leader, Ack::NotLeader)]
     {
         let mut leader = leader(&[1, 2], 2);
         leader.appended(1, 100, 1);
@@ -472,7 +476,7 @@ fn a_stopped_follower_leaves_early() {
     assert_eq!(leader.tick(&brokers, now, now - 1).alter_partition, None, "the leader was paused");
     let alter = leader.tick(&brokers, now, 0).alter_partition.unwrap();
     assert_eq!(isr_of(&alter), [1, 2]);
-    let effects = leader.alter_answered(&alter, committed(&[1, 2], 2), &brokers, now);
+    let effects = leader.on_alter_response(&alter, committed(&[1, 2], 2), &brokers, now);
     assert!(effects.high_watermark_advanced, "appends do not wait for the removed follower");
 }
 
@@ -575,10 +579,10 @@ mod properties {
                                 epoch += 1;
                                 committed(&isr_of(&alter), epoch)
                             } else {
-                                AlterPartitionAnswer::Refused
+                                AlterPartitionOutcome::Rejected
                             };
                             sent = leader
-                                .alter_answered(&alter, response, &brokers, now)
+                                .on_alter_response(&alter, response, &brokers, now)
                                 .alter_partition;
                         }
                     }

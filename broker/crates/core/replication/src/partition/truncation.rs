@@ -29,25 +29,25 @@ pub fn truncation(leader: (LeaderEpoch, i64), log: &dyn LogEpochs) -> i64 {
 
 /// A follower's recovery from OFFSET_OUT_OF_RANGE (`AbstractFetcherThread.fetchOffsetAndTruncate`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fit {
+pub enum OutOfRangeAction {
     /// Truncate to this offset: an unclean election chose a leader with a shorter log.
-    Cut(i64),
+    Truncate(i64),
     /// Truncate fully and restart at this offset: retention overtook the follower.
     StartAt(i64),
     /// Continue: the offset is in range again.
-    Stay,
+    Continue,
 }
 
-impl Fit {
+impl OutOfRangeAction {
     /// Compares the follower's log end with the leader's log bounds.
     #[must_use]
     pub fn new(own_end: i64, leader_start: i64, leader_end: i64) -> Self {
         if leader_end < own_end {
-            Self::Cut(leader_end)
+            Self::Truncate(leader_end)
         } else if leader_start > own_end {
             Self::StartAt(leader_start)
         } else {
-            Self::Stay
+            Self::Continue
         }
     }
 }

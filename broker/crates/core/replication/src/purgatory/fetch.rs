@@ -2,7 +2,7 @@
 
 use super::WaitId;
 use super::waits::{Waiting, Waits};
-use crate::partition::Progress;
+use crate::partition::ReadableBytes;
 
 /// A delayed fetch. Fetches with an error, a diverging epoch or a preferred read replica must not
 /// be delayed.
@@ -24,18 +24,18 @@ pub struct WaitingFetch<K> {
     /// The key of the partition whose new records count towards `min_bytes`.
     pub partition: K,
     /// How far this fetch may read.
-    pub bound: Bound,
+    pub bound: FetchBound,
     /// Bytes that the read found already.
     pub available: u64,
     /// The request's per-partition limit, which caps `available`.
     pub max_bytes: u64,
     /// [`crate::Partition::progress`] when it was read.
-    pub seen: Progress,
+    pub seen: ReadableBytes,
 }
 
 /// How far a fetch may read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Bound {
+pub enum FetchBound {
     /// A follower: to the log's end.
     LogEnd,
     /// A consumer: to the high watermark.
@@ -67,7 +67,7 @@ impl<K: Clone + Ord, T> FetchPurgatory<K, T> {
     }
 
     /// Records newly readable bytes. Returns the requests that now have enough.
-    pub fn progressed(&mut self, partition: &K, progress: Progress) -> Vec<T> {
+    pub fn progressed(&mut self, partition: &K, progress: ReadableBytes) -> Vec<T> {
         tokens(self.waits.take_if(partition, |wait| {
             for waiting in &mut wait.partitions {
                 if waiting.partition == *partition {
@@ -126,15 +126,19 @@ impl<K, T> Waiting<K> for FetchWait<K, T> {
 }
 
 impl<K> WaitingFetch<K> {
-    fn progressed(&mut self, progress: Progress) {
-        if self.bound == Bound::Both
+    fn progressed(&mut self, progress: ReadableBytes) {
+        if self.bound == FetchBound::Both
             && progress.high_watermark_bytes > self.seen.high_watermark_bytes
         {
             self.available = u64::MAX;
         }
         let (before, after) = match self.bound {
-            Bound::LogEnd | Bound::Both => (self.seen.log_end_bytes, progress.log_end_bytes),
-            Bound::HighWatermark => (self.seen.high_watermark_bytes, progress.high_watermark_bytes),
+            FetchBound::LogEnd | FetchBound::Both => {
+                (self.seen.log_end_bytes, progress.log_end_bytes)
+            }
+            FetchBound::HighWatermark => {
+                (self.seen.high_watermark_bytes, progress.high_watermark_bytes)
+            }
         };
         // Progress reports may arrive out of order; ignore older ones.
         if after > before {

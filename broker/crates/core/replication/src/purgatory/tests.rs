@@ -1,9 +1,9 @@
 use super::*;
 use crate::LeaderEpoch;
-use crate::partition::{Ack, Progress};
+use crate::partition::{Ack, ReadableBytes};
 
-fn bytes(count: u64) -> Progress {
-    Progress { log_end_bytes: count, high_watermark_bytes: count }
+fn bytes(count: u64) -> ReadableBytes {
+    ReadableBytes { log_end_bytes: count, high_watermark_bytes: count }
 }
 
 fn fetch(
@@ -15,7 +15,7 @@ fn fetch(
         .iter()
         .map(|partition| WaitingFetch {
             partition: *partition,
-            bound: Bound::HighWatermark,
+            bound: FetchBound::HighWatermark,
             available: 0,
             max_bytes: 100,
             seen: bytes(0),
@@ -56,15 +56,15 @@ fn progress_reported_out_of_order_is_not_counted_twice() {
 
 #[test]
 fn a_follower_with_readers_wakes_when_the_high_watermark_moves() {
-    for (bound, woken) in [(Bound::LogEnd, 0), (Bound::Both, 1)] {
+    for (bound, woken) in [(FetchBound::LogEnd, 0), (FetchBound::Both, 1)] {
         let mut purgatory = FetchPurgatory::default();
         let mut wait = fetch(&["a"], 1, 500);
         wait.partitions[0].bound = bound;
-        wait.partitions[0].seen = Progress { log_end_bytes: 80, high_watermark_bytes: 0 };
+        wait.partitions[0].seen = ReadableBytes { log_end_bytes: 80, high_watermark_bytes: 0 };
         purgatory.wait(wait);
-        let moved = Progress { log_end_bytes: 80, high_watermark_bytes: 80 };
+        let moved = ReadableBytes { log_end_bytes: 80, high_watermark_bytes: 80 };
         assert_eq!(purgatory.progressed(&"a", moved).len(), woken, "{bound:?}");
-        let appended = Progress { log_end_bytes: 90, high_watermark_bytes: 80 };
+        let appended = ReadableBytes { log_end_bytes: 90, high_watermark_bytes: 80 };
         assert_eq!(purgatory.progressed(&"a", appended).len(), 1 - woken, "{bound:?}");
     }
 }
@@ -73,7 +73,7 @@ fn a_follower_with_readers_wakes_when_the_high_watermark_moves() {
 fn consumer_does_not_wake_for_unreplicated_bytes() {
     let mut purgatory = FetchPurgatory::default();
     purgatory.wait(fetch(&["a"], 1, 500));
-    let appended = Progress { log_end_bytes: 80, high_watermark_bytes: 0 };
+    let appended = ReadableBytes { log_end_bytes: 80, high_watermark_bytes: 0 };
     assert!(purgatory.progressed(&"a", appended).is_empty());
     assert_eq!(purgatory.progressed(&"a", bytes(80)), [7]);
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{LinePlace, SessionRequest, SessionWatch};
+use super::{SessionPosition, SessionRequest, SessionWatch};
 use crate::partition::UNKNOWN_OFFSET;
 
 /// Consecutive responses that must omit a partition before it may become idle. Going idle costs
@@ -31,7 +31,7 @@ pub struct FetchPartition {
 
 /// The parts of a partition's read result that affect the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answered {
+pub struct ReadSummary {
     /// The high watermark for the response.
     pub high_watermark: i64,
     /// The log start offset for the response.
@@ -58,10 +58,10 @@ pub(super) struct Session<K, W> {
     pub(super) acl_version: u64,
     /// Partitions in read order. A partition that returned records moves to the end, for fairness
     /// (KIP-227).
-    order: BTreeMap<LinePlace, CachedPartition<K>>,
-    positions: BTreeMap<K, LinePlace>,
+    order: BTreeMap<SessionPosition, CachedPartition<K>>,
+    positions: BTreeMap<K, SessionPosition>,
     /// The partitions that are read: all but the idle ones.
-    active: BTreeSet<LinePlace>,
+    active: BTreeSet<SessionPosition>,
     next_position: u64,
 }
 
@@ -85,7 +85,7 @@ pub(super) enum Inclusion {
     Included,
     Omitted,
     /// Omitted often enough to become idle.
-    Quiet(LinePlace),
+    Quiet(SessionPosition),
 }
 
 impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
@@ -105,7 +105,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         }
     }
 
-    pub(super) fn add(&mut self, key: &K, request: FetchPartition, result: &Answered) {
+    pub(super) fn add(&mut self, key: &K, request: FetchPartition, result: &ReadSummary) {
         self.put(key.clone(), request);
         self.record_result(key, result);
     }
@@ -151,14 +151,14 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         self.active = self.order.keys().copied().collect();
     }
 
-    pub(super) fn set_idle(&mut self, position: LinePlace) {
+    pub(super) fn set_idle(&mut self, position: SessionPosition) {
         if let Some(cached) = self.order.get_mut(&position) {
             cached.was_idle = true;
             self.active.remove(&position);
         }
     }
 
-    pub(super) fn record_result(&mut self, key: &K, result: &Answered) -> Inclusion {
+    pub(super) fn record_result(&mut self, key: &K, result: &ReadSummary) -> Inclusion {
         let Some(position) = self.positions.get(key).copied() else { return Inclusion::Omitted };
         let Some(cached) = self.order.get_mut(&position) else { return Inclusion::Omitted };
         let changed = cached.sent_high_watermark != result.high_watermark
@@ -219,7 +219,7 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         self.order.insert(position, cached);
     }
 
-    fn move_to_end(&mut self, position: LinePlace) {
+    fn move_to_end(&mut self, position: SessionPosition) {
         let Some(cached) = self.order.remove(&position) else { return };
         self.active.remove(&position);
         let last = self.push_position();
@@ -230,8 +230,8 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
     }
 
     /// Allocates an active position at the end of the read order.
-    fn push_position(&mut self) -> LinePlace {
-        let position = LinePlace(self.next_position);
+    fn push_position(&mut self) -> SessionPosition {
+        let position = SessionPosition(self.next_position);
         self.next_position += 1;
         self.active.insert(position);
         position

@@ -7,10 +7,10 @@ const MINUTES: i64 = 60_000;
 type Cache = SessionCache<u32, Changes>;
 
 #[derive(Debug, Default)]
-struct Changes(RefCell<Vec<LinePlace>>);
+struct Changes(RefCell<Vec<SessionPosition>>);
 
 impl SessionWatch for Changes {
-    fn take_changed(&self) -> Vec<LinePlace> {
+    fn take_changed(&self) -> Vec<SessionPosition> {
         self.0.take()
     }
 }
@@ -38,8 +38,8 @@ fn request(id: SessionId, epoch: i32, keys: &[u32]) -> SessionRequest<u32> {
     }
 }
 
-fn quiet() -> Answered {
-    Answered {
+fn quiet() -> ReadSummary {
+    ReadSummary {
         high_watermark: 5,
         log_start_offset: 0,
         removal_bound: -1,
@@ -54,18 +54,18 @@ fn open(cache: &mut Cache, keys: &[u32], follower: bool, now_ms: i64) -> Session
     let request = SessionRequest { follower, ..request(SessionId(0), 0, keys) };
     let plan = cache.plan(request, now_ms).unwrap();
     let results = vec![quiet(); keys.len()];
-    cache.answer(&plan, &results, now_ms).unwrap().session_id
+    cache.respond(&plan, &results, now_ms).unwrap().session_id
 }
 
 fn next(
     cache: &mut Cache,
     id: SessionId,
     epoch: i32,
-    results: &[Answered],
+    results: &[ReadSummary],
 ) -> (Vec<u32>, Vec<bool>) {
     let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
     let keys = plan.partitions.iter().map(|(key, _)| *key).collect();
-    (keys, cache.answer(&plan, results, 0).unwrap().included)
+    (keys, cache.respond(&plan, results, 0).unwrap().included)
 }
 
 #[test]
@@ -74,9 +74,9 @@ fn incremental_response_has_only_changes() {
     let id = open(&mut cache, &[1, 2, 3], false, 0);
     assert_ne!(id, SessionId(0));
     assert_eq!(next(&mut cache, id, 1, &[quiet(); 3]), (vec![1, 2, 3], vec![false; 3]));
-    let moved = Answered { high_watermark: 6, ..quiet() };
-    let started = Answered { log_start_offset: 1, ..quiet() };
-    let redirected = Answered { redirects: true, ..quiet() };
+    let moved = ReadSummary { high_watermark: 6, ..quiet() };
+    let started = ReadSummary { log_start_offset: 1, ..quiet() };
+    let redirected = ReadSummary { redirects: true, ..quiet() };
     let (_, included) = next(&mut cache, id, 2, &[moved, started, redirected]);
     assert_eq!(included, [true, true, true]);
     let (_, included) = next(&mut cache, id, 3, &[moved, started, quiet()]);
@@ -87,7 +87,7 @@ fn incremental_response_has_only_changes() {
 fn includes_partition_after_error_clears() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
-    let error = Answered { has_error: true, ..quiet() };
+    let error = ReadSummary { has_error: true, ..quiet() };
     assert_eq!(next(&mut cache, id, 1, &[error]).1, [true]);
     assert_eq!(next(&mut cache, id, 2, &[quiet()]).1, [true]);
     assert_eq!(next(&mut cache, id, 3, &[quiet()]).1, [false]);
@@ -97,7 +97,7 @@ fn includes_partition_after_error_clears() {
 fn partition_with_records_is_read_last() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2, 3], false, 0);
-    let records = Answered { has_records: true, ..quiet() };
+    let records = ReadSummary { has_records: true, ..quiet() };
     assert_eq!(next(&mut cache, id, 1, &[records, quiet(), quiet()]).1, [true, false, false]);
     assert_eq!(next(&mut cache, id, 2, &[quiet(); 3]).0, [2, 3, 1]);
 }
@@ -121,7 +121,7 @@ fn a_session_without_partitions_is_closed() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 1, &[]) }, 0).unwrap();
-    assert_eq!(cache.answer(&plan, &[], 0).unwrap().session_id, SessionId(0));
+    assert_eq!(cache.respond(&plan, &[], 0).unwrap().session_id, SessionId(0));
     assert_eq!(cache.plan(request(id, 2, &[]), 0).unwrap_err(), SessionError::NotFound);
 }
 
@@ -143,7 +143,7 @@ fn a_final_epoch_closes_the_session() {
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(request(id, -1, &[1]), 0).unwrap();
     assert_eq!(plan.partitions.len(), 1);
-    assert_eq!(cache.answer(&plan, &[quiet()], 0).unwrap().session_id, SessionId(0));
+    assert_eq!(cache.respond(&plan, &[quiet()], 0).unwrap().session_id, SessionId(0));
     assert!(cache.is_empty());
 }
 
@@ -184,13 +184,13 @@ fn a_follower_displaces_a_young_consumer_but_not_the_other_way() {
 }
 
 /// A session whose partitions 1, 2 and 3 are idle; its next epoch is 4. Returns their places.
-fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<LinePlace>) {
+fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<SessionPosition>) {
     let id = open(cache, &[1, 2, 3], follower, 0);
     let mut places = Vec::new();
     for epoch in 1..=3 {
         assert_eq!(places, [], "too early");
         let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
-        let quiet = cache.answer(&plan, &[quiet(); 3], 0).unwrap().quiet;
+        let quiet = cache.respond(&plan, &[quiet(); 3], 0).unwrap().quiet;
         places = quiet.into_iter().map(|(_, place)| place).collect();
         cache.set_idle(&plan, &places);
     }
@@ -202,7 +202,7 @@ fn keys(plan: &FetchPlan<u32, Changes>) -> Vec<u32> {
     plan.partitions.iter().map(|(key, _)| *key).collect()
 }
 
-fn report(plan: &FetchPlan<u32, Changes>, place: LinePlace) {
+fn report(plan: &FetchPlan<u32, Changes>, place: SessionPosition) {
     plan.watch.as_ref().unwrap().0.borrow_mut().push(place);
 }
 

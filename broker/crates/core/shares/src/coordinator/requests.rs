@@ -26,7 +26,7 @@ pub struct StateUpdate {
 
 /// The persisted state from which a new leader resumes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Progress {
+pub struct PersistedShareState {
     /// The epoch in which the state was initialized.
     pub state_epoch: i32,
     /// The share partition start offset, or -1 if the leader must choose it.
@@ -37,7 +37,7 @@ pub struct Progress {
 
 /// A summary of a share partition's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Summary {
+pub struct ShareStateSummary {
     /// The epoch in which the state was initialized.
     pub state_epoch: i32,
     /// The epoch of the last leader.
@@ -145,11 +145,11 @@ impl Coordinator {
         key: &ShareKey,
         leader_epoch: i32,
         records: &mut Vec<Record>,
-    ) -> Result<Progress, StateError> {
+    ) -> Result<PersistedShareState, StateError> {
         let state = self.states.get(key).ok_or(StateError::Uninitialized)?;
         check_leader_epoch(state, leader_epoch)?;
         let latest = &state.latest;
-        let progress = Progress {
+        let progress = PersistedShareState {
             state_epoch: latest.state_epoch,
             start_offset: latest.start_offset,
             batches: latest.state_batches.clone(),
@@ -169,14 +169,14 @@ impl Coordinator {
 
     /// Handles ReadShareGroupStateSummary. An unknown share partition has start offset -1.
     #[must_use]
-    pub fn summary(&self, key: &ShareKey) -> Summary {
-        let nothing = Summary {
+    pub fn summary(&self, key: &ShareKey) -> ShareStateSummary {
+        let nothing = ShareStateSummary {
             state_epoch: 0,
             leader_epoch: 0,
             start_offset: -1,
             delivery_complete_count: NONE,
         };
-        self.states.get(key).map_or(nothing, |StoredPartition { latest, .. }| Summary {
+        self.states.get(key).map_or(nothing, |StoredPartition { latest, .. }| ShareStateSummary {
             state_epoch: latest.state_epoch,
             leader_epoch: latest.leader_epoch,
             start_offset: latest.start_offset,

@@ -60,7 +60,7 @@ impl Log {
         self.step(|core, records| core.write(&key(0), request, NOW_MS, records))
     }
 
-    fn read(&mut self, leader_epoch: i32) -> Result<Progress, StateError> {
+    fn read(&mut self, leader_epoch: i32) -> Result<PersistedShareState, StateError> {
         self.step(|core, records| core.read(&key(0), leader_epoch, records))
     }
 }
@@ -71,7 +71,7 @@ fn new_leader_reads_persisted_state() {
     log.write(update(10, vec![batch(12, 14, 2), batch(15, 19, 2)])).unwrap();
     log.write(update(11, vec![batch(11, 11, 0)])).unwrap();
     log.reload(0);
-    let expected = Progress {
+    let expected = PersistedShareState {
         state_epoch: 1,
         start_offset: 11,
         batches: vec![batch(11, 11, 0), batch(12, 19, 2)],

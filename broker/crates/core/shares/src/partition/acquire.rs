@@ -31,7 +31,7 @@ impl AcquireMode {
 
 /// The parameters of an acquisition.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'a> {
+pub struct AcquireRequest<'a> {
     /// The member id.
     pub member: &'a Arc<str>,
     /// How strictly `records` is applied.
@@ -70,7 +70,7 @@ impl SharePartition {
     /// [`Self::next_fetch_offset`] before the read.
     pub fn acquire(
         &mut self,
-        request: &Asked<'_>,
+        request: &AcquireRequest<'_>,
         (fetch_offset, read): (i64, &[ReadBatch]),
         limits: &Limits,
         now_ms: i64,

@@ -64,7 +64,7 @@ struct Model {
 
 impl Model {
     fn new() -> Self {
-        let progress = Progress { state_epoch: 0, start_offset: 0, batches: Vec::new() };
+        let progress = PersistedShareState { state_epoch: 0, start_offset: 0, batches: Vec::new() };
         Self {
             partition: SharePartition::new(&progress).unwrap(),
             now_ms: 0,
@@ -112,7 +112,7 @@ impl Model {
             .collect();
         let mode = if is_exact { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
         let name: Arc<str> = Arc::from(MEMBERS[member]);
-        let request = Asked { member: &name, mode, records, batch_size: 10 };
+        let request = AcquireRequest { member: &name, mode, records, batch_size: 10 };
         let acquired = self.partition.acquire(&request, (offset, &read), &LIMITS, self.now_ms);
         let offsets = acquired
             .iter()

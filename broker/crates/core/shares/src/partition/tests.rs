@@ -3,8 +3,8 @@ use super::*;
 /// Records per batch in the test log.
 const BATCH: i64 = 10;
 
-fn progress(start_offset: i64, batches: Vec<StateBatch>) -> Progress {
-    Progress { state_epoch: 1, start_offset, batches }
+fn progress(start_offset: i64, batches: Vec<StateBatch>) -> PersistedShareState {
+    PersistedShareState { state_epoch: 1, start_offset, batches }
 }
 
 fn read(batches: i64) -> Vec<ReadBatch> {
@@ -45,7 +45,7 @@ impl Fixture {
         records: i64,
         read: &[ReadBatch],
     ) -> Vec<(i64, i64, i16)> {
-        let request = Asked { member: &member(name), mode, records, batch_size: 1_000 };
+        let request = AcquireRequest { member: &member(name), mode, records, batch_size: 1_000 };
         let offset = self.partition.next_fetch_offset();
         let read = &read[read.partition_point(|batch| batch.last < offset)..];
         let acquired = self.partition.acquire(&request, (offset, read), &self.limits, self.now_ms);

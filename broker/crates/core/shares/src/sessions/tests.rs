@@ -66,11 +66,11 @@ fn a_closed_connection_ends_its_sessions_and_no_others() {
     let mut sessions = ShareSessions::new(10);
     sessions.fetch(request("a", 0, &[0])).unwrap();
     sessions.fetch(SessionRequest { connection: 2, ..request("b", 0, &[0]) }).unwrap();
-    assert_eq!(sessions.hang_up(&3), []);
-    let ended = sessions.hang_up(&1);
+    assert_eq!(sessions.close_connection(&3), []);
+    let ended = sessions.close_connection(&1);
     assert_eq!(ended.len(), 1);
     assert_eq!((ended[0].member_id.as_str(), sessions.has_members(GROUP)), ("a", true));
-    assert_eq!(sessions.hang_up(&2).len(), 1);
+    assert_eq!(sessions.close_connection(&2).len(), 1);
     assert!(sessions.is_empty() && !sessions.has_members(GROUP));
 }
 

@@ -37,8 +37,8 @@ fn push(subscription_id: i32) -> Push {
 #[test]
 fn allows_one_push_per_interval() {
     let (mut instances, client) = (instances(), client(1));
-    let id = instances.ask(&client, 5).unwrap().id;
-    assert_eq!(instances.ask(&client, 6), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
+    let id = instances.get_subscription(&client, 5).unwrap().id;
+    assert_eq!(instances.get_subscription(&client, 6), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
     assert_eq!(instances.push(&client, push(id), 7), Ok(()), "the first push may be early");
     let early = instances.push(&client, push(id), 6 + INTERVAL_MS);
     assert_eq!(early, Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
@@ -49,12 +49,12 @@ fn allows_one_push_per_interval() {
 #[test]
 fn subscription_change_allows_immediate_request() {
     let (mut instances, client) = (instances(), client(1));
-    let old = instances.ask(&client, 0).unwrap().id;
+    let old = instances.get_subscription(&client, 0).unwrap().id;
     instances.subscribe(subscriptions("b"));
     assert_eq!(instances.push(&client, push(old), 1), Err(ErrorCode::UNKNOWN_SUBSCRIPTION_ID));
-    let new = instances.ask(&client, 2).unwrap();
+    let new = instances.get_subscription(&client, 2).unwrap();
     assert_eq!(new.metrics, ["b"]);
-    assert_eq!(instances.ask(&client, 3), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
+    assert_eq!(instances.get_subscription(&client, 3), Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED));
     let first_ms = 2 + INTERVAL_MS / 2;
     assert_eq!(instances.push(&client, push(new.id), first_ms), Ok(()), "first push may be early");
     let early = instances.push(&client, push(new.id), first_ms + INTERVAL_MS - 1);
@@ -64,7 +64,7 @@ fn subscription_change_allows_immediate_request() {
 #[test]
 fn terminating_push_is_unthrottled_and_final() {
     let (mut instances, client) = (instances(), client(1));
-    let id = instances.ask(&client, 0).unwrap().id;
+    let id = instances.get_subscription(&client, 0).unwrap().id;
     assert_eq!(instances.push(&client, push(id), 1), Ok(()));
     let last = Push { is_terminating: true, ..push(id) };
     assert_eq!(instances.push(&client, last, 2), Ok(()));
@@ -74,7 +74,7 @@ fn terminating_push_is_unthrottled_and_final() {
 #[test]
 fn accepts_push_on_another_broker_or_connection() {
     let mut instances = instances();
-    let id = instances.ask(&client(1), 0).unwrap().id;
+    let id = instances.get_subscription(&client(1), 0).unwrap().id;
     assert_eq!(instances.push(&client(2), push(id), 1), Ok(()));
     let mut other = self::instances();
     assert_eq!(other.push(&client(1), push(id), 1), Ok(()));
@@ -84,7 +84,7 @@ fn accepts_push_on_another_broker_or_connection() {
 fn rejects_invalid_pushes() {
     let anonymous = Client { instance_id: Uuid::ZERO, ..client(1) };
     assert_eq!(instances().push(&anonymous, push(0), 0), Err(ErrorCode::INVALID_REQUEST));
-    let id = instances().ask(&client(1), 0).unwrap().id;
+    let id = instances().get_subscription(&client(1), 0).unwrap().id;
     let cases = [
         (Push { codec: 5, ..push(id) }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
         (Push { codec: -1, ..push(id) }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),

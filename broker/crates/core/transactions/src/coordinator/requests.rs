@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::Coordinator;
 use crate::error::TransactionError;
-use crate::producer::{Producer, Successor, TransactionVersion};
+use crate::producer::{NextProducer, Producer, TransactionVersion};
 use crate::record::Record;
 use crate::transaction::{TopicPartition, Transaction};
 
@@ -23,10 +23,10 @@ const NO_ID: i64 = -1;
 
 /// An InitProducerId for a transactional id.
 #[derive(Clone, Copy, Debug)]
-pub struct Init<'a> {
+pub struct InitParams<'a> {
     /// The client's request.
     pub request: &'a InitProducerIdRequest,
-    /// An unused producer id, if the request needs one; see [`Successor::NeedsId`].
+    /// An unused producer id, if the request needs one; see [`NextProducer::NeedsId`].
     pub fresh_id: Option<i64>,
     /// The version of the records that all brokers of the cluster can read.
     pub record_version: i16,
@@ -34,7 +34,7 @@ pub struct Init<'a> {
 
 /// An EndTxn request.
 #[derive(Clone, Copy, Debug)]
-pub struct End<'a> {
+pub struct EndParams<'a> {
     /// The transactional id.
     pub transactional_id: &'a str,
     /// The producer id and epoch in the request.
@@ -43,7 +43,7 @@ pub struct End<'a> {
     pub is_committed: bool,
     /// The client's transaction version.
     pub version: TransactionVersion,
-    /// An unused producer id, if the request needs one; see [`Successor::NeedsId`].
+    /// An unused producer id, if the request needs one; see [`NextProducer::NeedsId`].
     pub fresh_id: Option<i64>,
 }
 
@@ -56,10 +56,10 @@ impl Coordinator {
     /// abort an open transaction.
     pub fn init_producer_id(
         &mut self,
-        init: Init<'_>,
+        init: InitParams<'_>,
         now_ms: i64,
         records: &mut Vec<Record>,
-    ) -> Result<Successor, TransactionError> {
+    ) -> Result<NextProducer, TransactionError> {
         let request = init.request;
         let transactional_id = request.transactional_id.as_deref().unwrap_or_default();
         if transactional_id.is_empty() {
@@ -76,7 +76,7 @@ impl Coordinator {
             }
             None => match init.fresh_id {
                 Some(fresh_id) => Transaction::created(fresh_id),
-                None => return Ok(Successor::NeedsId),
+                None => return Ok(NextProducer::NeedsId),
             },
         };
         transaction.set_version(init.record_version);
@@ -134,11 +134,11 @@ impl Coordinator {
     /// Fails with a [`TransactionError`], leaving the state unchanged.
     pub fn end_transaction(
         &mut self,
-        end: End<'_>,
+        end: EndParams<'_>,
         now_ms: i64,
         records: &mut Vec<Record>,
-    ) -> Result<Successor, TransactionError> {
-        let End { producer, is_committed, fresh_id, .. } = end;
+    ) -> Result<NextProducer, TransactionError> {
+        let EndParams { producer, is_committed, fresh_id, .. } = end;
         self.update(end.transactional_id, now_ms, records, |transaction, wall_ms| {
             match end.version {
                 TransactionVersion::V1 => transaction.end_v1(producer, is_committed, wall_ms),

@@ -68,8 +68,8 @@ fn timeout_aborts_transaction_and_fences_producer() {
 #[test]
 fn two_phase_transaction_never_times_out() {
     let coordinator = loaded(&TransactionValue { timeout_ms: i32::MAX, ..ongoing() });
-    assert_eq!((coordinator.next_deadline(), coordinator.endless().count()), (None, 1));
-    assert_eq!(loaded(&ongoing()).endless().count(), 0);
+    assert_eq!((coordinator.next_deadline(), coordinator.two_phase_ids().count()), (None, 1));
+    assert_eq!(loaded(&ongoing()).two_phase_ids().count(), 0);
 }
 
 #[test]
@@ -84,10 +84,10 @@ fn a_transaction_is_complete_when_all_partitions_have_the_marker() {
         assert_eq!(marker.is_committed, decided == State::PrepareCommit);
         let mut records = Vec::new();
         let first = Marker { partitions: vec![partition(2)], ..marker.clone() };
-        coordinator.marked(&first, 5, &mut records);
+        coordinator.marker_written(&first, 5, &mut records);
         assert!(records.is_empty());
         assert_eq!(coordinator.decided()[0].partitions, [partition(0)]);
-        coordinator.marked(&marker, 5, &mut records);
+        coordinator.marker_written(&marker, 5, &mut records);
         let value = written(&records);
         assert_eq!((value.status, value.producer_epoch), (complete.id(), 4));
         assert_eq!((value.last_update_ms, value.partitions), (5, Some(Vec::new())));
@@ -108,7 +108,7 @@ fn the_marker_of_an_earlier_transaction_completes_no_later_one() {
         let marker = coordinator.decided().remove(0);
         replay(&mut coordinator, &later);
         let mut records = Vec::new();
-        coordinator.marked(&marker, 5, &mut records);
+        coordinator.marker_written(&marker, 5, &mut records);
         assert!(records.is_empty());
         assert_eq!(coordinator.decided()[0].partitions.len(), 2);
     }
@@ -125,7 +125,7 @@ fn completion_rotates_exhausted_producer_id() {
     });
     let marker = coordinator.decided().remove(0);
     let mut records = Vec::new();
-    coordinator.marked(&marker, 5, &mut records);
+    coordinator.marker_written(&marker, 5, &mut records);
     let value = written(&records);
     assert_eq!((value.producer_id, value.producer_epoch), (8, 0));
     assert_eq!((value.previous_producer_id, value.next_producer_id), (7, -1));

@@ -4,7 +4,7 @@ use barnabas_bugs::{Bug, is_seeded};
 
 use super::{EPOCH_EXHAUSTED, Transaction};
 use crate::error::TransactionError;
-use crate::producer::{Producer, Successor, TransactionVersion};
+use crate::producer::{NextProducer, Producer, TransactionVersion};
 use crate::state::State;
 
 impl Transaction {
@@ -14,7 +14,7 @@ impl Transaction {
         producer: Producer,
         is_committed: bool,
         wall_ms: i64,
-    ) -> Result<Successor, TransactionError> {
+    ) -> Result<NextProducer, TransactionError> {
         if producer.id != self.value.producer_id {
             return Err(TransactionError::InvalidProducerIdMapping);
         }
@@ -33,7 +33,7 @@ impl Transaction {
             }
             _ => return Err(TransactionError::InvalidTxnState),
         }
-        Ok(Successor::Producer(producer))
+        Ok(NextProducer::Producer(producer))
     }
 
     /// Ends the transaction of a client whose epoch is bumped by every EndTxn.
@@ -43,7 +43,7 @@ impl Transaction {
         is_committed: bool,
         fresh_id: Option<i64>,
         wall_ms: i64,
-    ) -> Result<Successor, TransactionError> {
+    ) -> Result<NextProducer, TransactionError> {
         if self.state.is_decided() {
             // Check this first: the client may already use the producer id of the next transaction.
             return Err(TransactionError::ConcurrentTransactions);
@@ -72,7 +72,7 @@ impl Transaction {
             _ => return Err(TransactionError::InvalidTxnState),
         }
         let next = if producer.epoch >= EPOCH_EXHAUSTED {
-            let Some(fresh_id) = fresh_id else { return Ok(Successor::NeedsId) };
+            let Some(fresh_id) = fresh_id else { return Ok(NextProducer::NeedsId) };
             self.value.next_producer_id = fresh_id;
             Producer { id: fresh_id, epoch: 0 }
         } else {
@@ -85,20 +85,20 @@ impl Transaction {
         self.value.producer_epoch = producer.epoch.saturating_add(1);
         self.set_client_version(TransactionVersion::V2);
         self.decide(is_committed, wall_ms);
-        Ok(Successor::Producer(next))
+        Ok(NextProducer::Producer(next))
     }
 
     /// The producer id and epoch for a client that lost the response, or whose transaction was
     /// aborted in the meantime.
-    fn successor(&mut self, fresh_id: Option<i64>, wall_ms: i64) -> Successor {
+    fn successor(&mut self, fresh_id: Option<i64>, wall_ms: i64) -> NextProducer {
         // The final epoch is reserved for fencing: a client with that epoch could never be fenced
         // (KAFKA-20090).
         if self.value.producer_epoch > EPOCH_EXHAUSTED {
-            let Some(fresh_id) = fresh_id else { return Successor::NeedsId };
+            let Some(fresh_id) = fresh_id else { return NextProducer::NeedsId };
             self.replace_id(fresh_id);
             self.enter(self.state, wall_ms);
         }
-        Successor::Producer(self.producer())
+        NextProducer::Producer(self.producer())
     }
 
     /// Whether the transaction of this producer has ended already.

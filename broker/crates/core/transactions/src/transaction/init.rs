@@ -6,7 +6,7 @@ use barnabas_bugs::{Bug, is_seeded};
 
 use super::{EPOCH_EXHAUSTED, NO_EPOCH, NO_ID, NO_TIME, Transaction};
 use crate::error::TransactionError;
-use crate::producer::{Producer, Successor};
+use crate::producer::{NextProducer, Producer};
 use crate::record::TransactionValue;
 use crate::state::State;
 
@@ -34,7 +34,7 @@ impl Transaction {
         fresh_id: Option<i64>,
         timeout_ms: i32,
         wall_ms: i64,
-    ) -> Result<Successor, TransactionError> {
+    ) -> Result<NextProducer, TransactionError> {
         if known.is_some_and(|known| !self.is_valid_producer_id(known)) {
             return Err(TransactionError::ProducerFenced);
         }
@@ -62,7 +62,7 @@ impl Transaction {
             Some(_) => return Err(TransactionError::ProducerFenced),
         };
         if needs_epoch && epoch >= EPOCH_EXHAUSTED {
-            let Some(fresh_id) = fresh_id else { return Ok(Successor::NeedsId) };
+            let Some(fresh_id) = fresh_id else { return Ok(NextProducer::NeedsId) };
             self.replace_id(fresh_id);
         } else if needs_epoch && (epoch == NO_EPOCH || !is_seeded(Bug::ReuseEpochs)) {
             self.value.producer_epoch = epoch + 1;
@@ -72,7 +72,7 @@ impl Transaction {
         self.value.partitions = None;
         self.value.started_ms = NO_TIME;
         self.enter(State::Empty, wall_ms);
-        Ok(Successor::Producer(self.producer()))
+        Ok(NextProducer::Producer(self.producer()))
     }
 
     /// Sets the record version for subsequent writes.

@@ -42,7 +42,7 @@ impl Client {
         let connections = match config.mode {
             ConnectionMode::PerBroker => {
                 let peers = Peers::new(dialer, config.client_id.to_owned()).with_options(options);
-                Connections::PerBroker(peers.with_setup_limit(config.connect_timeout))
+                Connections::PerBroker(peers.with_setup_timeout(config.connect_timeout))
             }
             ConnectionMode::BootstrapOnly => {
                 let connection = SerialConnection::new(dialer, options, config.connect_timeout);

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 
 use barnabas_runtime::Unpoisoned;
-use barnabas_runtime::network::{Dialer, PeerStream, Renewal};
+use barnabas_runtime::network::{Dialer, PeerStream, Reauthentication};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -62,8 +62,8 @@ struct RecordingStream {
 }
 
 impl PeerStream for RecordingStream {
-    fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
-        self.stream.renewal()
+    fn reauthentication(&mut self) -> Option<Box<dyn Reauthentication>> {
+        self.stream.reauthentication()
     }
 }
 

@@ -120,7 +120,7 @@ impl SimDisk {
     }
 
     /// Disables the trace, to save memory in a long simulation.
-    pub fn keep_no_trace(&self) {
+    pub fn disable_trace(&self) {
         self.state.lock().unpoisoned().trace = None;
     }
 
@@ -131,7 +131,7 @@ impl SimDisk {
     }
 
     /// Cancels [`SimDisk::crash_at`].
-    pub fn never_crash(&self) {
+    pub fn cancel_crash(&self) {
         self.state.lock().unpoisoned().crash_at = None;
     }
 

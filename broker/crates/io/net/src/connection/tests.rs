@@ -87,7 +87,7 @@ impl Service for ChargingService {
         Box::new(Self(connection.busy))
     }
 
-    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+    fn handshake_failed(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
 impl Session for ChargingService {
@@ -97,9 +97,9 @@ impl Session for ChargingService {
             // The test has one thread, so the connection cannot work during this wait.
             tokio::spawn(async { thread::sleep(WAIT) }).await?;
             let nanos = u64::try_from(busy.take().as_nanos())?;
-            let frame = Frame { bytes: nanos.to_be_bytes().to_vec().into(), cuts: Vec::new() };
+            let frame = Frame { bytes: nanos.to_be_bytes().to_vec().into(), gaps: Vec::new() };
             let outgoing = Some(Outgoing { frame, files: Vec::new() });
-            Ok(Answered { outgoing, throttle: Duration::ZERO, hang_up: false })
+            Ok(CompletedRequest { outgoing, throttle: Duration::ZERO, close_connection: false })
         }))
     }
 
@@ -121,14 +121,16 @@ impl Service for ThrottlingService {
         Box::new(self.clone())
     }
 
-    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+    fn handshake_failed(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
 impl Session for ThrottlingService {
     fn start(&self, _: Bytes) -> Result<Pending, BadRequest> {
         self.0.fetch_add(1, Ordering::Relaxed);
         let throttle = Limits::default().max_idle / 2;
-        Ok(Box::pin(async move { Ok(Answered { outgoing: None, throttle, hang_up: false }) }))
+        Ok(Box::pin(async move {
+            Ok(CompletedRequest { outgoing: None, throttle, close_connection: false })
+        }))
     }
 
     fn waits_for_earlier(&self, _: &[u8]) -> bool {
@@ -154,7 +156,7 @@ impl Service for DelayedService {
         Box::new(self.clone())
     }
 
-    fn turned_away(&self, _: &ConnectionContext, _: &dyn Display) {}
+    fn handshake_failed(&self, _: &ConnectionContext, _: &dyn Display) {}
 }
 
 impl Session for DelayedService {
@@ -166,7 +168,11 @@ impl Session for DelayedService {
                 return Err("failed".into());
             }
             acted.fetch_add(1, Ordering::Relaxed);
-            Ok(Answered { outgoing: None, throttle: Duration::ZERO, hang_up: frame[2] == HANGS_UP })
+            Ok(CompletedRequest {
+                outgoing: None,
+                throttle: Duration::ZERO,
+                close_connection: frame[2] == HANGS_UP,
+            })
         }))
     }
 

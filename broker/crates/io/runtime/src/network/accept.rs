@@ -21,7 +21,8 @@ pub trait Network: Debug + Send + Sync {
     /// # Errors
     ///
     /// Fails on a socket error, usually because the port is in use.
-    fn bind(&self, address: SocketAddr, buffers: SocketBuffers) -> io::Result<Box<dyn Claim>>;
+    fn bind(&self, address: SocketAddr, buffers: SocketBuffers)
+    -> io::Result<Box<dyn BoundSocket>>;
 }
 
 /// Socket buffer sizes in bytes; `None` uses the kernel default.
@@ -34,7 +35,7 @@ pub struct SocketBuffers {
 }
 
 /// A socket that is bound but not listening, so connections are refused.
-pub trait Claim: Debug + Send + Sync {
+pub trait BoundSocket: Debug + Send + Sync {
     /// The bound address, with the actual port.
     fn address(&self) -> SocketAddr;
 
@@ -57,7 +58,11 @@ pub trait Acceptor: Debug + Send + Sync {
 pub struct TcpNetwork;
 
 impl Network for TcpNetwork {
-    fn bind(&self, address: SocketAddr, buffers: SocketBuffers) -> io::Result<Box<dyn Claim>> {
+    fn bind(
+        &self,
+        address: SocketAddr,
+        buffers: SocketBuffers,
+    ) -> io::Result<Box<dyn BoundSocket>> {
         Ok(Box::new(bind_tcp(address, buffers)?))
     }
 }
@@ -96,7 +101,7 @@ impl BoundTcpSocket {
     }
 }
 
-impl Claim for BoundTcpSocket {
+impl BoundSocket for BoundTcpSocket {
     fn address(&self) -> SocketAddr {
         self.address
     }

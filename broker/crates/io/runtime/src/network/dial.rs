@@ -14,7 +14,7 @@ use tokio::time::Instant;
 pub trait PeerStream: AsyncRead + AsyncWrite + Send + Unpin {
     /// Returns the re-authentication exchange, if the peer requires one. Its requests are
     /// interleaved with others, so the owner of the connection must send them.
-    fn renewal(&mut self) -> Option<Box<dyn Renewal>> {
+    fn reauthentication(&mut self) -> Option<Box<dyn Reauthentication>> {
         None
     }
 }
@@ -24,7 +24,7 @@ impl PeerStream for TcpStream {}
 impl PeerStream for DuplexStream {}
 
 /// SASL re-authentication of an expiring session (KIP-368).
-pub trait Renewal: Send {
+pub trait Reauthentication: Send {
     /// When re-authentication must start; `None` if the session does not expire.
     fn due(&self) -> Option<Instant>;
 
@@ -54,7 +54,7 @@ pub trait Dialer: Debug + Send + Sync {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>>;
 
     /// Connects without authenticating, for requests that need no authentication.
-    fn dial_unnamed(
+    fn dial_unauthenticated(
         &self,
         host: &str,
         port: u16,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_records::{
-    BatchError, BatchHeader, ControlType, EncodedBatch, Filtered, Horizon, MAX_COMPACTED_BYTES,
-    Record, RecordBatch, emptied, filter,
+    BatchError, BatchHeader, ControlType, DeleteHorizon, EncodedBatch, Filtered,
+    MAX_COMPACTED_BYTES, Record, RecordBatch, emptied, filter,
 };
 
 use super::{EndedTxn, OffsetMap, Transactions};
@@ -160,8 +160,8 @@ impl BatchFilter {
         is_held
     }
 
-    fn horizon(&self, always: bool) -> Horizon {
-        Horizon { at_ms: self.now_ms.saturating_add(self.delete_retention_ms), always }
+    fn horizon(&self, always: bool) -> DeleteHorizon {
+        DeleteHorizon { at_ms: self.now_ms.saturating_add(self.delete_retention_ms), always }
     }
 }
 

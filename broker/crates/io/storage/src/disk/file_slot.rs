@@ -2,14 +2,14 @@
 
 use std::sync::{Arc, OnceLock};
 
-use barnabas_disk::Held;
+use barnabas_disk::CachedFile;
 
-use super::{DiskError, OpenMode, Opened, PartitionDir};
+use super::{DiskError, FileLease, OpenMode, PartitionDir};
 
 /// A file of a [`PartitionDir`], opened on demand.
 #[derive(Debug, Default)]
 pub(crate) struct FileSlot {
-    held: OnceLock<Arc<Held>>,
+    held: OnceLock<Arc<CachedFile>>,
 }
 
 impl FileSlot {
@@ -18,7 +18,7 @@ impl FileSlot {
         partition_dir: &PartitionDir,
         name: impl FnOnce() -> String,
         mode: OpenMode,
-    ) -> Result<Opened, DiskError> {
+    ) -> Result<FileLease, DiskError> {
         self.held.get_or_init(Arc::default).open(
             partition_dir.files(),
             partition_dir.volume(),

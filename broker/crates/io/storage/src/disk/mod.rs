@@ -6,7 +6,7 @@ mod partition_dir;
 mod reserve;
 mod unsynced;
 
-pub(crate) use barnabas_disk::Opened;
+pub(crate) use barnabas_disk::FileLease;
 pub use barnabas_disk::{
     Capacity, CrashKind, Disk, DiskError, DiskFile, Entry, Fault, FaultKind, Lock, Metadata,
     OpenFiles, OpenMode, RealDisk, Severity, SimDisk, Volume,

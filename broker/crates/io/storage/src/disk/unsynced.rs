@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{DiskError, DiskFile, Opened, PartitionDir, Volume};
+use super::{DiskError, DiskFile, FileLease, PartitionDir, Volume};
 
 /// Tracks a file's writes since its last sync.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,7 +25,7 @@ impl Unsynced {
     }
 
     /// The sync needed to make the writes durable.
-    pub(crate) fn due(self, partition_dir: &PartitionDir, opened: Opened) -> DueSync {
+    pub(crate) fn due(self, partition_dir: &PartitionDir, opened: FileLease) -> DueSync {
         if !self.needs_sync(partition_dir) {
             return DueSync::None;
         }

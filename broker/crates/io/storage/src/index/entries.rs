@@ -3,7 +3,7 @@
 use std::io::IoSlice;
 
 use crate::disk::{
-    DiskError, DueSync, FileSlot, OpenMode, Opened, PartitionDir, Unsynced, read_full,
+    DiskError, DueSync, FileLease, FileSlot, OpenMode, PartitionDir, Unsynced, read_full,
 };
 
 /// Bytes read or written at a time.
@@ -105,7 +105,7 @@ impl<const N: usize> Entries<N> {
         if self.pending.is_empty() {
             return Ok(());
         }
-        let Opened { file, handle } = self.open(partition_dir)?;
+        let FileLease { file, handle } = self.open(partition_dir)?;
         let (bytes, end) = (self.pending.as_flattened(), self.written * N as u64);
         let written = file.write_at(&[IoSlice::new(bytes)], end);
         // A short write must not stay: `truncate` drops pending entries in memory only.
@@ -158,7 +158,7 @@ impl<const N: usize> Entries<N> {
             return Ok(());
         }
         if len < self.written {
-            let Opened { file, handle } = self.open(partition_dir)?;
+            let FileLease { file, handle } = self.open(partition_dir)?;
             let truncated = file.truncate(len * N as u64);
             self.unsynced.record(partition_dir, handle);
             truncated?;
@@ -196,7 +196,7 @@ impl<const N: usize> Entries<N> {
     /// Loads a file that may end in part of an entry.
     fn load_torn(&mut self, partition_dir: &PartitionDir) -> Result<(), IndexError> {
         if let Err(IndexError::Corrupt { .. }) = self.load(partition_dir) {
-            let Opened { file, handle } = self.open(partition_dir)?;
+            let FileLease { file, handle } = self.open(partition_dir)?;
             let size = file.size()?;
             let truncated = file.truncate(size - size % N as u64);
             self.unsynced.record(partition_dir, handle);
@@ -318,7 +318,7 @@ impl<const N: usize> Entries<N> {
     }
 
     /// Creates the file only if the index is empty, so that a deleted index is not recreated.
-    fn open(&self, partition_dir: &PartitionDir) -> Result<Opened, DiskError> {
+    fn open(&self, partition_dir: &PartitionDir) -> Result<FileLease, DiskError> {
         let mode = if self.written == 0 { OpenMode::Create } else { OpenMode::Write };
         self.slot.open(partition_dir, || self.name.clone(), mode)
     }

@@ -29,9 +29,9 @@ pub struct CleanOptions<'a> {
     pub buffer_bytes: usize,
     /// The current time, milliseconds since the epoch.
     pub now_ms: i64,
-    /// The value of [`Log::cuts`] before the cleaned offset was read, to detect a stale offset.
-    /// `None` skips the check.
-    pub cuts: Option<u64>,
+    /// The value of [`Log::truncations`] before the cleaned offset was read, to detect a stale
+    /// offset. `None` skips the check.
+    pub truncations: Option<u64>,
     /// Tombstones and transaction markers at and above this offset stay, even after their delete
     /// horizon: another replica may still need them.
     pub removal_bound: i64,
@@ -46,7 +46,7 @@ pub struct CleanOptions<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
     /// Continue.
-    Go,
+    Continue,
     /// Call the callback again with zero bytes. The callback may have slept.
     Wait,
     /// Abort the cleaning.
@@ -58,8 +58,8 @@ pub enum Pace {
 pub struct Cleaned {
     /// The new cleaner checkpoint.
     pub upto: i64,
-    /// The value of [`Log::cuts`] at the start.
-    pub cuts: u64,
+    /// The value of [`Log::truncations`] at the start.
+    pub truncations: u64,
     /// Size of the segments before cleaning, bytes.
     pub bytes_before: u64,
     /// Size of the segments after cleaning, bytes.
@@ -133,14 +133,14 @@ impl Log {
     ) -> Result<Cleaned, CleanError> {
         let _cleaning = self.cleaning.lock().unpoisoned();
         let (cuts, view) = self.versioned_view();
-        if self.has_failed() || options.cuts.is_some_and(|before| before != cuts) {
+        if self.has_failed() || options.truncations.is_some_and(|before| before != cuts) {
             return Err(CleanError::Interrupted);
         }
         let cleanable = self.cleanable_in(&view, cleaned, options.now_ms)?;
         let cleaning = Cleaning {
             log: self,
             options,
-            cuts,
+            truncations: cuts,
             partition_dir: self.partition_dir(),
             config: self.config(),
             view,
@@ -150,7 +150,7 @@ impl Log {
     }
 
     /// Aborts a running cleaning and prevents new ones until the guard is dropped.
-    pub fn keep_from_cleaning(&self) -> MutexGuard<'_, ()> {
+    pub fn pause_cleaning(&self) -> MutexGuard<'_, ()> {
         self.is_cleaning_paused.store(true, Ordering::Release);
         let guard = self.cleaning.lock().unpoisoned();
         self.is_cleaning_paused.store(false, Ordering::Release);

@@ -15,7 +15,7 @@ use crate::segment::{AppendFailure, RecoverError, WalkError};
 pub enum LogError {
     /// Synced data is corrupt. The log is left unchanged, since the rest may be valid.
     #[error("the log in {} is corrupt at position {position}: {reason}", dir.display())]
-    Damaged {
+    Corrupt {
         /// Directory of the partition.
         dir: PathBuf,
         /// Byte position in the segment.
@@ -81,7 +81,7 @@ pub enum AppendError {
 pub enum ReadError {
     /// The segment is corrupt (Kafka: `CORRUPT_MESSAGE`).
     #[error("the log is corrupt at position {position}: {reason}")]
-    Damaged {
+    Corrupt {
         /// Byte position in the segment.
         position: u64,
         /// The validation error.
@@ -142,7 +142,7 @@ impl From<WalkError> for ReadError {
     fn from(error: WalkError) -> Self {
         match error {
             WalkError::Disk(error) => Self::Disk(error),
-            WalkError::Invalid { position, reason } => Self::Damaged { position, reason },
+            WalkError::Invalid { position, reason } => Self::Corrupt { position, reason },
         }
     }
 }
@@ -151,15 +151,15 @@ impl LogError {
     pub(super) fn from_walk(dir: PathBuf, error: WalkError) -> Self {
         match error {
             WalkError::Disk(error) => Self::Disk(error),
-            WalkError::Invalid { position, reason } => Self::Damaged { dir, position, reason },
+            WalkError::Invalid { position, reason } => Self::Corrupt { dir, position, reason },
         }
     }
 
     pub(super) fn from_recovery(dir: PathBuf, error: RecoverError) -> Self {
         match error {
             RecoverError::Walk(error) => Self::from_walk(dir, error),
-            RecoverError::Damaged { position, reason, .. } => {
-                Self::Damaged { dir, position, reason }
+            RecoverError::Corrupt { position, reason, .. } => {
+                Self::Corrupt { dir, position, reason }
             }
         }
     }

@@ -136,7 +136,7 @@ pub enum CopyError {
     Target(super::AppendError),
     /// The copy cannot be truncated.
     #[error("failed to truncate the copy: {0}")]
-    Cut(#[from] LogError),
+    Truncate(#[from] LogError),
 }
 
 #[cfg(test)]

@@ -45,14 +45,14 @@ impl Log {
             if self.is_deleted() {
                 return Err(LogError::Offline);
             }
-            if !matches!(error.severity(), Severity::Full | Severity::Passing) {
+            if !matches!(error.severity(), Severity::Full | Severity::Transient) {
                 self.fail();
             }
             return Err(error.into());
         }
         // After a concurrent truncation, these offsets may hold new, unsynced records.
         let _writer = self.writer.lock().unpoisoned();
-        if self.cuts() == cuts {
+        if self.truncations() == cuts {
             self.recovery_point.store(upto, Ordering::Release);
         }
         Ok(())
@@ -171,7 +171,7 @@ impl Log {
     }
 
     /// Records an access other than a read or append, so that the log's files are released again.
-    pub fn looked_at(&self) {
+    pub fn mark_accessed(&self) {
         self.in_use.fetch_max(IDLE, Ordering::Relaxed);
     }
 

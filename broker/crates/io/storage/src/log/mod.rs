@@ -40,7 +40,7 @@ pub use self::error::{AppendError, CleanError, LogError, ReadError};
 pub use self::exchange::{Copied, CopyError};
 pub use self::options::OpenOptions;
 pub use self::read::{ReadRequest, ReadResult};
-pub use self::retention::Retained;
+pub use self::retention::DeletedSegments;
 pub use self::stats::LogStats;
 pub use self::timestamp::TimestampOffset;
 use self::view::View;
@@ -209,7 +209,7 @@ impl Log {
 
     /// The number of truncations and exchanges so far. Does not block.
     #[must_use]
-    pub fn cuts(&self) -> u64 {
+    pub fn truncations(&self) -> u64 {
         self.truncations.load(Ordering::Acquire)
     }
 
@@ -221,7 +221,7 @@ impl Log {
     fn versioned_view(&self) -> (u64, View) {
         // A truncation increments the count before it updates the view.
         let _writer = self.writer.lock().unpoisoned();
-        (self.cuts(), self.view.lock().unpoisoned().clone())
+        (self.truncations(), self.view.lock().unpoisoned().clone())
     }
 
     fn fail(&self) {

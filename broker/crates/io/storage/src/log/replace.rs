@@ -108,7 +108,7 @@ impl Log {
         let now = view.segments.get(first..first + old.len()).unwrap_or_default();
         let is_same = now.len() == old.len() && now.iter().zip(old).all(|(a, b)| Arc::ptr_eq(a, b));
         let is_usable = !self.is_deleted() && !self.has_failed();
-        if !is_same || !is_usable || self.cuts() != cuts {
+        if !is_same || !is_usable || self.truncations() != cuts {
             return Err(CleanError::Interrupted);
         }
         staged.rename(Stage::Cleaned, Stage::Swap)?;

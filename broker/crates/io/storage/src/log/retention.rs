@@ -12,7 +12,7 @@ use crate::segment::Segment;
 
 /// Numbers of deleted segments, by reason.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Retained {
+pub struct DeletedSegments {
     /// Segments below the log's start.
     pub below_start: usize,
     /// Segments over `retention.bytes`.
@@ -21,7 +21,7 @@ pub struct Retained {
     pub over_time: usize,
 }
 
-impl Retained {
+impl DeletedSegments {
     /// All segments that were deleted.
     #[must_use]
     pub fn deleted(&self) -> usize {
@@ -46,14 +46,14 @@ impl Log {
     /// # Errors
     ///
     /// Fails on a disk error.
-    pub fn apply_retention(&self, now_ms: i64) -> Result<Retained, LogError> {
+    pub fn apply_retention(&self, now_ms: i64) -> Result<DeletedSegments, LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         let config = self.config();
         let below_start = self.delete_while(&mut writer, now_ms, |view, index| {
             let is_below = view.end_of(index) <= view.start && index + 1 < view.segments.len();
             Ok(if is_below { RetentionDecision::Delete } else { RetentionDecision::Keep })
         })?;
-        let mut result = Retained { below_start, ..Retained::default() };
+        let mut result = DeletedSegments { below_start, ..DeletedSegments::default() };
         if config.delete {
             result.over_time = self.delete_over_time(&mut writer, &config, now_ms)?;
             result.over_size = self.delete_over_size(&mut writer, &config, now_ms)?;

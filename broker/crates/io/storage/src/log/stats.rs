@@ -70,7 +70,7 @@ impl Log {
     /// # Errors
     ///
     /// Fails on a disk error.
-    pub fn set_aside(&self, to: &Path) -> Result<(), DiskError> {
+    pub fn mark_deleted(&self, to: &Path) -> Result<(), DiskError> {
         self.deleted.store(true, Ordering::Release);
         self.rename_dir(to)
     }

@@ -64,7 +64,7 @@ impl Log {
             let found = read(&view);
             let may_be_gone = match &found {
                 Err(ReadError::Disk(error)) => error.is_not_found(),
-                Err(ReadError::Damaged { .. }) => true,
+                Err(ReadError::Corrupt { .. }) => true,
                 _ => false,
             };
             if !may_be_gone || self.is_deleted() {

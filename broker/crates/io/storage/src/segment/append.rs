@@ -8,7 +8,7 @@ use barnabas_records::{BatchHeader, HEADER_LEN};
 
 use super::{MaxTimestamp, Segment, SegmentState, warn_on_index_error};
 use crate::config::LogConfig;
-use crate::disk::{DiskError, Opened, PartitionDir};
+use crate::disk::{DiskError, FileLease, PartitionDir};
 use crate::index::{AbortedTxn, IndexError, OffsetEntry, TimeEntry};
 
 /// A batch to append: its header and borrowed payload.
@@ -26,7 +26,7 @@ impl Segment {
         batches: &[PendingBatch<'_>],
         config: &LogConfig,
     ) -> Result<(), AppendFailure> {
-        let Opened { file, handle } = self.opened()?;
+        let FileLease { file, handle } = self.opened()?;
         let position = self.size();
         let heads: Vec<[u8; HEADER_LEN]> = batches.iter().map(|b| b.header.encode()).collect();
         let mut slices = Vec::with_capacity(2 * batches.len());

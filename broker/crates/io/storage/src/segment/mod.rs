@@ -26,7 +26,7 @@ pub(crate) use self::recover::RecoverError;
 pub(crate) use self::time::TimestampMatch;
 pub(crate) use self::walk::{PositionedBatch, Walk, WalkError, check_crc};
 use crate::disk::{
-    DiskError, DiskFile, DueSync, FileSlot, OpenMode, Opened, PartitionDir, Unsynced,
+    DiskError, DiskFile, DueSync, FileLease, FileSlot, OpenMode, PartitionDir, Unsynced,
 };
 use crate::index::{IndexError, OffsetIndex, TimeEntry, TimeIndex, TxnIndex};
 
@@ -149,7 +149,7 @@ impl Segment {
     }
 
     /// Like [`Segment::file`], with the handle id needed for writes.
-    fn opened(&self) -> Result<Opened, DiskError> {
+    fn opened(&self) -> Result<FileLease, DiskError> {
         self.touched.store(true, Ordering::Relaxed);
         let name = || file_name(self.base, Suffix::Log);
         let opened = self.slot.open(&self.partition_dir, name, OpenMode::Write)?;

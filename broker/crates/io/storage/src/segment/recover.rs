@@ -8,7 +8,7 @@ use barnabas_records::BatchError;
 use super::{
     MaxTimestamp, PositionedBatch, RecentBatches, Segment, SegmentState, Walk, WalkError, check_crc,
 };
-use crate::disk::{DiskFile, Opened};
+use crate::disk::{DiskFile, FileLease};
 use crate::index::{IndexError, TimeEntry};
 
 const OUT_OF_ORDER: BatchError = BatchError::MalformedRecord("offset out of order");
@@ -33,7 +33,7 @@ pub(crate) enum RecoverError {
     Walk(#[from] WalkError),
     /// Synced data is corrupt. Truncating it like a torn tail would lose more records.
     #[error("corruption below the recovery point, after offset {offset}: {reason} at {position}")]
-    Damaged { offset: i64, position: u64, reason: BatchError },
+    Corrupt { offset: i64, position: u64, reason: BatchError },
 }
 
 impl Segment {
@@ -48,7 +48,7 @@ impl Segment {
         index_interval: u64,
         visitor: &mut Visitor<'_>,
     ) -> Result<Recovered, RecoverError> {
-        let Opened { file, handle } = self.opened().map_err(WalkError::from)?;
+        let FileLease { file, handle } = self.opened().map_err(WalkError::from)?;
         let file_size = file.size().map_err(WalkError::from)?;
         self.size.store(file_size, Ordering::Release);
         let mut state = self.state.lock().unpoisoned();
@@ -71,7 +71,7 @@ impl Segment {
                     // A batch that starts too low shows that its predecessor's offsets are wrong.
                     let offset = if reason == OUT_OF_ORDER { before } else { next };
                     if offset < recovery_point {
-                        return Err(RecoverError::Damaged { offset, position, reason });
+                        return Err(RecoverError::Corrupt { offset, position, reason });
                     }
                     break;
                 }

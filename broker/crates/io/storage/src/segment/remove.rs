@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use barnabas_bugs::Unpoisoned;
 
 use super::{MaxTimestamp, RecentBatches, Segment, Suffix, WalkError, file_name};
-use crate::disk::{DiskError, Opened};
+use crate::disk::{DiskError, FileLease};
 use crate::index::IndexError;
 
 impl Segment {
@@ -26,7 +26,7 @@ impl Segment {
             }
         }
         let old = self.size();
-        let Opened { file, handle } = self.opened()?;
+        let FileLease { file, handle } = self.opened()?;
         let truncated = file.truncate(first.position);
         state.unsynced.record(&self.partition_dir, handle);
         truncated?;

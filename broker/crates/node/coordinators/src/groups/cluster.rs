@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, Topic};
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{Changes, ConfigResource, TopicImage};
+use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
 
@@ -101,7 +101,7 @@ impl CurrentCluster {
         Arc::clone(&*self.0.read().unpoisoned()) as Arc<dyn Cluster>
     }
 
-    pub(super) fn set(&self, image: &Arc<Image>, changes: &Changes) {
+    pub(super) fn set(&self, image: &Arc<Image>, changes: &ImageChanges) {
         let mut view = self.0.write().unpoisoned();
         let count = |image: &Image, id: &[u8; 16]| {
             image.topics.by_id(Uuid(*id)).map(|topic| topic.partitions.len())

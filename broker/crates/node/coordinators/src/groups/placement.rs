@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_groups::{Evidence, Placement};
+use barnabas_groups::{Placement, PlacementEvidence};
 use barnabas_metadata::Image;
 use barnabas_partitions::Replica;
 
@@ -21,7 +21,7 @@ impl GroupCoordinator {
     pub async fn placement_level(&self, image: &Image) -> i16 {
         let Some(topic) = image.topics.by_name(OFFSETS_TOPIC) else { return 0 };
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-        let mut evidence = Evidence::default();
+        let mut evidence = PlacementEvidence::default();
         for number in topic.partitions.keys() {
             let Some(replica) = self.partitions.named(image, OFFSETS_TOPIC, *number) else {
                 continue;
@@ -51,8 +51,8 @@ fn scan(
     replica: &Arc<Replica>,
     partitions: i32,
     buffer_bytes: usize,
-) -> Result<Evidence, LoadError> {
-    let mut evidence = Evidence::default();
+) -> Result<PlacementEvidence, LoadError> {
+    let mut evidence = PlacementEvidence::default();
     let (start, mut end) = (replica.log.start_offset(), replica.log.end_offset());
     let mut width = INITIAL_SCAN;
     while evidence.is_empty() && end > start {
@@ -68,7 +68,7 @@ fn scan_range(
     offsets: Range<i64>,
     partitions: i32,
     buffer_bytes: usize,
-    evidence: &mut Evidence,
+    evidence: &mut PlacementEvidence,
 ) -> Result<(), LoadError> {
     for_each_batch(&replica.log, offsets, buffer_bytes, |batch| {
         if batch.header.is_control() || batch.verify().is_err() {

@@ -1,9 +1,9 @@
 //! Runs the group coordinator as a shard's state machine.
 
-use barnabas_groups::{Config, Coordinator, Decoded, Reply, Step};
+use barnabas_groups::{Config, Coordinator, Decoded, GroupOutput, Reply};
 
 use super::cluster::CurrentCluster;
-use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
+use crate::state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 
 /// Obsolete topic metadata record types of early share and streams groups.
 const OBSOLETE: [i16; 2] = [9, 18];
@@ -25,7 +25,7 @@ impl Core for Coordinator {
     const CONTENT: &'static str = "groups";
 
     type Config = ShardConfig;
-    type Step = Step;
+    type Step = GroupOutput;
     type Reply = Reply;
     type ReplayStats = ReplayStats;
 
@@ -53,7 +53,7 @@ impl Core for Coordinator {
         self.end_transaction(producer_id, is_committed);
     }
 
-    fn loaded(&mut self, stats: ReplayStats, now_ms: i64, step: &mut Step) {
+    fn loaded(&mut self, stats: ReplayStats, now_ms: i64, step: &mut GroupOutput) {
         if stats.skipped > 0 {
             let skipped = stats.skipped;
             tracing::warn!(skipped, "skipped unknown or malformed records while loading groups");
@@ -74,7 +74,7 @@ impl Core for Coordinator {
         self.next_deadline()
     }
 
-    fn expire(&mut self, now_ms: i64, step: &mut Step) {
+    fn expire(&mut self, now_ms: i64, step: &mut GroupOutput) {
         self.expire(now_ms, step);
     }
 
@@ -82,13 +82,13 @@ impl Core for Coordinator {
         self.appended(end_offset, high_watermark);
     }
 
-    fn unload(self) -> Step {
+    fn unload(self) -> GroupOutput {
         self.unload()
     }
 
-    fn outcome(step: Step) -> Outcome<Reply> {
+    fn outcome(step: GroupOutput) -> CoordinatorResult<Reply> {
         let records = step.records.into_iter().map(|record| (record.key, record.value));
         let replies = step.replies.into_iter().map(|(ticket, reply)| (ticket.0, reply));
-        Outcome { records: records.collect(), replies: replies.collect() }
+        CoordinatorResult { records: records.collect(), replies: replies.collect() }
     }
 }

@@ -3,9 +3,9 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use barnabas_partitions::{PartitionKey, Read, Wanted};
-use barnabas_replication::{Bound, WaitingFetch};
-use barnabas_shares::{AcquireMode, Acquired, Asked, TopicPartition};
+use barnabas_partitions::{PartitionKey, ReadParams, ReadResult};
+use barnabas_replication::{FetchBound, WaitingFetch};
+use barnabas_shares::{AcquireMode, AcquireRequest, Acquired, TopicPartition};
 use barnabas_storage::FileRange;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
@@ -64,7 +64,7 @@ enum PartitionRead {
     Failed(ErrorCode),
     /// No records can be acquired now.
     Nothing,
-    Records(i64, Box<Read>),
+    Records(i64, Box<ReadResult>),
 }
 
 impl PartitionRead {
@@ -158,7 +158,7 @@ impl SharePartitions {
                 Ok(_) => return PartitionRead::Nothing,
                 Err(error) => return PartitionRead::Failed(error),
             };
-            let read = leading.replica.read(&Wanted {
+            let read = leading.replica.read(&ReadParams {
                 offset,
                 max_bytes: left,
                 min_one: found == 0,
@@ -219,7 +219,7 @@ impl SharePartitions {
         request: &ShareFetch<'_>,
         rules: &GroupRules,
         leading: &LedSharePartition,
-        (offset, read): (i64, &Read),
+        (offset, read): (i64, &ReadResult),
         max_records: i64,
     ) -> Result<Fetched, ErrorCode> {
         let Some(range) = &read.range else { return Ok(Fetched::default()) };
@@ -234,7 +234,8 @@ impl SharePartitions {
             ErrorCode::CORRUPT_MESSAGE
         })?;
         let ShareFetch { member, mode, batch_size, .. } = request;
-        let params = Asked { member, mode: *mode, records: max_records, batch_size: *batch_size };
+        let params =
+            AcquireRequest { member, mode: *mode, records: max_records, batch_size: *batch_size };
         let now_ms = self.partitions.clock().monotonic_ms();
         let acquired = leading.acquire(&params, (offset, &found.batches), &rules.limits, now_ms);
         let records = found.holding(&acquired);
@@ -256,7 +257,7 @@ impl SharePartitions {
             };
             Some(WaitingFetch {
                 partition: leading.replica.key,
-                bound: Bound::HighWatermark,
+                bound: FetchBound::HighWatermark,
                 available: result.bytes() as u64,
                 max_bytes: request.max_bytes as u64,
                 seen: read.progress,

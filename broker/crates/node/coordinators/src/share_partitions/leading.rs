@@ -8,8 +8,8 @@ use barnabas_partitions::Replica;
 use barnabas_replication::LeaderEpoch;
 use barnabas_runtime::Unpoisoned;
 use barnabas_shares::{
-    AckError, Acknowledgement, Acquired, Asked, Limits, ReadBatch, ShareKey, SharePartition, Write,
-    WriteNumber,
+    AckError, Acknowledgement, AcquireRequest, Acquired, Limits, ReadBatch, ShareKey,
+    SharePartition, Write, WriteNumber,
 };
 use barnabas_wire::ErrorCode;
 use tokio::sync::futures::Notified;
@@ -125,7 +125,7 @@ impl LedSharePartition {
 
     pub(super) fn acquire(
         &self,
-        request: &Asked<'_>,
+        request: &AcquireRequest<'_>,
         read: (i64, &[ReadBatch]),
         limits: &Limits,
         now_ms: i64,
@@ -181,7 +181,7 @@ impl LedSharePartition {
         let was_full = !active.core.can_acquire(limits);
         let number = active.core.written(outcome.is_ok(), limits, now_ms);
         let has_capacity = was_full && active.core.can_acquire(limits);
-        let should_wake = has_capacity || active.core.has_returned();
+        let should_wake = has_capacity || active.core.has_released();
         let mut done = BTreeMap::new();
         while let Some(first) = active.waiting.first_entry().filter(|it| *it.key() <= number) {
             done.extend([first.remove_entry()]);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_metadata::config::OffsetReset;
 use barnabas_partitions::{FoundOffset, ReadKind, Replica};
-use barnabas_shares::{Progress, SharePartition, StateBatch, StateUpdate};
+use barnabas_shares::{PersistedShareState, SharePartition, StateBatch, StateUpdate};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{
     ReadShareGroupStateRequest, WriteShareGroupStateRequest, read_share_group_state,
@@ -76,7 +76,7 @@ impl SharePartitions {
         let group_id = leading.key.group_id.clone();
         let request = WriteShareGroupStateRequest { group_id, topics: vec![topic] };
         let written = with_retries(|| async {
-            let response = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
+            let response = self.persister.send(&self.image(), &leading.key, request.clone()).await;
             let topic = response.and_then(|mut response| response.results.pop());
             let response = topic.and_then(|mut topic| topic.partitions.pop());
             check(response.map(|response| (response.error_code, response))).map(|_| ())
@@ -85,7 +85,7 @@ impl SharePartitions {
     }
 
     /// ReadShareGroupState.
-    async fn read(&self, leading: &LedSharePartition) -> Result<Progress, ErrorCode> {
+    async fn read(&self, leading: &LedSharePartition) -> Result<PersistedShareState, ErrorCode> {
         let partition = read_share_group_state::PartitionData {
             partition: leading.key.partition,
             leader_epoch: leading.leader_epoch,
@@ -97,7 +97,7 @@ impl SharePartitions {
         let group_id = leading.key.group_id.clone();
         let request = ReadShareGroupStateRequest { group_id, topics: vec![topic] };
         let read = with_retries(|| async {
-            let response = self.persister.ask(&self.image(), &leading.key, request.clone()).await;
+            let response = self.persister.send(&self.image(), &leading.key, request.clone()).await;
             let topic = response.and_then(|mut response| response.results.pop());
             let response = topic.and_then(|mut topic| topic.partitions.pop());
             check(response.map(|response| (response.error_code, response)))
@@ -109,7 +109,7 @@ impl SharePartitions {
             delivery_state: batch.delivery_state,
             delivery_count: batch.delivery_count,
         };
-        Ok(Progress {
+        Ok(PersistedShareState {
             state_epoch: read.state_epoch,
             start_offset: read.start_offset,
             batches: read.state_batches.into_iter().map(batch).collect(),

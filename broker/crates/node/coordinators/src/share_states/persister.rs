@@ -66,17 +66,17 @@ impl Persister {
 
     /// Sends a request to the coordinator of `key`. Returns `None` if there is no coordinator or no
     /// response.
-    pub async fn ask<R: StateRequest>(
+    pub async fn send<R: StateRequest>(
         &self,
         image: &Image,
         key: &ShareKey,
         request: R,
     ) -> Option<R::Response> {
-        self.ask_broker(image, share_coordinator_of(image, key)?, request).await
+        self.send_to(image, share_coordinator_of(image, key)?, request).await
     }
 
     /// Sends a request to the coordinator on `broker`. Returns `None` if there is no response.
-    pub async fn ask_broker<R: StateRequest>(
+    pub async fn send_to<R: StateRequest>(
         &self,
         image: &Image,
         broker: i32,
@@ -85,6 +85,6 @@ impl Persister {
         if broker == self.brokers.node_id {
             return Some(request.serve(&self.local, image).await);
         }
-        self.brokers.ask(image, broker, request).await
+        self.brokers.send(image, broker, request).await
     }
 }

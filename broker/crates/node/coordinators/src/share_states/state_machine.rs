@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use barnabas_shares::{Config, Coordinator, Record};
 
-use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
+use crate::state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 
 impl Core for Coordinator {
     const CONTENT: &'static str = "share partitions";
@@ -54,8 +54,8 @@ impl Core for Coordinator {
         Vec::new()
     }
 
-    fn outcome(records: Vec<Record>) -> Outcome<Infallible> {
+    fn outcome(records: Vec<Record>) -> CoordinatorResult<Infallible> {
         let records = records.into_iter().map(|record| (record.key, record.value));
-        Outcome { records: records.collect(), replies: Vec::new() }
+        CoordinatorResult { records: records.collect(), replies: Vec::new() }
     }
 }

@@ -142,7 +142,7 @@ impl TransactionCoordinator {
         let mut is_recorded = false;
         let recorded = shard.change(|core, now_ms, records| {
             for marker in done {
-                if core.marked(marker, now_ms, records) {
+                if core.marker_written(marker, now_ms, records) {
                     self.completions.complete(&marker.transactional_id);
                 }
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
-use barnabas_partitions::{PartitionKey, Replica, Source};
+use barnabas_partitions::{AppendSource, PartitionKey, Replica};
 use barnabas_records::{
     BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
@@ -136,7 +136,7 @@ impl TransactionCoordinator {
         let clock = self.partitions.clock().as_ref();
         let has_next_epoch = spec.transaction_version >= EPOCH_PER_TRANSACTION_SINCE;
         let origin = if has_next_epoch { Origin::NextEpoch } else { Origin::Coordinator };
-        let source = Source { origin, acks_all: true, leader_epoch: Some(leader_epoch.0) };
+        let source = AppendSource { origin, acks_all: true, leader_epoch: Some(leader_epoch.0) };
         let (topic, partition) = (replica.topic(), replica.key.partition);
         let MarkerSpec { producer_id, is_committed, .. } = spec;
         let marker = marker(spec, clock.wall_ms());

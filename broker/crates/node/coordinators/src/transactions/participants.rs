@@ -21,7 +21,7 @@ use super::{
 /// The coordinator operation that a leader performs before a transaction's first append. Depends on
 /// the client's request version (`TransactionSupportedOperation`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Joining {
+pub enum TxnOperation {
     /// Verify that the client added the partition. The client does not support
     /// TRANSACTION_ABORTABLE.
     Verify,
@@ -31,7 +31,7 @@ pub enum Joining {
     Add,
 }
 
-impl Joining {
+impl TxnOperation {
     /// The operation for a Produce version.
     #[must_use]
     pub fn of_produce(version: i16) -> Self {
@@ -58,9 +58,9 @@ impl Joining {
 impl TransactionCoordinator {
     /// Whether the operation needs a request to the coordinator.
     #[must_use]
-    pub fn verifies(&self, operation: Joining) -> bool {
+    pub fn verifies(&self, operation: TxnOperation) -> bool {
         let verifies = self.verifies.load(Ordering::Relaxed) && !is_seeded(Bug::SkipVerification);
-        operation == Joining::Add || verifies
+        operation == TxnOperation::Add || verifies
     }
 
     /// Adds or verifies locally led partitions before a transaction's first append. Returns the
@@ -68,19 +68,19 @@ impl TransactionCoordinator {
     ///
     /// `images` returns the current metadata. If it shows that the coordinator's broker was fenced
     /// or replaced, the wait ends with NETWORK_EXCEPTION.
-    pub async fn join(
+    pub async fn add_or_verify(
         &self,
         image: &Image,
         images: &(dyn Fn() -> Arc<Image> + Sync),
         (transactional_id, producer): (&str, Producer),
         partitions: &[TopicPartition],
-        operation: Joining,
+        operation: TxnOperation,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let request = AddPartitionsToTxnTransaction {
             transactional_id: transactional_id.to_owned(),
             producer_id: producer.id,
             producer_epoch: producer.epoch,
-            verify_only: operation != Joining::Add,
+            verify_only: operation != TxnOperation::Add,
             topics: topics(partitions),
         };
         let clock = self.partitions.clock();
@@ -90,7 +90,7 @@ impl TransactionCoordinator {
             let mut rejected = self.send_to_coordinator(image, images, request.clone()).await;
             // The previous transaction's markers are in flight. Retrying here is faster than having
             // the client resend the records.
-            let is_retriable = operation == Joining::Add
+            let is_retriable = operation == TxnOperation::Add
                 && rejected.values().any(|error| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
             if !is_retriable || clock.monotonic_ms() >= retry_until_ms {
                 rejected.values_mut().for_each(|error| *error = client_error(*error, operation));
@@ -145,7 +145,7 @@ impl TransactionCoordinator {
         let shard = self.shard_of(image, transactional_id)?;
         if transaction.verify_only {
             let missing = shard
-                .look(|core, _| core.missing_partitions(transactional_id, producer, &partitions));
+                .query(|core, _| core.missing_partitions(transactional_id, producer, &partitions));
             return missing.await?.map_err(TransactionError::code);
         }
         let add = || add(&shard, (transactional_id.as_str(), producer), &partitions, version);
@@ -186,7 +186,7 @@ impl TransactionCoordinator {
         let response = tokio::select! {
             biased;
             () = self.fenced(leader, image, images) => None,
-            response = self.coordinators.ask(image, leader, request) => response,
+            response = self.coordinators.send(image, leader, request) => response,
         };
         let Some(mut response) = response else {
             return rejected(&topics, ErrorCode::NETWORK_EXCEPTION);
@@ -216,10 +216,10 @@ async fn add(
 }
 
 /// Maps the coordinator's error to the code for the client.
-fn client_error(error: ErrorCode, operation: Joining) -> ErrorCode {
+fn client_error(error: ErrorCode, operation: TxnOperation) -> ErrorCode {
     match error {
         ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
-        ErrorCode::TRANSACTION_ABORTABLE if operation == Joining::Verify => {
+        ErrorCode::TRANSACTION_ABORTABLE if operation == TxnOperation::Verify => {
             ErrorCode::INVALID_TXN_STATE
         }
         error => error,
@@ -272,10 +272,10 @@ mod tests {
 
     #[test]
     fn operation_and_errors_depend_on_client_version() {
-        use Joining::{Add, Verify, VerifyOrAbort};
-        let produce = [3, 10, 11, 12, 13].map(Joining::of_produce);
+        use TxnOperation::{Add, Verify, VerifyOrAbort};
+        let produce = [3, 10, 11, 12, 13].map(TxnOperation::of_produce);
         assert_eq!(produce, [Verify, Verify, VerifyOrAbort, Add, Add]);
-        let commit = [0, 3, 4, 5].map(Joining::of_offset_commit);
+        let commit = [0, 3, 4, 5].map(TxnOperation::of_offset_commit);
         assert_eq!(commit, [Verify, Verify, VerifyOrAbort, Add]);
         let abortable = ErrorCode::TRANSACTION_ABORTABLE;
         assert_eq!(client_error(abortable, Verify), ErrorCode::INVALID_TXN_STATE);

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 
 use barnabas_transactions::{Config, Coordinator, Record};
 
-use crate::state_machine::{Bounds, Core, LogRecord, Outcome};
+use crate::state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 
 /// Maximum number of transactional ids listed in a warning.
 const SHOWN: usize = 10;
@@ -34,7 +34,7 @@ impl Core for Coordinator {
         if unreadable > 0 {
             tracing::warn!(unreadable, "skipped unreadable transaction records");
         }
-        let ids: Vec<&str> = self.endless().take(SHOWN).collect();
+        let ids: Vec<&str> = self.two_phase_ids().take(SHOWN).collect();
         if !ids.is_empty() {
             tracing::warn!(
                 ?ids,
@@ -61,8 +61,8 @@ impl Core for Coordinator {
         Vec::new()
     }
 
-    fn outcome(records: Vec<Record>) -> Outcome<Infallible> {
+    fn outcome(records: Vec<Record>) -> CoordinatorResult<Infallible> {
         let records = records.into_iter().map(|record| (record.key, record.value));
-        Outcome { records: records.collect(), replies: Vec::new() }
+        CoordinatorResult { records: records.collect(), replies: Vec::new() }
     }
 }

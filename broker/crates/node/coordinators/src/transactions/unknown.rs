@@ -42,7 +42,7 @@ struct Overdue {
 
 impl TransactionCoordinator {
     /// Runs one check for hanging transactions. `now_ms` is monotonic.
-    pub async fn end_unknown(
+    pub async fn abort_hanging(
         &self,
         image: &Image,
         candidates: &mut HangingCandidates,
@@ -181,7 +181,7 @@ impl TransactionCoordinator {
         if coordinator == self.coordinators.node_id {
             return self.list(image, &request).ok();
         }
-        let response = self.coordinators.ask(image, coordinator, request).await?;
+        let response = self.coordinators.send(image, coordinator, request).await?;
         (response.error_code == ErrorCode::NONE).then_some(response)
     }
 }

@@ -1,6 +1,6 @@
 //! Acknowledged records survive a power loss at any step.
 
-use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView, SnapshotHeader};
+use barnabas_quorum::{ControlRecord, ElectionState, Epoch, LogPosition, LogView, SnapshotHeader};
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{CrashKind, OpenMode};
 
@@ -41,9 +41,9 @@ async fn workload(disk: &SimDisk, crash_at: u64) -> Vec<String> {
 }
 
 /// Retries until the controller is active. Returns `None` if the thread has stopped.
-async fn submit_with_retry(link: &MetadataLink, request: Request) -> Option<ControllerAnswer> {
+async fn submit_with_retry(link: &MetadataLink, request: Request) -> Option<ControllerReply> {
     for _ in 0..50 {
-        if let Ok(reply) = link.ask(request.clone()).await {
+        if let Ok(reply) = link.submit(request.clone()).await {
             return Some(reply);
         }
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -84,7 +84,7 @@ fn a_fetched_snapshot_replaces_a_longer_log_of_an_earlier_epoch() {
         log.append(&records, Epoch(1), 0).unwrap();
     }
     log.flush(None).unwrap();
-    let election = Election { epoch: Epoch(2), ..Election::default() };
+    let election = ElectionState { epoch: Epoch(2), ..ElectionState::default() };
     state::store(&disk, &log.dir, &election, 1, std::iter::empty()).unwrap();
     let fetched = LogPosition { offset: 3, epoch: Epoch(2) };
     disk.open(&log.dir.join(snapshot::file_name(fetched)), OpenMode::Truncate).unwrap();

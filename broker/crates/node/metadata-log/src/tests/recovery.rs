@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use barnabas_quorum::{ControlRecord, Election, Epoch, LogPosition, LogView};
+use barnabas_quorum::{ControlRecord, ElectionState, Epoch, LogPosition, LogView};
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, read_file};
 use bytes::Bytes;
@@ -54,7 +54,7 @@ fn open(disk: &SimDisk) -> Result<MetadataLog, MetadataError> {
 }
 
 fn enter_epoch(log: &MetadataLog, epoch: i32) -> Result<(), MetadataError> {
-    let election = Election { epoch: Epoch(epoch), ..Election::default() };
+    let election = ElectionState { epoch: Epoch(epoch), ..ElectionState::default() };
     state::store(log.disk.as_ref(), &log.dir, &election, 1, std::iter::empty())
 }
 

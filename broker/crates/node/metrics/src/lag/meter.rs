@@ -13,7 +13,7 @@ const HISTORIES_MAX: usize = 20_000;
 const HISTORY_TTL_MS: i64 = 10 * 60 * 1_000;
 
 /// High watermarks by topic and partition.
-pub type Ends = BTreeMap<Arc<str>, BTreeMap<i32, i64>>;
+pub type HighWatermarks = BTreeMap<Arc<str>, BTreeMap<i32, i64>>;
 
 /// Measures lag and keeps a history of high watermarks.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ pub struct LagMeter {
 
 impl LagMeter {
     /// Records the current high watermarks.
-    pub fn note(&mut self, ends: &Ends, now_ms: i64) {
+    pub fn note(&mut self, ends: &HighWatermarks, now_ms: i64) {
         self.histories.retain(|_, partitions| {
             partitions.retain(|_, history| now_ms - history.sampled_ms() <= HISTORY_TTL_MS);
             !partitions.is_empty()
@@ -45,7 +45,7 @@ impl LagMeter {
 
     /// Fills in the lag of `groups`. Call [`Self::note`] first, with high watermarks read after the
     /// offsets so that a caught-up group does not appear ahead.
-    pub fn measure(&self, groups: &mut [GroupLag], ends: &Ends, now_ms: i64) {
+    pub fn measure(&self, groups: &mut [GroupLag], ends: &HighWatermarks, now_ms: i64) {
         for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
             let Some(ends) = ends.get(topic.topic.as_str()) else { continue };
             let histories = self.histories.get(topic.topic.as_str());
@@ -83,7 +83,7 @@ mod tests {
         GroupLag { group: "g".to_owned(), topics: vec![topic], ..GroupLag::default() }
     }
 
-    fn ends(ends: &[i64]) -> Ends {
+    fn ends(ends: &[i64]) -> HighWatermarks {
         BTreeMap::from([(Arc::from("t"), (0..).zip(ends.iter().copied()).collect())])
     }
 
@@ -116,9 +116,9 @@ mod tests {
     fn evicts_idle_histories() {
         let mut meter = LagMeter::default();
         meter.note(&ends(&[1, 2]), 0);
-        meter.note(&Ends::default(), HISTORY_TTL_MS);
+        meter.note(&HighWatermarks::default(), HISTORY_TTL_MS);
         assert_eq!(meter.histories.len(), 1);
-        meter.note(&Ends::default(), HISTORY_TTL_MS + 1);
+        meter.note(&HighWatermarks::default(), HISTORY_TTL_MS + 1);
         assert!(meter.histories.is_empty());
     }
 }

@@ -16,7 +16,7 @@ const SERIES_BYTES: usize = 80;
 
 pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
     let summed = fitting(groups.iter(), SUMS_BYTES_MAX, sums_bytes);
-    let known = summed.iter().copied().filter(|group| !group.is_left_out);
+    let known = summed.iter().copied().filter(|group| !group.is_omitted);
     let detailed = fitting(known, PARTITIONS_BYTES_MAX, partitions_bytes);
     by_partition(text, &detailed, "lag", "Records that a group has not read.", |it| it.lag);
     by_partition(text, &detailed, "current_offset", "The next offset that a group reads.", |it| {
@@ -148,7 +148,7 @@ mod tests {
             age_ms: Some(61_500),
         };
         let (group, topics) = (name.to_owned(), vec![topic]);
-        GroupLag { group, members: 2, topics, is_left_out: false }
+        GroupLag { group, members: 2, topics, is_omitted: false }
     }
 
     fn text(groups: &[GroupLag]) -> String {
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_group_that_was_left_out_is_counted() {
-        let left_out = GroupLag { topics: Vec::new(), is_left_out: true, ..group("many", 0) };
+        let left_out = GroupLag { topics: Vec::new(), is_omitted: true, ..group("many", 0) };
         let text = text(&[group("g", 1), left_out]);
         for expected in [
             "kafka_consumergroup_members{consumergroup=\"many\"} 2",

@@ -97,7 +97,7 @@ async fn retries_until_token_is_issued_and_renews_before_expiry() {
     server.set_response("503 Service Unavailable", "");
     let (mut tokens, token) = tokens(&server);
     // The failure does not block startup.
-    tokens.begin().await;
+    tokens.fetch_initial().await;
     let running = tokio::spawn(tokens.run());
     sleep(Duration::from_secs(60)).await;
     assert!(token.get().is_err());
@@ -118,7 +118,7 @@ async fn a_token_is_renewed_soon_after_the_clock_was_set_forward() {
     let server = Server::default();
     let first = server.grant(1_000_000);
     let (mut tokens, token) = tokens(&server);
-    tokens.begin().await;
+    tokens.fetch_initial().await;
     let running = tokio::spawn(tokens.run());
     let second = server.grant(2_000_000);
     sleep(Duration::from_secs(60)).await;
@@ -134,7 +134,7 @@ async fn failed_renewal_keeps_token_and_leaks_no_secret() {
     let server = Server::default();
     let old = server.grant(1000);
     let (mut tokens, token) = tokens(&server);
-    tokens.begin().await;
+    tokens.fetch_initial().await;
     let big = "a".repeat(RESPONSE_BYTES_MAX + 1);
     let failures = [
         ("401 Unauthorized", "", "check the address, the client id"),

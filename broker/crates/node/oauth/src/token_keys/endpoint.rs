@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_client::read_token;
 use barnabas_runtime::{Clock, Machine};
-use barnabas_security::sasl::{KeyRefresh, Secret, TokenKeys};
+use barnabas_security::sasl::{Jwks, KeyRefresh, Secret};
 use tokio::time::{sleep, timeout};
 
 use super::TokenKeysError;
@@ -78,11 +78,11 @@ impl Endpoint {
         }
     }
 
-    async fn fetch(&self) -> Result<TokenKeys, IssuerError> {
+    async fn fetch(&self) -> Result<Jwks, IssuerError> {
         let token = self.token_file.as_deref().map(read_token).transpose()?;
         let token = token.as_ref().map(Secret::reveal);
         let text = self.host.request(IssuerRequest::Document { token }, KEYS_BYTES_MAX).await?;
-        Ok(TokenKeys::parse(&text)?)
+        Ok(Jwks::parse(&text)?)
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use barnabas_runtime::machine;
-use barnabas_security::sasl::TokenKeys;
+use barnabas_security::sasl::Jwks;
 
 use super::TokenKeysError;
 use super::known::KnownKeys;
@@ -38,7 +38,7 @@ impl KeysFile {
         }
         let text = std::fs::read(&self.path)
             .map_err(|source| TokenKeysError::Read { path: self.path.clone(), source })?;
-        let keys = TokenKeys::parse(&text)
+        let keys = Jwks::parse(&text)
             .map_err(|source| TokenKeysError::Content { path: self.path.clone(), source })?;
         self.keys.set(keys);
         Ok(true)

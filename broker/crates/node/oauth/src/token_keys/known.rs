@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use barnabas_http::client::Url;
-use barnabas_security::sasl::{BearerToken, InvalidToken, RefreshIntervals, TokenKeys, TokenRules};
+use barnabas_security::sasl::{BearerToken, InvalidToken, Jwks, RefreshIntervals, TokenRules};
 use barnabas_tls::TlsSettings;
 use tokio::sync::Notify;
 
@@ -40,7 +40,7 @@ pub struct KeyEndpoint {
 pub struct KnownKeys {
     /// The source of the keys.
     pub source: KeySource,
-    keys: ArcSwap<TokenKeys>,
+    keys: ArcSwap<Jwks>,
     missed: Notify,
 }
 
@@ -70,7 +70,7 @@ impl KnownKeys {
     }
 
     /// Replaces the keys. Logs malformed keys unless they were already reported.
-    pub(super) fn set(&self, keys: TokenKeys) {
+    pub(super) fn set(&self, keys: Jwks) {
         let malformed = keys.malformed();
         if !malformed.is_empty() && malformed != self.keys.load().malformed() {
             let from = match &self.source {

@@ -8,7 +8,7 @@ use crate::{Partitions, Replica};
 
 pub(super) struct LogToClean {
     pub(super) replica: Arc<Replica>,
-    /// The value of `Log::cuts` before `cleaned` was looked up.
+    /// The value of `Log::truncations` before `cleaned` was looked up.
     pub(super) cuts: u64,
     /// The cleaner checkpoint.
     pub(super) cleaned: i64,
@@ -28,7 +28,7 @@ impl Partitions {
         let mut chosen: Option<(f64, LogToClean)> = None;
         for replica in self.all().into_iter().filter(|replica| self.is_candidate(replica)) {
             self.publish_cleaned_offset(&replica);
-            let cuts = replica.log.cuts();
+            let cuts = replica.log.truncations();
             let cleaned = replica.dir().checkpoints.of(replica.log.partition()).cleaned;
             let cleanable = match replica.log.cleanable(Some(cleaned), now_ms) {
                 Ok(cleanable) => cleanable,
@@ -57,7 +57,7 @@ impl Partitions {
         let mut logs = self.cleaner.logs();
         logs.last_run_ms = self.clock().monotonic_ms();
         // Drop the state of removed partitions.
-        logs.set_aside.retain(|key| self.get(key).is_some());
+        logs.uncleanable.retain(|key| self.get(key).is_some());
         logs.held.retain(|key, _| self.get(key).is_some());
         // A replica that begins to follow reports its cleaned offset with its first fetch.
         let follows = |replica: Arc<Replica>| replica.following().is_some();
@@ -70,7 +70,7 @@ impl Partitions {
             return false;
         }
         let logs = self.cleaner.logs();
-        let excluded = [&logs.busy, &logs.deferred, &logs.set_aside];
+        let excluded = [&logs.busy, &logs.deferred, &logs.uncleanable];
         !excluded.iter().any(|logs| logs.contains(&replica.key))
     }
 }

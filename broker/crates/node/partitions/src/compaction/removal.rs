@@ -66,7 +66,7 @@ impl Partitions {
         let log = &replica.log;
         let checkpoint = replica.dir().checkpoints.of(log.partition()).cleaned;
         // A copy in another log directory may hold records that the log has lost to compaction.
-        if self.moves.held().contains_key(&replica.key) {
+        if self.moves.active().contains_key(&replica.key) {
             return UNKNOWN_OFFSET;
         }
         let start = log.start_offset();

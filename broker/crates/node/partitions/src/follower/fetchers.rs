@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{Changes, TopicChange};
+use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_replication::{Backoff, FetchPosition, Fetcher};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
@@ -19,7 +19,7 @@ const BACKOFF_FIRST_MS: i64 = 20;
 
 /// One of the `num.replica.fetchers` fetchers for a source broker.
 #[derive(Debug)]
-pub struct Source {
+pub struct FetchSource {
     /// The id of the broker that leads the fetched partitions.
     pub broker: i32,
     /// Index among the source broker's fetchers.
@@ -29,7 +29,7 @@ pub struct Source {
     pub changed: Notify,
 }
 
-impl Source {
+impl FetchSource {
     /// Locks the fetcher's state machine.
     pub fn core(&self) -> MutexGuard<'_, Fetcher<PartitionKey>> {
         self.core.lock().unpoisoned()
@@ -50,9 +50,9 @@ pub struct Fetchers {
 struct Sources {
     /// `num.replica.fetchers`.
     per_source: usize,
-    sources: BTreeMap<(i32, usize), Arc<Source>>,
-    assigned: BTreeMap<PartitionKey, Arc<Source>>,
-    new: Vec<Arc<Source>>,
+    sources: BTreeMap<(i32, usize), Arc<FetchSource>>,
+    assigned: BTreeMap<PartitionKey, Arc<FetchSource>>,
+    new: Vec<Arc<FetchSource>>,
 }
 
 impl Fetchers {
@@ -101,7 +101,7 @@ impl Fetchers {
 
     /// Follows the leaders in `image`. Call with every published image in order, after the
     /// partitions have applied it.
-    pub fn apply(&self, partitions: &Partitions, image: &Image, changes: &Changes) {
+    pub fn apply(&self, partitions: &Partitions, image: &Image, changes: &ImageChanges) {
         let mut state = self.state();
         for (id, change) in &changes.topics {
             let topic = Uuid(*id);
@@ -153,14 +153,14 @@ impl Fetchers {
 
     /// All current sources. [`Fetchers::new_sources`] returns those added later.
     #[must_use]
-    pub fn sources(&self) -> Vec<Arc<Source>> {
+    pub fn sources(&self) -> Vec<Arc<FetchSource>> {
         let mut state = self.state();
         state.new.clear();
         state.sources.values().cloned().collect()
     }
 
     /// Waits for newly added sources.
-    pub async fn new_sources(&self) -> Vec<Arc<Source>> {
+    pub async fn new_sources(&self) -> Vec<Arc<FetchSource>> {
         self.started.notified().await;
         std::mem::take(&mut self.state().new)
     }
@@ -170,7 +170,7 @@ impl Fetchers {
         let source = match state.sources.get(&(leader, index)) {
             Some(known) => Arc::clone(known),
             None => {
-                let source = Arc::new(Source {
+                let source = Arc::new(FetchSource {
                     broker: leader,
                     index,
                     core: Mutex::new(Fetcher::new(self.backoff)),

@@ -34,12 +34,12 @@ impl Throttles {
     }
 
     /// Records bytes sent to a throttled follower.
-    pub fn sent(&self, bytes: u64) {
+    pub fn record_sent(&self, bytes: u64) {
         lock(&self.leader).record(bytes, self.clock.monotonic_ms());
     }
 
     /// Records bytes fetched as a throttled follower. Returns whether the limit is exceeded.
-    pub fn taken(&self, bytes: u64) -> bool {
+    pub fn record_fetched(&self, bytes: u64) -> bool {
         lock(&self.follower).record(bytes, self.clock.monotonic_ms());
         self.follower_bytes() == 0
     }

@@ -14,7 +14,7 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
     if let Err(error) = sync_volume(dir, logs, Log::write_out) {
         tracing::error!(dir = %dir.path.display(), %error, "failed to sync idle logs");
         if let Some(error) = error.disk() {
-            dir.judge(error);
+            dir.handle_disk_error(error);
         }
         return;
     }
@@ -30,7 +30,7 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
             Err(_) if replica.log.is_deleted() => {}
             Err(error) => {
                 tracing::error!(partition = %replica.key, %error, "failed to sync an idle log");
-                replica.judge(&error.into());
+                replica.handle_error(&error.into());
             }
         }
     }

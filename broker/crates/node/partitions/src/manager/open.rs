@@ -146,7 +146,7 @@ impl Partitions {
         }
         let yielded = self.unopened.take_yielded(&key);
         if (yielded || directory != Some(here.id)) && self.assigns_directories() {
-            self.assignments.note(key, here.id);
+            self.assignments.enqueue(key, here.id);
         }
         self.resume_move(&replica);
     }
@@ -175,7 +175,7 @@ impl Partitions {
             }
             OpenError::Log(LogError::Disk(error)) => {
                 tracing::error!(partition = %key, %error, "partition is offline");
-                dir.judge(error);
+                dir.handle_disk_error(error);
                 self.unopened.record_failed(key);
                 if dir.is_offline() {
                     self.report(opening, dir.id);
@@ -230,7 +230,7 @@ impl Partitions {
         } else if self.unopened.take_yielded(&opening.key)
             && let Some(directory) = opening.directory.filter(|id| *id != Uuid::LOST_DIR)
         {
-            self.assignments.note(opening.key, directory);
+            self.assignments.enqueue(opening.key, directory);
         }
     }
 
@@ -238,7 +238,7 @@ impl Partitions {
         // A lost replica is offline already, and another directory would hide the loss.
         let is_known = [Some(directory), Some(Uuid::LOST_DIR)].contains(&opening.directory);
         if !is_known && self.assigns_directories() {
-            self.assignments.note(opening.key, directory);
+            self.assignments.enqueue(opening.key, directory);
         }
     }
 
@@ -291,7 +291,7 @@ impl Partitions {
         let online = self.dirs.iter().zip(load).filter(|(dir, _)| !dir.is_offline());
         let mut online: Vec<_> = online.collect();
         let candidate = |(dir, load): &(&Arc<LogDir>, &mut usize)| DirectoryCandidate {
-            has_it: dir.has(&partition),
+            has_partition: dir.has(&partition),
             has_copy: dir.has_future(&partition),
             is_cordoned: dir.is_cordoned(),
             load: **load,
@@ -303,14 +303,14 @@ impl Partitions {
             None => AssignedDirectory::None,
             Some(id) => {
                 let nth = online.iter().position(|(dir, _)| dir.id == id);
-                nth.map_or(AssignedDirectory::Elsewhere, AssignedDirectory::Online)
+                nth.map_or(AssignedDirectory::Unavailable, AssignedDirectory::Online)
             }
         };
         let unplaced = UnplacedPartition {
             assigned,
             preferred: online.iter().position(|(dir, _)| Some(&dir.path) == preferred.as_ref()),
             is_old: self.is_old(&opening.key),
-            some_are_absent: !self.absent.is_empty() || candidates.len() < self.dirs.len(),
+            has_offline_dirs: !self.absent.is_empty() || candidates.len() < self.dirs.len(),
             // Before this process is registered, the metadata may be old.
             is_only_copy: !self.has_started() || opening.image.isr.iter().all(|id| *id == me),
         };
@@ -323,11 +323,11 @@ impl Partitions {
                 self.not_found(opening, assigned != AssignedDirectory::None);
                 return None;
             }
-            DirectoryChoice::TakenAway if !self.has_started() => {
+            DirectoryChoice::DirectoryRemoved if !self.has_started() => {
                 self.unopened.record_failed(opening.key);
                 return None;
             }
-            DirectoryChoice::TakenAway => {
+            DirectoryChoice::DirectoryRemoved => {
                 let partition = &opening.key;
                 tracing::error!(
                     %partition,
@@ -380,7 +380,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     let found = prepare_dir(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
     if found.is_none() {
-        checkpoints.forget(&job.partition)?;
+        checkpoints.remove_durably(&job.partition)?;
     }
     let checkpointed = checkpoints.of(&job.partition);
     let was_closed = found.as_ref().is_some_and(|claim| !claim.is_copy);
@@ -459,7 +459,7 @@ fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<Claim>, DiskError>
     if metadata.is_some_and(|metadata| metadata.topic_id != job.key.topic) {
         tracing::warn!(partition = %job.key, "marked an earlier topic's log as stray");
         // First: after a crash, entries without a directory would prove a loss.
-        job.dir.checkpoints.forget(&job.partition)?;
+        job.dir.checkpoints.remove_durably(&job.partition)?;
         disk.rename(found, &job.dir.path.join(job.partition.stray_directory(machine::random())))?;
         job.dir.release(&job.partition);
         return Ok(None);

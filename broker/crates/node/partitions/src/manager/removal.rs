@@ -27,7 +27,7 @@ impl Partitions {
     /// Stops a replica. Returns `None` if the partition was not assigned to this broker.
     pub(super) fn retire(&self, key: &PartitionKey) -> Option<Removal> {
         let pending = self.unopened.take_pending(key);
-        self.unopened.forget(key);
+        self.unopened.remove(key);
         let Some(replica) = self.take(key) else {
             return pending.map(|partition| Removal { partition, replica: None });
         };
@@ -85,7 +85,7 @@ pub(super) async fn purge_checkpoints(dir: &Arc<LogDir>) {
         Ok(Ok(())) => {}
         Ok(Err(error)) => {
             tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
-            dir.judge(&error);
+            dir.handle_disk_error(&error);
         }
         Err(error) => {
             tracing::warn!(dir = %dir.path.display(), %error, "deferred writing checkpoints");

@@ -73,7 +73,7 @@ impl Unopened {
     }
 
     /// Removes a replica that is no longer assigned to this broker.
-    pub(super) fn forget(&self, key: &PartitionKey) {
+    pub(super) fn remove(&self, key: &PartitionKey) {
         self.retry(key);
         lock(&self.unknown).remove(key);
         lock(&self.yielded).remove(key);

@@ -77,7 +77,7 @@ impl Quotas for ClientQuotas {
     }
 
     fn fetch_bytes_max(&self, requester: Requester<'_>) -> usize {
-        let max = self.fetched.when_limited(|meters| meters.most(client(requester)));
+        let max = self.fetched.when_limited(|meters| meters.max_burst(client(requester)));
         max.flatten().map_or(usize::MAX, |max| max as usize)
     }
 

@@ -46,7 +46,7 @@ impl DelegationTokens {
     ) -> Option<DelegationToken> {
         let key = self.key.as_ref()?;
         let record = tokens.get(id)?;
-        let (owner, life_ms) = (TokenPrincipal::of_record(&record.owner), record.life_ms(now_ms));
+        let (owner, life_ms) = (TokenPrincipal::parse(&record.owner), record.remaining_ms(now_ms));
         if life_ms <= 0 || !owner.is_user() {
             return None;
         }
@@ -61,6 +61,6 @@ impl DelegationTokens {
             credentials.insert(known, credential.clone());
             credential
         });
-        Some(DelegationToken { owner: owner.name, credential, life_ms })
+        Some(DelegationToken { owner: owner.name, credential, lifetime_ms: life_ms })
     }
 }

@@ -5,11 +5,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_net::{Answered, BadRequest, ConnectionContext, Outgoing, Pending};
+use barnabas_net::{BadRequest, CompletedRequest, ConnectionContext, Outgoing, Pending};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_security::sasl::{
-    Authenticator, BearerToken, DelegationToken, Handshake, InvalidToken, Reauthentication,
-    ScramCredential, ScramMechanism, ScramUsers, Secret, Unexpected, Users, Verdict, random_text,
+    Authenticator, BearerToken, DelegationToken, HandshakeOutcome, InvalidToken,
+    ReauthenticationOutcome, SaslOutcome, ScramCredential, ScramMechanism, ScramUsers, Secret,
+    UnexpectedRequest, Users, random_text,
 };
 use barnabas_wire::api::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
@@ -45,11 +46,11 @@ struct SaslState {
 }
 
 /// How a request on a SASL connection is handled.
-pub(super) enum Turn {
+pub(super) enum SaslAction {
     /// Serve the request as this principal.
     Serve(Principal),
     /// The request was part of the SASL exchange, and this is its response.
-    Answered(Pending),
+    Respond(Pending),
 }
 
 impl Authentication {
@@ -76,38 +77,38 @@ impl Authentication {
     ///
     /// Fails if the request is unexpected or malformed. The connection is then closed without a
     /// response.
-    pub(super) fn take(
+    pub(super) fn process(
         &self,
         node: &Arc<Node>,
         connection: &Arc<ConnectionContext>,
         frame: &Bytes,
-    ) -> Result<Turn, BadRequest> {
+    ) -> Result<SaslAction, BadRequest> {
         let mut state = self.state();
         let authenticator = &mut state.authenticator;
         if authenticator.has_failed() {
             // The connection closes once the pending failure response is sent.
-            return Ok(Turn::Answered(Box::pin(pending())));
+            return Ok(SaslAction::Respond(Box::pin(pending())));
         }
         let now_ms = node.clock.monotonic_ms();
         if let Some(principal) = authenticator.principal().cloned() {
             let begins = is_handshake(frame)
-                && authenticator.reauthenticate(now_ms) == Reauthentication::Begun;
+                && authenticator.reauthenticate(now_ms) == ReauthenticationOutcome::Started;
             if !begins {
-                let has_ended = authenticator.has_ended(now_ms);
+                let has_ended = authenticator.has_expired(now_ms);
                 return if has_ended {
                     Err(SessionExpired.into())
                 } else {
-                    Ok(Turn::Serve(principal))
+                    Ok(SaslAction::Serve(principal))
                 };
             }
         }
         let exchange = Exchange { authentication: self, node, connection, now_ms };
         if authenticator.expects_token() && !state.are_wrapped {
-            return Ok(Turn::Answered(exchange.raw(&mut state, frame)?));
+            return Ok(SaslAction::Respond(exchange.raw(&mut state, frame)?));
         }
         let mut call = dispatch::open(node, connection, &Principal::anonymous(), frame.clone())?;
-        call.context.is_login = true;
-        exchange.answer(&mut state, call).map(Turn::Answered)
+        call.context.is_sasl_exchange = true;
+        exchange.respond(&mut state, call).map(SaslAction::Respond)
     }
 
     fn state(&self) -> MutexGuard<'_, SaslState> {
@@ -128,13 +129,13 @@ struct Exchange<'a> {
 }
 
 impl Exchange<'_> {
-    fn answer(&self, state: &mut SaslState, mut call: Call) -> Result<Pending, BadRequest> {
+    fn respond(&self, state: &mut SaslState, mut call: Call) -> Result<Pending, BadRequest> {
         match call.context.key {
             key if key != ApiKey::SaslAuthenticate && state.authenticator.expects_token() => {
                 self.reject_unexpected(state, &mut call)
             }
             ApiKey::ApiVersions => {
-                state.authenticator.may_ask_versions()?;
+                state.authenticator.check_api_versions()?;
                 Ok(dispatch::run(call)?)
             }
             ApiKey::SaslHandshake => {
@@ -146,7 +147,7 @@ impl Exchange<'_> {
                 let step = self.token(state, &token)?;
                 self.authenticated(&call, step)
             }
-            _ => Err(Unexpected.into()),
+            _ => Err(UnexpectedRequest.into()),
         }
     }
 
@@ -169,11 +170,11 @@ impl Exchange<'_> {
                 let response = SaslHandshakeResponse { error_code, mechanisms: Vec::new() };
                 call.encode::<SaslHandshakeRequest, _>(last(response))?
             }
-            _ => return Err(Unexpected.into()),
+            _ => return Err(UnexpectedRequest.into()),
         };
-        state.authenticator.break_off();
+        state.authenticator.abort();
         self.failed("unexpected request during the SASL exchange");
-        Ok(self.last(completed))
+        Ok(self.delay_failure(completed))
     }
 
     fn handshake(
@@ -189,26 +190,28 @@ impl Exchange<'_> {
             error_code: ErrorCode::NONE,
             mechanisms: enabled.map(|(mechanism, _)| mechanism.name().to_owned()).collect(),
         };
-        if handshake == Handshake::Accepted {
+        if handshake == HandshakeOutcome::Accepted {
             return Ok(now(call.encode::<SaslHandshakeRequest, _>(response)?));
         }
         response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
         self.failed("the client requested a mechanism that is not enabled");
-        Ok(self.last(call.encode::<SaslHandshakeRequest, _>(last(response))?))
+        Ok(self.delay_failure(call.encode::<SaslHandshakeRequest, _>(last(response))?))
     }
 
-    fn authenticated(&self, call: &Call, step: Verdict) -> Result<Pending, BadRequest> {
+    fn authenticated(&self, call: &Call, step: SaslOutcome) -> Result<Pending, BadRequest> {
         let mut response = SaslAuthenticateResponse::default();
         match step {
-            Verdict::Continue(message) => response.auth_bytes = SecretBytes(message.into()),
-            Verdict::Accepted { message, lifetime_ms } => {
+            SaslOutcome::Continue(message) => response.auth_bytes = SecretBytes(message.into()),
+            SaslOutcome::Accepted { message, lifetime_ms } => {
                 response.auth_bytes = SecretBytes(message.into());
                 response.session_lifetime_ms = lifetime_ms;
             }
-            Verdict::Denied(error) => {
+            SaslOutcome::Denied(error) => {
                 response.error_code = ErrorCode::SASL_AUTHENTICATION_FAILED;
-                response.error_message = Some(error.answer());
-                return Ok(self.last(call.encode::<SaslAuthenticateRequest, _>(last(response))?));
+                response.error_message = Some(error.client_message());
+                return Ok(
+                    self.delay_failure(call.encode::<SaslAuthenticateRequest, _>(last(response))?)
+                );
             }
         }
         Ok(now(call.encode::<SaslAuthenticateRequest, _>(response)?))
@@ -216,18 +219,21 @@ impl Exchange<'_> {
 
     /// Handles a raw token after SaslHandshake v0. Failures get no response.
     fn raw(&self, state: &mut SaslState, token: &[u8]) -> Result<Pending, BadRequest> {
-        let completed =
-            |outgoing, hang_up| Answered { outgoing, throttle: Duration::ZERO, hang_up };
+        let completed = |outgoing, hang_up| CompletedRequest {
+            outgoing,
+            throttle: Duration::ZERO,
+            close_connection: hang_up,
+        };
         let message = match self.token(state, token)? {
-            Verdict::Continue(message) | Verdict::Accepted { message, .. } => message,
-            Verdict::Denied(_) => return Ok(self.last(completed(None, true))),
+            SaslOutcome::Continue(message) | SaslOutcome::Accepted { message, .. } => message,
+            SaslOutcome::Denied(_) => return Ok(self.delay_failure(completed(None, true))),
         };
         let size = u32::try_from(message.len()).unwrap_or_default().to_be_bytes();
-        let frame = Frame { bytes: [&size[..], &message].concat().into(), cuts: Vec::new() };
+        let frame = Frame { bytes: [&size[..], &message].concat().into(), gaps: Vec::new() };
         Ok(now(completed(Some(Outgoing { frame, files: Vec::new() }), false)))
     }
 
-    fn token(&self, state: &mut SaslState, token: &[u8]) -> Result<Verdict, Unexpected> {
+    fn token(&self, state: &mut SaslState, token: &[u8]) -> Result<SaslOutcome, UnexpectedRequest> {
         let nonce = random_text(&machine::random::<[u8; 26]>());
         let image = self.node.cluster.image.load();
         let users = ListenerUsers {
@@ -237,9 +243,9 @@ impl Exchange<'_> {
         };
         let step = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
         match &step {
-            Verdict::Continue(_) => {}
-            Verdict::Accepted { .. } => self.count(true),
-            Verdict::Denied(error) => self.failed(error),
+            SaslOutcome::Continue(_) => {}
+            SaslOutcome::Accepted { .. } => self.count(true),
+            SaslOutcome::Denied(error) => self.failed(error),
         }
         Ok(step)
     }
@@ -247,7 +253,7 @@ impl Exchange<'_> {
     /// Logs and counts a failed authentication.
     fn failed(&self, error: impl std::fmt::Display) {
         let audit = &self.node.security.audit;
-        audit.turned_away(self.connection, "authentication failed", &error, self.now_ms);
+        audit.connection_rejected(self.connection, "authentication failed", &error, self.now_ms);
         self.count(false);
     }
 
@@ -256,7 +262,7 @@ impl Exchange<'_> {
     }
 
     /// Delays a failure response to slow down password guessing.
-    fn last(&self, completed: Answered) -> Pending {
+    fn delay_failure(&self, completed: CompletedRequest) -> Pending {
         let delay = self.node.security.sasl.failure_delay;
         Box::pin(async move {
             tokio::time::sleep(delay).await;
@@ -265,8 +271,8 @@ impl Exchange<'_> {
     }
 }
 
-fn now(completed: Answered) -> Pending {
-    let completed: Ready<Result<Answered, BadRequest>> = ready(Ok(completed));
+fn now(completed: CompletedRequest) -> Pending {
+    let completed: Ready<Result<CompletedRequest, BadRequest>> = ready(Ok(completed));
     Box::pin(completed)
 }
 
@@ -289,7 +295,7 @@ impl Users for ListenerUsers<'_> {
     }
 
     fn token(&self, token: &str) -> Result<BearerToken, InvalidToken> {
-        let Some(tokens) = &self.listener.tokens else { return Err(InvalidToken::Form) };
+        let Some(tokens) = &self.listener.tokens else { return Err(InvalidToken::Malformed) };
         tokens.keys.check(&tokens.rules, token, self.node.clock.wall_ms() / 1000)
     }
 }

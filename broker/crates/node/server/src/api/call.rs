@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use barnabas_metrics::RequestTimes;
-use barnabas_net::{Answered, ListenerRole, Outgoing, Pending, Refusal};
+use barnabas_net::{CompletedRequest, ConnectionRejection, ListenerRole, Outgoing, Pending};
 use barnabas_wire::{
     ApiKey, DecodeError, Decoder, EncodeError, ErrorCounts, Message, Request,
     encode_counted_response,
@@ -38,7 +38,7 @@ pub(super) enum BadRequest {
     Unsupported { key: ApiKey, version: i16 },
     /// A client on the inter-broker listener exceeds a per-address limit.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Rejected(#[from] ConnectionRejection),
 }
 
 /// An undecoded request, as passed to a route.
@@ -65,7 +65,7 @@ impl Call {
         Ok(R::decode(&mut body, self.context.version)?)
     }
 
-    pub(super) fn encode<R, A>(&self, response: A) -> Result<Answered, BadRequest>
+    pub(super) fn encode<R, A>(&self, response: A) -> Result<CompletedRequest, BadRequest>
     where
         R: Request,
         A: IntoReply<R::Response>,
@@ -78,7 +78,7 @@ impl Call {
         &self,
         version: i16,
         reply: Reply<M>,
-    ) -> Result<Answered, BadRequest> {
+    ) -> Result<CompletedRequest, BadRequest> {
         let RequestContext { key, correlation_id, .. } = self.context;
         let Reply { message, files, throttle, hang_up } = reply;
         let mut throttle = throttle.unwrap_or_else(|| self.charge());
@@ -97,7 +97,7 @@ impl Call {
         };
         let total = self.started.elapsed();
         let times = RequestTimes { total, local: self.context.local_time(self.started, total) };
-        self.context.node().monitoring.metrics.requests.answered(key, times, &errors);
+        self.context.node().monitoring.metrics.requests.completed(key, times, &errors);
         // For forwarded requests, the forwarding broker records the throttle metric.
         if !throttle.is_zero() && self.context.connection.role == ListenerRole::Broker {
             self.context
@@ -107,11 +107,11 @@ impl Call {
                 .access
                 .throttled(self.context.principal.name(), throttle);
         }
-        Ok(Answered { outgoing, throttle, hang_up })
+        Ok(CompletedRequest { outgoing, throttle, close_connection: hang_up })
     }
 
     fn charge(&self) -> Duration {
-        if self.context.is_login {
+        if self.context.is_sasl_exchange {
             // Charged to the user's first request. Otherwise all authentications would share a
             // quota.
             return Duration::ZERO;

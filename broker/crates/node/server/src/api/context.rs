@@ -4,13 +4,13 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use barnabas_net::{BusyTime, ConnectionContext, ListenerRole, Refusal};
+use barnabas_net::{BusyTime, ConnectionContext, ConnectionRejection, ListenerRole};
 use barnabas_wire::{ApiKey, RequestHeader};
 
-use super::user_controller::{Missed, UserController};
+use super::user_controller::{NotControllerFlag, UserController};
 use crate::access::{Operation, Principal, Requester, Resource, Usage};
-use crate::audit::Occasion;
-use crate::controller_link::{ControllerHandle, Reach};
+use crate::audit::AuditContext;
+use crate::controller_link::{ControllerHandle, ControllerScope};
 use crate::node::{Node, Security};
 
 /// From this version on, AddPartitionsToTxn comes from brokers.
@@ -41,11 +41,11 @@ pub struct RequestContext {
     /// Whether a node forwarded the request on behalf of a client.
     is_forwarded: bool,
     /// Whether forwarding timed out, so the request completes without a controller.
-    is_given_up: bool,
+    is_forwarding_expired: bool,
     /// Whether the request is part of a SASL exchange, so the user is not yet known.
-    pub(super) is_login: bool,
+    pub(super) is_sasl_exchange: bool,
     /// Set if the request did not reach the active controller.
-    pub(super) missed: Missed,
+    pub(super) missed: NotControllerFlag,
 }
 
 impl RequestContext {
@@ -68,9 +68,9 @@ impl RequestContext {
             received_ms: node.clock.monotonic_ms(),
             waits_since: OnceLock::new(),
             is_forwarded: false,
-            is_given_up: false,
-            is_login: false,
-            missed: Missed::default(),
+            is_forwarding_expired: false,
+            is_sasl_exchange: false,
+            missed: NotControllerFlag::default(),
         }
     }
 
@@ -93,8 +93,8 @@ impl RequestContext {
     }
 
     /// Returns a copy for use after forwarding has timed out.
-    pub(super) fn given_up(&self) -> Self {
-        Self { is_given_up: true, ..self.clone() }
+    pub(super) fn without_controller(&self) -> Self {
+        Self { is_forwarding_expired: true, ..self.clone() }
     }
 
     /// Returns the node, for dispatch and forwarding. Handlers get their components as arguments.
@@ -118,7 +118,7 @@ impl RequestContext {
     }
 
     /// Marks the end of local processing.
-    pub(super) fn begin_to_wait(&self) {
+    pub(super) fn mark_waiting(&self) {
         // As in Apache Kafka, everything after the first wait is remote time.
         let _ = self.waits_since.set(Instant::now());
     }
@@ -138,7 +138,7 @@ impl RequestContext {
 
     /// Charges the client and returns the throttle time.
     pub(super) fn charge(&self, usage: Usage) -> Duration {
-        if self.is_own_of_node() || self.is_from_broker() {
+        if self.is_direct_to_controller() || self.is_from_broker() {
             return Duration::ZERO;
         }
         self.node.security.quotas.charge(self.requester(), usage)
@@ -148,8 +148,8 @@ impl RequestContext {
     /// from a broker. The Fetch handler does this for consumers that have `ClusterAction`.
     ///
     /// # Errors
-    /// [`Refusal`]: the connection must be closed.
-    pub(super) fn admit(&self) -> Result<(), Refusal> {
+    /// [`ConnectionRejection`]: the connection must be closed.
+    pub(super) fn admit(&self) -> Result<(), ConnectionRejection> {
         let is_exempt = !self.connection.is_internal
             || self.is_from_broker()
             || (self.key == ApiKey::Fetch && self.has_cluster_action());
@@ -167,17 +167,17 @@ impl RequestContext {
     /// Until the ACLs are loaded, brokers and clients are indistinguishable.
     fn has_cluster_action(&self) -> bool {
         !self.node.security.authorizer.is_ready()
-            || self.shows(Operation::ClusterAction, Resource::Cluster)
+            || self.allows_unaudited(Operation::ClusterAction, Resource::Cluster)
     }
 
     /// Whether the request arrived on a listener dedicated to nodes.
-    pub(super) fn is_among_nodes(&self) -> bool {
-        self.connection.is_internal || self.is_own_of_node()
+    pub(super) fn is_inter_node(&self) -> bool {
+        self.connection.is_internal || self.is_direct_to_controller()
     }
 
     /// Whether a node sent this to the controller under its own principal, as earlier releases also
     /// do for their clients. Exempt from quotas: delayed heartbeats would fence a broker.
-    pub(super) fn is_own_of_node(&self) -> bool {
+    pub(super) fn is_direct_to_controller(&self) -> bool {
         self.connection.role == ListenerRole::Controller && !self.is_forwarded
     }
 
@@ -185,45 +185,47 @@ impl RequestContext {
     #[must_use]
     pub fn controller(&self) -> UserController<'_> {
         let handle = match self.connection.role {
-            _ if self.is_given_up => ControllerHandle::default(),
-            ListenerRole::Broker => self.node.cluster.controller.within(Reach::Cluster),
-            ListenerRole::Controller => self.node.cluster.controller.within(Reach::Process),
+            _ if self.is_forwarding_expired => ControllerHandle::default(),
+            ListenerRole::Broker => self.node.cluster.controller.within(ControllerScope::Cluster),
+            ListenerRole::Controller => {
+                self.node.cluster.controller.within(ControllerScope::Process)
+            }
         };
-        let (occasion, missed) = (self.occasion(), &self.missed);
-        UserController { occasion, audit: &self.node.security.audit, handle, missed }
+        let (occasion, missed) = (self.audit_context(), &self.missed);
+        UserController { context: occasion, audit: &self.node.security.audit, handle, missed }
     }
 
     /// Authorizes `operation` on `resource` and audits a denial.
     #[must_use]
     pub fn allows(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        let is_allowed = self.shows(operation, resource);
+        let is_allowed = self.allows_unaudited(operation, resource);
         if !is_allowed {
-            self.node.security.audit.refused(self.occasion(), operation, resource);
+            self.node.security.audit.denied(self.audit_context(), operation, resource);
         }
         is_allowed
     }
 
     /// Authorizes without auditing, for checks that only filter or shape the response.
     #[must_use]
-    pub fn shows(&self, operation: Operation, resource: Resource<'_>) -> bool {
+    pub fn allows_unaudited(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.node.security.authorizer.allows(self.requester(), operation, resource)
     }
 
     /// The request's fields for audit log entries.
-    pub(super) fn occasion(&self) -> Occasion<'_> {
-        Occasion { requester: self.requester(), api: self.key, now_ms: self.received_ms }
+    pub(super) fn audit_context(&self) -> AuditContext<'_> {
+        AuditContext { requester: self.requester(), api: self.key, now_ms: self.received_ms }
     }
 
     /// The bit field of authorized operations on `resource` (KIP-430). Empty without `Describe`.
     #[must_use]
     pub fn authorized_operations(&self, resource: Resource<'_>) -> i32 {
-        if !self.shows(Operation::Describe, resource) {
+        if !self.allows_unaudited(Operation::Describe, resource) {
             return 0;
         }
         resource
             .operations()
             .iter()
-            .filter(|operation| self.shows(**operation, resource))
+            .filter(|operation| self.allows_unaudited(**operation, resource))
             .fold(0, |bits, operation| bits | 1 << operation.code())
     }
 }

@@ -47,7 +47,7 @@ async fn serve_embedded(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes,
     let completed = measured.await.map_err(|error| {
         error.downcast_ref::<BadRequest>().map_or(ErrorCode::UNKNOWN_SERVER_ERROR, fault)
     })?;
-    if missed.is_so() {
+    if missed.is_set() {
         return Err(ErrorCode::NOT_CONTROLLER);
     }
     let outgoing = completed.outgoing.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
@@ -80,7 +80,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
 fn principal(bytes: Option<Bytes>) -> Option<Principal> {
     let data = DefaultPrincipalData::from_bytes(bytes?).ok()?;
     (data.principal_type == USER).then(|| match data.token_authenticated {
-        true => Principal::by_token(&data.name),
+        true => Principal::token_owner(&data.name),
         false => Principal::user(&data.name),
     })
 }
@@ -94,6 +94,6 @@ fn fault(error: &BadRequest) -> ErrorCode {
     match error {
         BadRequest::Decode(_) | BadRequest::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
-        BadRequest::Encode(_) | BadRequest::Refused(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+        BadRequest::Encode(_) | BadRequest::Rejected(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
     }
 }

@@ -18,8 +18,8 @@ use tokio::time::Instant;
 
 use super::context::RequestContext;
 use super::envelope::{SIZE, USER};
-use crate::controller_link::Delivery;
-use retry::Repeat;
+use crate::controller_link::ForwardOutcome;
+use retry::Retryable;
 
 /// How long to retry across elections and disconnects, unless `request.timeout.ms` is set.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -29,7 +29,7 @@ type Handler<R> = for<'a> fn(&'a RequestContext, R) -> BoxFuture<'a, <R as Reque
 
 /// Forwards a request to the active controller. Calls `handle` instead if the controller is in this
 /// process or does not accept envelopes.
-pub(super) async fn forward<R: Repeat>(
+pub(super) async fn forward<R: Retryable>(
     ctx: &RequestContext,
     request: R,
     handle: Handler<R>,
@@ -40,7 +40,7 @@ pub(super) async fn forward<R: Repeat>(
         _ => return handle(ctx, request).await,
     };
     let limit = cluster.controller_dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT);
-    let deadline = Instant::now() + limit.max(request.least_wait());
+    let deadline = Instant::now() + limit.max(request.min_timeout());
     let before = cluster.image.load_full();
     let mut sent = request.clone();
     // Whether an earlier attempt may have been applied.
@@ -49,20 +49,22 @@ pub(super) async fn forward<R: Repeat>(
         let Ok(wrapped) = WrappedRequest::new(ctx, &sent) else { break handle(ctx, sent).await };
         let version = wrapped.version;
         match link.deliver(R::KEY, wrapped.envelope, deadline).await {
-            Delivery::Answered(SecretBytes(response)) => match read::<R>(response, version) {
-                Some(response) => break response,
-                None => break handle(&ctx.given_up(), sent).await,
-            },
-            Delivery::Declined => break handle(ctx, sent).await,
-            Delivery::Failed => break handle(&ctx.given_up(), sent).await,
-            Delivery::Unanswered => {}
-            Delivery::Unknown => {
+            ForwardOutcome::Responded(SecretBytes(response)) => {
+                match read::<R>(response, version) {
+                    Some(response) => break response,
+                    None => break handle(&ctx.without_controller(), sent).await,
+                }
+            }
+            ForwardOutcome::Declined => break handle(ctx, sent).await,
+            ForwardOutcome::Failed => break handle(&ctx.without_controller(), sent).await,
+            ForwardOutcome::Unreachable => {}
+            ForwardOutcome::Unknown => {
                 maybe_done = true;
-                sent = request.clone().again(&before);
+                sent = request.clone().for_retry(&before);
             }
         }
         if Instant::now() >= deadline {
-            break handle(&ctx.given_up(), sent).await;
+            break handle(&ctx.without_controller(), sent).await;
         }
     };
     if maybe_done {
@@ -92,7 +94,7 @@ impl WrappedRequest {
         let principal = DefaultPrincipalData {
             principal_type: USER.to_owned(),
             name: ctx.principal.name().to_owned(),
-            token_authenticated: ctx.principal.is_by_token(),
+            token_authenticated: ctx.principal.is_token_authenticated(),
         };
         let address = match ctx.connection.peer.ip().to_canonical() {
             IpAddr::V4(address) => Bytes::copy_from_slice(&address.octets()),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_wire::ErrorCode;
 
 use super::context::RequestContext;
-use super::resource_error::Refused;
+use super::resource_error::ResourceError;
 
 /// Charges one request's partition mutations to the client's quota.
 pub(super) struct Mutations<'a> {
@@ -26,9 +26,9 @@ impl<'a> Mutations<'a> {
     }
 
     /// Charges a topic's partitions. In strict mode, fails if the quota is already exceeded.
-    pub(super) fn charge(&mut self, topic: &str, partitions: usize) -> Result<(), Refused> {
+    pub(super) fn charge(&mut self, topic: &str, partitions: usize) -> Result<(), ResourceError> {
         // Nodes of earlier releases charge requests before forwarding them.
-        if self.ctx.is_own_of_node() {
+        if self.ctx.is_direct_to_controller() {
             return Ok(());
         }
         let (quotas, requester) = (&self.ctx.security().quotas, self.ctx.requester());
@@ -39,7 +39,7 @@ impl<'a> Mutations<'a> {
                     "the client exceeds its quota controller_mutation_rate: try again in {} ms",
                     self.wait.as_millis()
                 );
-                return Err(Refused::new(ErrorCode::THROTTLING_QUOTA_EXCEEDED, message));
+                return Err(ResourceError::new(ErrorCode::THROTTLING_QUOTA_EXCEEDED, message));
             }
         }
         quotas.mutate(requester, partitions as f64);
@@ -51,7 +51,7 @@ impl<'a> Mutations<'a> {
     }
 
     /// Refunds the charges for topics that did not change.
-    pub(super) fn give_back<'t>(&self, topics: impl Iterator<Item = &'t str>) {
+    pub(super) fn refund_topics<'t>(&self, topics: impl Iterator<Item = &'t str>) {
         let partitions: usize = topics.filter_map(|topic| self.charged.get(topic)).sum();
         if partitions > 0 {
             self.ctx.security().quotas.mutate(self.ctx.requester(), -(partitions as f64));

@@ -58,7 +58,7 @@ pub(super) fn is_read_only(key: ApiKey) -> bool {
 }
 
 /// Deduplicates names, because a single description may be large.
-pub(super) fn once(named: Vec<String>) -> impl Iterator<Item = String> {
+pub(super) fn distinct(named: Vec<String>) -> impl Iterator<Item = String> {
     let mut seen = BTreeSet::new();
     named.into_iter().filter(move |name| seen.insert(name.clone()))
 }
@@ -103,9 +103,9 @@ pub(super) fn add_topics<T>(requested: &mut Option<Vec<T>>, more: Option<Vec<T>>
 
 /// The partitions seen so far in a request.
 #[derive(Debug, Default)]
-pub(super) struct Named(BTreeMap<String, BTreeSet<i32>>);
+pub(super) struct SeenPartitions(BTreeMap<String, BTreeSet<i32>>);
 
-impl Named {
+impl SeenPartitions {
     /// Removes partitions that occurred earlier in the request.
     pub(super) fn keep_new(&mut self, topic: &str, partitions: &mut Vec<i32>) {
         let seen = self.0.entry(topic.to_owned()).or_default();
@@ -120,8 +120,8 @@ mod tests {
     #[test]
     fn removes_duplicates() {
         let names = ["b", "a", "b"].map(str::to_owned).to_vec();
-        assert!(once(names).eq(["b", "a"]));
-        let mut named = Named::default();
+        assert!(distinct(names).eq(["b", "a"]));
+        let mut named = SeenPartitions::default();
         let mut keep_new = |topic: &str, partitions: &[i32]| {
             let mut partitions = partitions.to_vec();
             named.keep_new(topic, &mut partitions);

@@ -4,18 +4,18 @@ use barnabas_wire::ErrorCode;
 
 /// The error for one resource of a request, such as a topic or config.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Refused {
+pub(super) struct ResourceError {
     pub(super) code: ErrorCode,
     pub(super) message: String,
 }
 
-impl Refused {
+impl ResourceError {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }
 }
 
 /// The retriable error for every resource when no controller is reachable.
-pub(super) fn no_controller() -> Refused {
-    Refused::new(ErrorCode::NOT_CONTROLLER, "No controller is active: try again.")
+pub(super) fn no_controller() -> ResourceError {
+    ResourceError::new(ErrorCode::NOT_CONTROLLER, "No controller is active: try again.")
 }

@@ -7,7 +7,7 @@ use barnabas_net::{BadRequest, ConnectionContext, Pending, Service, Session};
 use barnabas_wire::ApiKey;
 use bytes::Bytes;
 
-use super::authentication::{Authentication, Turn};
+use super::authentication::{Authentication, SaslAction};
 use super::dispatch::start;
 use super::queries;
 use crate::access::Principal;
@@ -34,9 +34,14 @@ impl Service for Apis {
         })
     }
 
-    fn turned_away(&self, connection: &ConnectionContext, reason: &dyn Display) {
+    fn handshake_failed(&self, connection: &ConnectionContext, reason: &dyn Display) {
         let now_ms = self.node.clock.monotonic_ms();
-        self.node.security.audit.turned_away(connection, "no TLS with a client", reason, now_ms);
+        self.node.security.audit.connection_rejected(
+            connection,
+            "no TLS with a client",
+            reason,
+            now_ms,
+        );
     }
 }
 
@@ -55,7 +60,7 @@ struct ClientSession {
 impl Drop for ClientSession {
     fn drop(&mut self) {
         let ConnectionContext { listener, peer, .. } = &*self.connection;
-        self.node.coordinators.share_partitions.hang_up((Arc::clone(listener), *peer));
+        self.node.coordinators.share_partitions.close_connection((Arc::clone(listener), *peer));
     }
 }
 
@@ -64,9 +69,11 @@ impl Session for ClientSession {
         let Some(authentication) = &self.authentication else {
             return Ok(start(&self.node, &self.connection, &self.principal, frame)?);
         };
-        match authentication.take(&self.node, &self.connection, &frame)? {
-            Turn::Serve(principal) => Ok(start(&self.node, &self.connection, &principal, frame)?),
-            Turn::Answered(pending) => Ok(pending),
+        match authentication.process(&self.node, &self.connection, &frame)? {
+            SaslAction::Serve(principal) => {
+                Ok(start(&self.node, &self.connection, &principal, frame)?)
+            }
+            SaslAction::Respond(pending) => Ok(pending),
         }
     }
 

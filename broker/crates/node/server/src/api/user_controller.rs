@@ -3,25 +3,25 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use barnabas_controller::Question;
+use barnabas_controller::TypedRequest;
 use barnabas_quorum::QuorumView;
 use barnabas_wire::ErrorCode;
 
-use crate::audit::{self, Audit, Occasion};
+use crate::audit::{self, Audit, AuditContext};
 use crate::controller_link::{
     ControllerHandle, ControllerUnavailable, VoterChange, VoterChanged, typed_response,
 };
 
 /// A flag set when a request fails to reach the active controller.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Missed(Arc<AtomicBool>);
+pub(super) struct NotControllerFlag(Arc<AtomicBool>);
 
-impl Missed {
-    pub(super) fn is_so(&self) -> bool {
+impl NotControllerFlag {
+    pub(super) fn is_set(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
-    fn note(&self) {
+    fn set(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 }
@@ -29,23 +29,26 @@ impl Missed {
 /// A controller handle that audits the changes made by a client's request.
 #[derive(Debug)]
 pub struct UserController<'a> {
-    pub(super) occasion: Occasion<'a>,
+    pub(super) context: AuditContext<'a>,
     pub(super) audit: &'a Audit,
     pub(super) handle: ControllerHandle,
-    pub(super) missed: &'a Missed,
+    pub(super) missed: &'a NotControllerFlag,
 }
 
 impl UserController<'_> {
-    /// As [`ControllerHandle::ask`].
+    /// As [`ControllerHandle::call`].
     ///
     /// # Errors
     /// Fails if there is no active controller.
-    pub async fn ask<Q: Question>(&self, typed: Q) -> Result<Q::Answer, ControllerUnavailable> {
+    pub async fn call<Q: TypedRequest>(
+        &self,
+        typed: Q,
+    ) -> Result<Q::Response, ControllerUnavailable> {
         let request = typed.into();
         let change = audit::describe(&request);
-        let response = self.handle.send(request).await.inspect_err(|_| self.missed.note())?;
+        let response = self.handle.send(request).await.inspect_err(|_| self.missed.set())?;
         if let Some(change) = change {
-            self.audit.changed(self.occasion, &change, &audit::errors(&response));
+            self.audit.changed(self.context, &change, &audit::errors(&response));
         }
         typed_response::<Q>(response)
     }
@@ -55,7 +58,7 @@ impl UserController<'_> {
     /// # Errors
     /// Fails if the quorum has no leader.
     pub async fn describe_quorum(&self) -> Result<QuorumView, ControllerUnavailable> {
-        self.handle.describe_quorum().await.inspect_err(|_| self.missed.note())
+        self.handle.describe_quorum().await.inspect_err(|_| self.missed.set())
     }
 
     /// As [`ControllerHandle::change_voters`].
@@ -71,13 +74,13 @@ impl UserController<'_> {
             VoterChange::Remove(request) => request.voter_id,
         };
         let result = self.handle.change_voters(change).await;
-        if result.as_ref().map_or(true, VoterChanged::is_refusal) {
-            self.missed.note();
+        if result.as_ref().map_or(true, VoterChanged::is_not_leader) {
+            self.missed.set();
         }
         let changed = result?;
         let error = (changed.code != ErrorCode::NONE).then(|| changed.code.to_string());
         let what = format!("voter {voter}");
-        self.audit.changed(self.occasion, &what, error.as_deref().unwrap_or_default());
+        self.audit.changed(self.context, &what, error.as_deref().unwrap_or_default());
         Ok(changed)
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::{Changes, LeaderRecoveryState, PartitionImage, TopicChange};
+use barnabas_metadata::image::{ImageChanges, LeaderRecoveryState, PartitionImage, TopicChange};
 use barnabas_wire::Uuid;
 
 /// Maximum number of partitions named in one log line.
@@ -55,7 +55,7 @@ pub(super) struct AffectedPartitions {
 impl ChangeSummary {
     /// Compares only the brokers and partitions listed in `changes`. Created and deleted partitions
     /// are ignored.
-    pub(super) fn between(before: &Image, after: &Image, changes: &Changes) -> Self {
+    pub(super) fn between(before: &Image, after: &Image, changes: &ImageChanges) -> Self {
         let mut summary = Self::default();
         for &id in &changes.brokers {
             let (old, status) = (BrokerStatus::of(before, id), BrokerStatus::of(after, id));

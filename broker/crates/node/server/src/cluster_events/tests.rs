@@ -40,7 +40,7 @@ fn thousand_partitions(leader: i32) -> Image {
 }
 
 fn summarize(before: &Image, after: &Image) -> ChangeSummary {
-    ChangeSummary::between(before, after, &Changes::between(before, after))
+    ChangeSummary::between(before, after, &ImageChanges::between(before, after))
 }
 
 fn lines(old: &PartitionRecord, new: &PartitionRecord) -> Vec<String> {
@@ -83,7 +83,7 @@ fn ignores_created_deleted_and_unlisted_partitions() {
     let (before, after) = (thousand_partitions(1), thousand_partitions(2));
     assert!(summarize(&Image::default(), &before).is_empty());
     assert!(summarize(&before, &Image::default()).is_empty());
-    assert!(ChangeSummary::between(&before, &after, &Changes::default()).is_empty());
+    assert!(ChangeSummary::between(&before, &after, &ImageChanges::default()).is_empty());
 }
 
 #[test]
@@ -111,7 +111,7 @@ async fn reports_suppressed_changes_when_the_interval_ends() {
     });
     let change = async {
         for _ in 0..4 {
-            events.record(&before, &after, &Changes::between(&before, &after));
+            events.record(&before, &after, &ImageChanges::between(&before, &after));
             sleep(Duration::from_secs(1)).await;
         }
         sleep(SUMMARY_INTERVAL * 10).await;

@@ -17,7 +17,7 @@ use super::error::SettingsError;
 use super::groups::check_groups;
 use super::listener::{AdvertisedListener, Listener, Listeners};
 use super::roles::Roles;
-use super::sasl::{Needs, SaslConfig};
+use super::sasl::{SaslConfig, SaslRequirements};
 use super::settings::Settings;
 use super::telemetry::collector;
 use super::voter::{Voter, parse_servers, parse_voters};
@@ -158,7 +158,7 @@ fn sasl(
     let own = listeners.iter().map(|listener| listener.name.as_str());
     SaslConfig::new(
         settings,
-        Needs {
+        SaslRequirements {
             listeners,
             // A controller without this listener only probes brokers for liveness.
             brokers: own.filter(|name| *name == inter_broker).find(has_sasl),

@@ -25,7 +25,7 @@ fn load(properties: &[u8], jaas: &[u8]) -> Result<BrokerConfig, SettingsError> {
     let (file, jaas_file) = (dir.path().join("server.properties"), dir.path().join("jaas.conf"));
     std::fs::write(&file, properties).expect("writable");
     std::fs::write(&jaas_file, jaas).expect("writable");
-    let mut settings = Settings::read(&file, Unknown::Refuse)?;
+    let mut settings = Settings::read(&file, UnknownConfigPolicy::Reject)?;
     let options = format!("-Xmx1g -Djava.security.auth.login.config={}", jaas_file.display());
     settings.apply_java_options(&options)?;
     BrokerConfig::new(settings)

@@ -26,7 +26,7 @@ pub struct Listener {
     /// The security protocol.
     pub protocol: SecurityProtocol,
     /// A second protocol that is accepted during a migration.
-    pub also: Option<SecurityProtocol>,
+    pub migration_protocol: Option<SecurityProtocol>,
     /// Whether only nodes use the listener: true for controller listeners, and for the inter-broker
     /// listener unless it is the only broker listener.
     pub is_internal: bool,
@@ -57,7 +57,7 @@ pub(super) struct Listeners {
 impl Listener {
     /// The accepted security protocols.
     pub fn protocols(&self) -> impl Iterator<Item = SecurityProtocol> {
-        [Some(self.protocol), self.also].into_iter().flatten()
+        [Some(self.protocol), self.migration_protocol].into_iter().flatten()
     }
 }
 
@@ -109,7 +109,15 @@ fn listeners(
         };
         let protocol = SecurityProtocol::default();
         let (also, is_internal) = (None, false);
-        listeners.push(Listener { name: listener, host, port, role, protocol, also, is_internal });
+        listeners.push(Listener {
+            name: listener,
+            host,
+            port,
+            role,
+            protocol,
+            migration_protocol: also,
+            is_internal,
+        });
     }
     Ok(listeners)
 }
@@ -209,7 +217,7 @@ fn set_second_protocols(
                  connections can be distinguished"
             )));
         }
-        known.also = Some(also);
+        known.migration_protocol = Some(also);
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use barnabas_net::ListenerRole;
 use barnabas_oauth::own_token::TokenEndpoint;
 use barnabas_oauth::token_keys::KnownKeys;
 use barnabas_runtime::machine;
-use barnabas_security::sasl::{Login, LoginModule, Mechanism, Secret, random_text};
+use barnabas_security::sasl::{LoginModule, Mechanism, SaslCredentials, Secret, random_text};
 
 use super::error::SettingsError;
 use super::listener::Listener;
@@ -19,7 +19,7 @@ use super::settings::Settings;
 
 use tokens::TokenSource;
 
-pub use tokens::Tokens;
+pub use tokens::TokenValidation;
 
 const ENABLED: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
@@ -60,12 +60,12 @@ pub struct SaslListener {
     /// PLAIN passwords by user.
     pub passwords: BTreeMap<String, Secret>,
     /// OAUTHBEARER token validation; `None` if the mechanism is disabled.
-    pub tokens: Option<Tokens>,
+    pub tokens: Option<TokenValidation>,
 }
 
 /// The listeners to configure SASL for.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Needs<'a> {
+pub(super) struct SaslRequirements<'a> {
     /// This node's listeners.
     pub(super) listeners: &'a [Listener],
     /// The inter-broker listener, if it requires SASL.
@@ -82,12 +82,15 @@ impl SaslConfig {
         tokens.map(|tokens| Arc::clone(&tokens.keys)).collect()
     }
 
-    pub(super) fn new(settings: &Settings, needs: Needs<'_>) -> Result<Self, SettingsError> {
+    pub(super) fn new(
+        settings: &Settings,
+        needs: SaslRequirements<'_>,
+    ) -> Result<Self, SettingsError> {
         let mut listeners = BTreeMap::new();
         for known in needs.listeners {
             let mut protocols = known.protocols().filter(|protocol| protocol.has_sasl());
             let Some(protocol) = protocols.next() else { continue };
-            let is_single = known.also.is_some() && protocols.next().is_none();
+            let is_single = known.migration_protocol.is_some() && protocols.next().is_none();
             let is_encrypted = is_single.then(|| protocol.has_tls());
             let listener = SaslListener { is_encrypted, ..listener(settings, &known.name)? };
             listeners.insert(known.name.clone(), Arc::new(listener));
@@ -173,7 +176,7 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
         }
         mechanisms.push((mechanism, session_lifetime_ms(settings, listener, mechanism)?));
         if mechanism == Mechanism::OauthBearer {
-            accepted = Some(tokens::accepted(settings, listener)?);
+            accepted = Some(tokens::validation(settings, listener)?);
         }
         if mechanism == Mechanism::Plain {
             let Some(module) = login_module(settings, listener, mechanism)? else {
@@ -232,7 +235,7 @@ fn login(
 ) -> Result<Credentials, SettingsError> {
     let mechanism = chosen(settings, config)?;
     if mechanism == Mechanism::OauthBearer {
-        return Ok(match tokens::shown(settings, to)? {
+        return Ok(match tokens::token_source(settings, to)? {
             TokenSource::File(path) => Credentials::TokenFile(path),
             TokenSource::Endpoint(endpoint) => {
                 let token = Arc::clone(&endpoint.token);
@@ -249,7 +252,7 @@ fn login(
     match (options.remove("username"), options.remove("password")) {
         (Some(user), Some(password)) => {
             let user = user.reveal().to_owned();
-            Ok(Credentials::Fixed(Login { mechanism, user, password }))
+            Ok(Credentials::Fixed(SaslCredentials { mechanism, user, password }))
         }
         _ => {
             let is_inline = inline_module(settings, to, mechanism).is_some();

@@ -19,10 +19,10 @@ const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
 
 /// How to treat settings with unknown names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Unknown {
+pub enum UnknownConfigPolicy {
     /// Fail, since the name is probably a typo.
     #[default]
-    Refuse,
+    Reject,
     /// Ignore the setting.
     Ignore,
 }
@@ -31,7 +31,7 @@ pub enum Unknown {
 #[derive(Clone, Default)]
 pub struct Settings {
     values: BTreeMap<String, String>,
-    unknown: Unknown,
+    unknown: UnknownConfigPolicy,
     /// Ignored settings, with the reason.
     ignored: BTreeMap<String, &'static str>,
     /// The properties file, if there is one.
@@ -51,7 +51,7 @@ impl fmt::Debug for Settings {
 impl Settings {
     /// Creates empty settings.
     #[must_use]
-    pub fn new(unknown: Unknown) -> Self {
+    pub fn new(unknown: UnknownConfigPolicy) -> Self {
         Self { unknown, ..Self::default() }
     }
 
@@ -59,7 +59,7 @@ impl Settings {
     ///
     /// # Errors
     /// [`SettingsError`], with file and line.
-    pub fn read(path: &Path, unknown: Unknown) -> Result<Self, SettingsError> {
+    pub fn read(path: &Path, unknown: UnknownConfigPolicy) -> Result<Self, SettingsError> {
         let bytes = read_bytes(path)?;
         let encoding = |source| SettingsError::Encoding { path: path.to_owned(), source };
         let text = decode(&bytes).map_err(encoding)?;
@@ -178,7 +178,7 @@ impl Settings {
     /// The reason to ignore a setting that failed with `error`, if it can be ignored.
     fn ignorable(&self, error: &ConfigError) -> Option<&'static str> {
         let ConfigError::Unknown { name, .. } = error else { return None };
-        let is_ignored = self.unknown == Unknown::Ignore;
+        let is_ignored = self.unknown == UnknownConfigPolicy::Ignore;
         foreign(name).or_else(|| is_ignored.then_some("no config has this name"))
     }
 

@@ -211,8 +211,8 @@ fn ignores_unknown_names_only_on_request() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("server.properties");
     std::fs::write(&file, format!("{MINIMAL}log.dris=/x\n")).expect("writable");
-    assert!(Settings::read(&file, Unknown::Refuse).is_err());
-    let mut settings = Settings::read(&file, Unknown::Ignore).expect("valid");
+    assert!(Settings::read(&file, UnknownConfigPolicy::Reject).is_err());
+    let mut settings = Settings::read(&file, UnknownConfigPolicy::Ignore).expect("valid");
     settings.apply_override("num.partitons=3").expect("also ignored");
     let inert: Vec<_> = settings.inert().map(|(name, _)| name).collect();
     assert_eq!(inert, ["log.dris", "num.partitons"]);

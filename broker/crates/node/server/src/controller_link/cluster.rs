@@ -17,10 +17,11 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::remote::{Remote, Verdict};
+use super::remote::{AttemptOutcome, RemoteController};
 use super::voters::{add_voter_wait, change_local, change_remote};
 use super::{
-    ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach, VoterChange, VoterChanged,
+    ControllerLink, ControllerScope, ControllerUnavailable, ForwardOutcome, QuorumState,
+    VoterChange, VoterChanged,
 };
 
 /// How long to retry across elections and disconnects, unless `request.timeout.ms` is set.
@@ -44,7 +45,7 @@ pub struct ClusterController {
     kraft_version: watch::Receiver<i16>,
     /// The end offset of the image applied on this node.
     applied: watch::Receiver<i64>,
-    remote: Remote,
+    remote: RemoteController,
     /// [`SHORT_TIMEOUT`], or `controller.quorum.request.timeout.ms` if that is longer.
     short_timeout: Duration,
     /// `request.timeout.ms`, or [`DEFAULT_TIMEOUT`] if that is not set.
@@ -69,14 +70,14 @@ impl ClusterController {
             leadership: thread.leadership.clone(),
             kraft_version: thread.kraft_version.clone(),
             applied,
-            remote: Remote::new(dialer, id, short_timeout),
+            remote: RemoteController::new(dialer, id, short_timeout),
             short_timeout,
             limit: dialer.timeouts().request.unwrap_or(DEFAULT_TIMEOUT),
         }
     }
 
     async fn send_local(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        let reply = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
+        let reply = self.link.submit(request).await.map_err(|_| ControllerUnavailable)?;
         self.visible(reply.end_offset).await;
         Ok(reply.response)
     }
@@ -103,19 +104,19 @@ impl ClusterController {
             }
             let mut sent = request.clone();
             if maybe_done {
-                sent = resend::again(sent, &before);
+                sent = resend::prepare_retry(sent, &before);
             }
             let attempt = self.attempt(&now, sent, left);
             tokio::select! {
                 biased;
                 outcome = attempt => match outcome {
-                    Verdict::Answered(response) if maybe_done => {
+                    AttemptOutcome::Responded(response) if maybe_done => {
                         let image = self.image.load_full();
-                        return Ok(resend::settle(&request, response, &before, &image));
+                        return Ok(resend::adjust_response(&request, response, &before, &image));
                     }
-                    Verdict::Answered(response) => return Ok(response),
+                    AttemptOutcome::Responded(response) => return Ok(response),
                     outcome => {
-                        maybe_done |= matches!(outcome, Verdict::Unknown);
+                        maybe_done |= matches!(outcome, AttemptOutcome::Unknown);
                         pause(&mut leadership, deadline).await;
                     }
                 },
@@ -127,24 +128,29 @@ impl ClusterController {
         }
     }
 
-    async fn attempt(&self, now: &Leadership, request: Request, left: Duration) -> Verdict {
+    async fn attempt(&self, now: &Leadership, request: Request, left: Duration) -> AttemptOutcome {
         match (now.leader, &now.endpoint) {
             (Some(leader), _) if leader == self.id => match self.send_local(request).await {
-                Ok(response) => Verdict::Answered(response),
-                Err(ControllerUnavailable) => Verdict::Unknown,
+                Ok(response) => AttemptOutcome::Responded(response),
+                Err(ControllerUnavailable) => AttemptOutcome::Unknown,
             },
             (Some(NodeId(id)), Some(endpoint)) => {
                 let to = PeerAddress { id, host: endpoint.host.clone(), port: endpoint.port };
                 self.send_remote(&to, request, left).await
             }
-            _ => Verdict::Unanswered,
+            _ => AttemptOutcome::Unreachable,
         }
     }
 
-    async fn send_remote(&self, to: &PeerAddress, request: Request, limit: Duration) -> Verdict {
-        let seen = Remote::is_visible_to_clients(&request);
-        let outcome = self.remote.ask(to, request, limit).await;
-        if seen && matches!(outcome, Verdict::Answered(_)) {
+    async fn send_remote(
+        &self,
+        to: &PeerAddress,
+        request: Request,
+        limit: Duration,
+    ) -> AttemptOutcome {
+        let seen = RemoteController::is_visible_to_clients(&request);
+        let outcome = self.remote.send(to, request, limit).await;
+        if seen && matches!(outcome, AttemptOutcome::Responded(_)) {
             self.catch_up(to, limit).await;
         }
         outcome
@@ -162,15 +168,15 @@ impl ClusterController {
         api: ApiKey,
         envelope: EnvelopeRequest,
         deadline: Instant,
-    ) -> Delivery {
+    ) -> ForwardOutcome {
         let mut leadership = self.leadership.clone();
         let now = leadership.borrow_and_update().clone();
         let (id, endpoint) = match (now.leader, now.endpoint) {
-            (Some(leader), _) if leader == self.id => return Delivery::Declined,
+            (Some(leader), _) if leader == self.id => return ForwardOutcome::Declined,
             (Some(NodeId(id)), Some(endpoint)) => (id, endpoint),
             _ => {
                 pause(&mut leadership, deadline).await;
-                return Delivery::Unanswered;
+                return ForwardOutcome::Unreachable;
             }
         };
         let to = PeerAddress { id, host: endpoint.host, port: endpoint.port };
@@ -178,12 +184,16 @@ impl ClusterController {
         let delivery = tokio::select! {
             biased;
             delivery = self.remote.deliver(&to, envelope, limit) => delivery,
-            () = leader_changed(self.leadership.clone(), now.leader) => Delivery::Unknown,
+            () = leader_changed(self.leadership.clone(), now.leader) => ForwardOutcome::Unknown,
         };
         match &delivery {
-            Delivery::Answered(_) if changes_metadata(api) => self.catch_up(&to, limit).await,
-            Delivery::Answered(_) | Delivery::Declined | Delivery::Failed => {}
-            Delivery::Unanswered | Delivery::Unknown => pause(&mut leadership, deadline).await,
+            ForwardOutcome::Responded(_) if changes_metadata(api) => {
+                self.catch_up(&to, limit).await
+            }
+            ForwardOutcome::Responded(_) | ForwardOutcome::Declined | ForwardOutcome::Failed => {}
+            ForwardOutcome::Unreachable | ForwardOutcome::Unknown => {
+                pause(&mut leadership, deadline).await
+            }
         }
         delivery
     }
@@ -216,7 +226,7 @@ impl ClusterController {
                 }
                 _ => None,
             };
-            match changed.filter(|changed| !changed.is_refusal()) {
+            match changed.filter(|changed| !changed.is_not_leader()) {
                 Some(changed) => return Ok(changed),
                 None => pause(&mut leadership, deadline).await,
             }
@@ -286,19 +296,22 @@ async fn pause(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) 
 }
 
 impl ControllerLink for ClusterController {
-    fn ask(
+    fn send(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>> {
         Box::pin(async move {
             match request {
                 // Wait for the ACLs to be applied: the next forwarded request may depend on them.
-                Request::CreateAcls(_) | Request::DeleteAcls(_) if reach == Reach::Process => {
+                Request::CreateAcls(_) | Request::DeleteAcls(_)
+                    if reach == ControllerScope::Process =>
+                {
                     self.send_local(request).await
                 }
-                _ if reach == Reach::Process => {
-                    let reply = self.link.ask(request).await.map_err(|_| ControllerUnavailable)?;
+                _ if reach == ControllerScope::Process => {
+                    let reply =
+                        self.link.submit(request).await.map_err(|_| ControllerUnavailable)?;
                     Ok(reply.response)
                 }
                 _ => self.send_to_active(request).await,
@@ -311,16 +324,16 @@ impl ControllerLink for ClusterController {
         api: ApiKey,
         envelope: EnvelopeRequest,
         deadline: Instant,
-    ) -> BoxFuture<'_, Delivery> {
+    ) -> BoxFuture<'_, ForwardOutcome> {
         Box::pin(self.deliver_once(api, envelope, deadline))
     }
 
     fn describe_quorum(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>> {
         Box::pin(async move {
-            if reach == Reach::Process {
+            if reach == ControllerScope::Process {
                 return self.link.describe_quorum().await.map_err(|_| ControllerUnavailable);
             }
             self.describe_on_active().await
@@ -336,11 +349,11 @@ impl ControllerLink for ClusterController {
 
     fn change_voters(
         &self,
-        reach: Reach,
+        reach: ControllerScope,
         change: VoterChange,
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         Box::pin(async move {
-            if reach == Reach::Process {
+            if reach == ControllerScope::Process {
                 return Ok(self.change_local(change).await);
             }
             self.change_on_active(change).await

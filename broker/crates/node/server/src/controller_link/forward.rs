@@ -54,7 +54,7 @@ pub(super) async fn send(
 }
 
 /// Whether the response is from a node that is not the active controller.
-pub(super) fn is_refusal(response: &Response) -> bool {
+pub(super) fn is_not_controller(response: &Response) -> bool {
     let is_inactive = |code: ErrorCode| code == ErrorCode::NOT_CONTROLLER;
     match response {
         Response::AllocateProducerIds(response) => is_inactive(response.error_code),

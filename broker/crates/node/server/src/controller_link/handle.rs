@@ -3,22 +3,22 @@
 use std::sync::{Arc, OnceLock};
 
 use barnabas_bugs::invariant;
-use barnabas_controller::{Question, Request, Response};
+use barnabas_controller::{Request, Response, TypedRequest};
 use barnabas_quorum::QuorumView;
 
-use super::{ControllerLink, ControllerUnavailable, Reach, VoterChange, VoterChanged};
+use super::{ControllerLink, ControllerScope, ControllerUnavailable, VoterChange, VoterChanged};
 
 /// A shared, set-once link to the active controller.
 #[derive(Clone, Debug, Default)]
 pub struct ControllerHandle {
     link: Arc<OnceLock<Arc<dyn ControllerLink>>>,
-    reach: Reach,
+    reach: ControllerScope,
 }
 
 impl ControllerHandle {
     /// Returns a handle to the same link with another scope.
     #[must_use]
-    pub fn within(&self, reach: Reach) -> Self {
+    pub fn within(&self, reach: ControllerScope) -> Self {
         Self { link: Arc::clone(&self.link), reach }
     }
 
@@ -37,21 +37,24 @@ impl ControllerHandle {
         self.link.set(link)
     }
 
-    /// Sends an already authorized request: see [`ControllerLink::ask`].
+    /// Sends an already authorized request: see [`ControllerLink::send`].
     ///
     /// # Errors
     ///
     /// Fails if there is no active controller.
-    pub async fn ask<Q: Question>(&self, request: Q) -> Result<Q::Answer, ControllerUnavailable> {
+    pub async fn call<Q: TypedRequest>(
+        &self,
+        request: Q,
+    ) -> Result<Q::Response, ControllerUnavailable> {
         typed_response::<Q>(self.send(request.into()).await?)
     }
 
-    /// As [`ControllerHandle::ask`], for any request.
+    /// As [`ControllerHandle::call`], for any request.
     ///
     /// # Errors
     /// Fails if there is no active controller.
     pub async fn send(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        self.link()?.ask(self.reach, request).await
+        self.link()?.send(self.reach, request).await
     }
 
     /// As [`ControllerLink::describe_quorum`].
@@ -80,10 +83,10 @@ impl ControllerHandle {
 }
 
 /// Extracts the typed response. A type mismatch is a bug, reported to the client as retriable.
-pub(crate) fn typed_response<Q: Question>(
+pub(crate) fn typed_response<Q: TypedRequest>(
     response: Response,
-) -> Result<Q::Answer, ControllerUnavailable> {
-    let typed = Q::answer(response);
+) -> Result<Q::Response, ControllerUnavailable> {
+    let typed = Q::extract_response(response);
     if !invariant!(typed.is_some(), "the controller response does not match the request") {
         tracing::error!("bug: the controller response does not match the request");
     }

@@ -14,31 +14,31 @@ use barnabas_wire::api::describe_quorum::{
 use barnabas_wire::api::{EnvelopeRequest, EnvelopeResponse};
 use barnabas_wire::{ApiKey, ErrorCode};
 
-use super::{Delivery, forward, quorum_view};
+use super::{ForwardOutcome, forward, quorum_view};
 
 /// The outcome of one attempt to reach the controller.
-pub(super) enum Verdict {
-    Answered(Response),
+pub(super) enum AttemptOutcome {
+    Responded(Response),
     /// The controller lost leadership or the connection broke. The request may have been applied.
     Unknown,
     /// The controller is unreachable.
-    Unanswered,
+    Unreachable,
 }
 
 /// Connections to controllers, separated so that heartbeats do not queue behind slow requests.
 #[derive(Debug)]
-pub(super) struct Remote {
+pub(super) struct RemoteController {
     heartbeats: Peers,
     alterations: Peers,
     pub(super) others: Peers,
     pub(super) dialer: Arc<dyn Dialer>,
 }
 
-impl Remote {
+impl RemoteController {
     pub(super) fn new(dialer: &Arc<dyn Dialer>, node: i32, setup: Duration) -> Self {
         let peers = |purpose: &str| {
             Peers::new(Arc::clone(dialer), format!("broker-{node}-{purpose}"))
-                .with_setup_limit(setup)
+                .with_setup_timeout(setup)
         };
         Self {
             heartbeats: peers("heartbeat"),
@@ -48,20 +48,25 @@ impl Remote {
         }
     }
 
-    pub(super) async fn ask(&self, to: &PeerAddress, request: Request, limit: Duration) -> Verdict {
+    pub(super) async fn send(
+        &self,
+        to: &PeerAddress,
+        request: Request,
+        limit: Duration,
+    ) -> AttemptOutcome {
         let peers = match request {
             Request::BrokerHeartbeat(_) | Request::BrokerRegistration(_) => &self.heartbeats,
             Request::AlterPartition(_) => &self.alterations,
             _ => &self.others,
         };
         match forward::send(peers, to, request, limit).await {
-            Ok(response) if forward::is_refusal(&response) => Verdict::Unknown,
-            Ok(response) => Verdict::Answered(response),
+            Ok(response) if forward::is_not_controller(&response) => AttemptOutcome::Unknown,
+            Ok(response) => AttemptOutcome::Responded(response),
             Err(error) => {
                 tracing::debug!(controller = %to, %error, "no response from the controller");
                 match error {
-                    PeerError::Unreachable(_) => Verdict::Unanswered,
-                    _ => Verdict::Unknown,
+                    PeerError::Unreachable(_) => AttemptOutcome::Unreachable,
+                    _ => AttemptOutcome::Unknown,
                 }
             }
         }
@@ -73,26 +78,28 @@ impl Remote {
         to: &PeerAddress,
         envelope: EnvelopeRequest,
         limit: Duration,
-    ) -> Delivery {
+    ) -> ForwardOutcome {
         match self.others.call(to, envelope, limit).await {
             Ok(EnvelopeResponse { error_code: ErrorCode::NONE, response_data: Some(response) }) => {
-                Delivery::Answered(response)
+                ForwardOutcome::Responded(response)
             }
-            Ok(EnvelopeResponse { error_code: ErrorCode::NOT_CONTROLLER, .. }) => Delivery::Unknown,
+            Ok(EnvelopeResponse { error_code: ErrorCode::NOT_CONTROLLER, .. }) => {
+                ForwardOutcome::Unknown
+            }
             Ok(EnvelopeResponse { error_code: ErrorCode::UNKNOWN_SERVER_ERROR, .. }) => {
                 tracing::warn!(controller = %to, "the controller failed to handle a request");
-                Delivery::Failed
+                ForwardOutcome::Failed
             }
             Ok(EnvelopeResponse { error_code, .. }) => {
                 tracing::debug!(controller = %to, error = %error_code, "envelope rejected");
-                Delivery::Declined
+                ForwardOutcome::Declined
             }
-            Err(PeerError::Unsupported(ApiKey::Envelope)) => Delivery::Declined,
+            Err(PeerError::Unsupported(ApiKey::Envelope)) => ForwardOutcome::Declined,
             Err(error) => {
                 tracing::debug!(controller = %to, %error, "no response from the controller");
                 match error {
-                    PeerError::Unreachable(_) => Delivery::Unanswered,
-                    _ => Delivery::Unknown,
+                    PeerError::Unreachable(_) => ForwardOutcome::Unreachable,
+                    _ => ForwardOutcome::Unknown,
                 }
             }
         }

@@ -44,7 +44,7 @@ impl VoterChanged {
 
     /// Whether the request reached a node that is not the leader.
     #[must_use]
-    pub fn is_refusal(&self) -> bool {
+    pub fn is_not_leader(&self) -> bool {
         matches!(self.code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::NOT_CONTROLLER)
     }
 }
@@ -98,7 +98,7 @@ async fn addition(
     };
     let to = PeerAddress { id: request.voter_id, host: listener.host.clone(), port: listener.port };
     let began = Instant::now();
-    let Ok(voter) = Probe::open_unnamed(dialer, &to, probe_limit).await else {
+    let Ok(voter) = Probe::open_unauthenticated(dialer, &to, probe_limit).await else {
         return reject(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
     };
     let probed_ms = i32::try_from(began.elapsed().as_millis()).unwrap_or(i32::MAX);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_partitions::{ImageBrokers, PartitionKey};
 use barnabas_replication::{
-    AlterPartition, AlterPartitionAnswer, AlteredPartition, LeaderEpoch, NodeId, PartitionEpoch,
+    AlterPartition, AlterPartitionOutcome, AlteredPartition, LeaderEpoch, NodeId, PartitionEpoch,
     RecoveryState,
 };
 use barnabas_wire::ErrorCode;
@@ -30,7 +30,7 @@ pub(super) async fn send(node: &Node) {
         let batch = node.replicas.partitions.isr_changes.next().await;
         let broker_epoch = *node.cluster.broker_epoch.borrow();
         let request = request(node.cluster.identity.node_id, broker_epoch, &batch);
-        let results = match node.cluster.controller.ask(request).await {
+        let results = match node.cluster.controller.call(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 let topics = response.topics.into_iter();
                 let results = topics.flat_map(|topic| {
@@ -62,21 +62,21 @@ pub(super) async fn send(node: &Node) {
 fn report(
     node: &Node,
     batch: &Batch,
-    mut results: BTreeMap<PartitionKey, AlterPartitionAnswer>,
+    mut results: BTreeMap<PartitionKey, AlterPartitionOutcome>,
 ) -> bool {
     let image = node.cluster.image.load_full();
     let brokers = ImageBrokers(&image);
     let mut again = false;
     for (key, sent) in batch {
         let Some(replica) = node.replicas.partitions.get(key) else { continue };
-        let result = results.remove(key).unwrap_or(AlterPartitionAnswer::Retry);
-        again |= result == AlterPartitionAnswer::Retry;
-        let failed = !matches!(result, AlterPartitionAnswer::Committed(_));
+        let result = results.remove(key).unwrap_or(AlterPartitionOutcome::Retry);
+        again |= result == AlterPartitionOutcome::Retry;
+        let failed = !matches!(result, AlterPartitionOutcome::Committed(_));
         if failed {
             tracing::debug!(partition = %key, ?result, "failed to change the ISR");
             node.monitoring.metrics.replicas.failed_isr_updates.inc();
         }
-        node.replicas.partitions.alter_answered(&replica, sent, result, &brokers);
+        node.replicas.partitions.on_alter_response(&replica, sent, result, &brokers);
     }
     again
 }
@@ -105,9 +105,9 @@ fn request(broker_id: i32, broker_epoch: i64, batch: &Batch) -> AlterPartitionRe
     AlterPartitionRequest { broker_id, broker_epoch, topics }
 }
 
-fn partition_result(data: &ResponsePartitionData) -> AlterPartitionAnswer {
+fn partition_result(data: &ResponsePartitionData) -> AlterPartitionOutcome {
     match data.error_code {
-        ErrorCode::NONE => AlterPartitionAnswer::Committed(AlteredPartition {
+        ErrorCode::NONE => AlterPartitionOutcome::Committed(AlteredPartition {
             leader_epoch: LeaderEpoch(data.leader_epoch),
             partition_epoch: PartitionEpoch(data.partition_epoch),
             isr: data.isr.iter().copied().map(NodeId).collect(),
@@ -117,14 +117,14 @@ fn partition_result(data: &ResponsePartitionData) -> AlterPartitionAnswer {
             },
         }),
         ErrorCode::INELIGIBLE_REPLICA | ErrorCode::OPERATION_NOT_ATTEMPTED => {
-            AlterPartitionAnswer::Refused
+            AlterPartitionOutcome::Rejected
         }
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
         | ErrorCode::UNKNOWN_TOPIC_ID
         | ErrorCode::FENCED_LEADER_EPOCH
         | ErrorCode::INVALID_UPDATE_VERSION
         | ErrorCode::INVALID_REQUEST
-        | ErrorCode::NEW_LEADER_ELECTED => AlterPartitionAnswer::AwaitMetadata,
-        _ => AlterPartitionAnswer::Retry,
+        | ErrorCode::NEW_LEADER_ELECTED => AlterPartitionOutcome::AwaitMetadata,
+        _ => AlterPartitionOutcome::Retry,
     }
 }

@@ -1,7 +1,7 @@
 //! Log errors on followers.
 
-use barnabas_partitions::follower::Source;
-use barnabas_partitions::{Fault, Replica};
+use barnabas_partitions::follower::FetchSource;
+use barnabas_partitions::{PartitionError, Replica};
 use barnabas_replication::LeaderEpoch;
 use barnabas_storage::AppendError;
 
@@ -10,23 +10,23 @@ use crate::node::Node;
 /// Stops, suspends or delays fetching a partition after a log error.
 pub(super) fn failed(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     replica: &Replica,
     leader_epoch: LeaderEpoch,
-    fault: &Fault,
+    fault: &PartitionError,
 ) {
     let (topic, partition) = (replica.topic(), replica.key.partition);
     match fault {
         // The metadata has changed since the fetch.
-        Fault::NotLeader => {}
-        Fault::Offline
-        | Fault::Append(AppendError::Offline | AppendError::OffsetOutOfOrder { .. }) => {
+        PartitionError::NotLeader => {}
+        PartitionError::Offline
+        | PartitionError::Append(AppendError::Offline | AppendError::OffsetOutOfOrder { .. }) => {
             tracing::error!(topic, partition, error = %fault, "stopped replicating a partition");
             source.core().fail(replica.key, leader_epoch);
         }
         // The log directory logs this once. Suspend long enough for the leader to consider the
         // follower stopped and continue without it.
-        fault if fault.is_for_space() => {
+        fault if fault.is_out_of_space() => {
             let until_ms =
                 node.clock.monotonic_ms() + 2 * node.replicas.replication.silence_max_ms();
             source.core().suspend(replica.key, leader_epoch, until_ms);

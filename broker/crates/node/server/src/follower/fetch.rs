@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::{PeerAddress, PeerConnection, PeerError};
-use barnabas_partitions::follower::Source;
-use barnabas_partitions::{Fault, PartitionKey, Replica, Replicated};
+use barnabas_partitions::follower::FetchSource;
+use barnabas_partitions::{PartitionError, PartitionKey, Replica, Replicated};
 use barnabas_replication::{
-    FetchAnswer, FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch,
-    Partition, SessionFailure,
+    FetchFailure, FetchPosition, FetchTask, FetchTimeout, FetcherRequest, LeaderEpoch, Partition,
+    PartitionFetchOutcome, SessionFailure,
 };
 use barnabas_storage::{AppendError, EpochEnd};
 use barnabas_wire::api::fetch::{
@@ -58,7 +58,7 @@ enum FetchError {
 }
 
 /// Fetches for as long as it is polled.
-pub(super) async fn run(node: Arc<Node>, source: Arc<Source>) {
+pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
     let mut leader = None;
     let mut timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
     let (mut holds, mut stall) = (Holds::default(), Stall::default());
@@ -111,14 +111,14 @@ impl FetchError {
     fn of_session(&self) -> SessionFailure {
         match self {
             Self::Rejected(ErrorCode::FETCH_SESSION_ID_NOT_FOUND) => SessionFailure::NotFound,
-            Self::Rejected(_) => SessionFailure::Refused,
+            Self::Rejected(_) => SessionFailure::Rejected,
             Self::NoEndpoint | Self::Silent(_) | Self::Peer(_) => SessionFailure::Unreachable,
         }
     }
 }
 
 /// Adds the cleaner's progress to the next request, also for partitions without new records.
-fn report_cleaned(node: &Node, source: &Source) {
+fn report_cleaned(node: &Node, source: &FetchSource) {
     for key in node.replicas.partitions.cleaner.take_unreported(|key| source.core().follows(key)) {
         if let Some(replica) = node.replicas.partitions.get(&key) {
             let cleaned_offset = replica.inspect(Partition::cleaned_offset);
@@ -127,7 +127,7 @@ fn report_cleaned(node: &Node, source: &Source) {
     }
 }
 
-async fn wait(node: &Node, source: &Source, deadline: Option<i64>) {
+async fn wait(node: &Node, source: &FetchSource, deadline: Option<i64>) {
     let Some(deadline) = deadline else { return source.changed.notified().await };
     let left_ms = deadline.saturating_sub(node.clock.monotonic_ms());
     let left = Duration::from_millis(u64::try_from(left_ms).unwrap_or(0));
@@ -140,7 +140,7 @@ async fn wait(node: &Node, source: &Source, deadline: Option<i64>) {
 
 async fn send(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     leader: &mut Option<LeaderConnection>,
     request: FetchRequest,
     limit: Duration,
@@ -168,7 +168,7 @@ async fn send(
                 let is_same = registered.is_some_and(|broker| broker.epoch == *epoch);
                 let mut core = source.core();
                 // On a slow link, frequent metadata changes would discard every response.
-                if !is_same || core.has_new() && !connection.is_receiving() {
+                if !is_same || core.has_new_partitions() && !connection.is_receiving() {
                     core.supersede();
                     return SendOutcome::Superseded;
                 }
@@ -180,7 +180,7 @@ async fn send(
 /// Returns the connection, replacing it if the leader's registration has changed.
 fn connect<'a>(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     leader: &'a mut Option<LeaderConnection>,
 ) -> Option<&'a LeaderConnection> {
     let image = node.cluster.image.load();
@@ -250,18 +250,18 @@ fn request(node: &Node, planned: &FetcherRequest<PartitionKey>) -> FetchRequest 
 
 fn handle_response(
     node: &Arc<Node>,
-    source: &Arc<Source>,
+    source: &Arc<FetchSource>,
     response: FetchResponse,
     stall: &mut Stall,
 ) {
     let now_ms = node.clock.monotonic_ms();
-    source.core().session_answered(response.session_id);
+    source.core().on_session_response(response.session_id);
     for topic in response.responses {
         for data in topic.partitions {
             let key = PartitionKey { topic: topic.topic_id, partition: data.partition_index };
             let result = partition_result(&key, &data);
-            let decided = source.core().answered(key, result, now_ms);
-            if matches!(result, FetchAnswer::Failed(_))
+            let decided = source.core().on_partition_response(key, result, now_ms);
+            if matches!(result, PartitionFetchOutcome::Failed(_))
                 && stall.partition_failed(source.core().failures(&key), now_ms)
             {
                 let (broker, error) = (source.broker, data.error_code);
@@ -278,7 +278,7 @@ fn handle_response(
 
 fn execute(
     node: &Arc<Node>,
-    source: &Arc<Source>,
+    source: &Arc<FetchSource>,
     replica: &Arc<Replica>,
     requested: FetchPosition,
     (task, data): (FetchTask, PartitionData),
@@ -296,7 +296,7 @@ fn execute(
 
 fn store(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     replica: &Arc<Replica>,
     requested: FetchPosition,
     data: PartitionData,
@@ -322,39 +322,39 @@ fn store(
                 node.monitoring.metrics.replicas.reassigned_in.inc_by(bytes);
             }
             let mut core = source.core();
-            core.moved(replica.key, position);
+            core.update_position(replica.key, position);
             // At the high watermark the replica is about to join the ISR, and appends would wait
             // for it.
             if is_throttled(node, replica)
-                && node.replicas.throttles.taken(bytes)
+                && node.replicas.throttles.record_fetched(bytes)
                 && position.offset < sent.high_watermark
             {
                 core.hold(replica.key, leader_epoch);
             }
         }
-        Err(Fault::Append(AppendError::OffsetOutOfOrder { end, .. }))
+        Err(PartitionError::Append(AppendError::OffsetOutOfOrder { end, .. }))
             if end != requested.offset =>
         {
             // The partition's previous fetcher was still appending.
             if let Some((_, position)) = replica.following() {
-                source.core().moved(replica.key, position);
+                source.core().update_position(replica.key, position);
             }
         }
         Err(fault) => failed(node, source, replica, leader_epoch, &fault),
     }
 }
 
-fn partition_result(key: &PartitionKey, data: &PartitionData) -> FetchAnswer {
+fn partition_result(key: &PartitionKey, data: &PartitionData) -> PartitionFetchOutcome {
     let failure = match data.error_code {
         ErrorCode::NONE if data.diverging_epoch.end_offset >= 0 => {
             let end = &data.diverging_epoch;
-            return FetchAnswer::Diverging(LeaderEpoch(end.epoch), end.end_offset);
+            return PartitionFetchOutcome::Diverging(LeaderEpoch(end.epoch), end.end_offset);
         }
-        ErrorCode::NONE => return FetchAnswer::Fetched,
+        ErrorCode::NONE => return PartitionFetchOutcome::Fetched,
         ErrorCode::OFFSET_OUT_OF_RANGE => FetchFailure::OutOfRange,
         ErrorCode::FENCED_LEADER_EPOCH => FetchFailure::Fenced,
-        _ => FetchFailure::Later,
+        _ => FetchFailure::Retriable,
     };
     tracing::debug!(partition = %key, code = ?data.error_code, "the leader rejected a fetch");
-    FetchAnswer::Failed(failure)
+    PartitionFetchOutcome::Failed(failure)
 }

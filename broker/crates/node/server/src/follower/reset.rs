@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_partitions::follower::Source;
-use barnabas_partitions::{Fault, Replica};
-use barnabas_replication::{FetchPosition, FetchTimeout, Fit, LeaderEpoch};
+use barnabas_partitions::follower::FetchSource;
+use barnabas_partitions::{PartitionError, Replica};
+use barnabas_replication::{FetchPosition, FetchTimeout, LeaderEpoch, OutOfRangeAction};
 use barnabas_runtime::machine;
 use barnabas_storage::EpochEnd;
 use barnabas_wire::ErrorCode;
@@ -25,14 +25,14 @@ const EARLIEST_LOCAL: i64 = -4;
 /// Truncates the log according to the leader's diverging epoch.
 pub(super) fn truncate(
     node: &Arc<Node>,
-    source: &Arc<Source>,
+    source: &Arc<FetchSource>,
     replica: Arc<Replica>,
     requested: FetchPosition,
     leader_end: EpochEnd,
 ) {
     let clock = Arc::clone(&node.clock);
     let truncation =
-        move |replica: &Replica| replica.agree_with(requested, leader_end, clock.as_ref());
+        move |replica: &Replica| replica.truncate_diverging(requested, leader_end, clock.as_ref());
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
         change(&node, &source, replica, requested.leader_epoch, truncation).await;
@@ -42,7 +42,7 @@ pub(super) fn truncate(
 /// Queries the leader's log start and end offsets and moves the follower into that range.
 pub(super) fn reset(
     node: &Arc<Node>,
-    source: &Arc<Source>,
+    source: &Arc<FetchSource>,
     replica: Arc<Replica>,
     requested: FetchPosition,
 ) {
@@ -51,14 +51,15 @@ pub(super) fn reset(
         let FetchPosition { leader_epoch, offset, .. } = requested;
         let end = list_offset(&node, &source, &replica, leader_epoch, LATEST).await;
         let start = list_offset(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
-        let fit = start.zip(end).map(|(start, end)| Fit::new(offset, start, end));
+        let fit = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
-        let Some(fit) = fit.filter(|fit| *fit != Fit::Stay) else {
+        let Some(fit) = fit.filter(|fit| *fit != OutOfRangeAction::Continue) else {
             source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms());
             return source.changed.notify_one();
         };
         let clock = Arc::clone(&node.clock);
-        let fitting = move |replica: &Replica| replica.fit(requested, fit, clock.as_ref());
+        let fitting =
+            move |replica: &Replica| replica.handle_out_of_range(requested, fit, clock.as_ref());
         change(&node, &source, replica, leader_epoch, fitting).await;
     });
 }
@@ -66,17 +67,17 @@ pub(super) fn reset(
 /// Changes the log on a disk thread, then resumes the fetcher.
 async fn change<F>(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     replica: Arc<Replica>,
     leader_epoch: LeaderEpoch,
     change: F,
 ) where
-    F: FnOnce(&Replica) -> Result<FetchPosition, Fault> + Send + 'static,
+    F: FnOnce(&Replica) -> Result<FetchPosition, PartitionError> + Send + 'static,
 {
     let threads = replica.dir().threads.clone();
     let changing = Arc::clone(&replica);
     match threads.run(move || change(&changing)).await {
-        Ok(Ok(position)) => source.core().moved(replica.key, position),
+        Ok(Ok(position)) => source.core().update_position(replica.key, position),
         Ok(Err(fault)) => failed(node, source, &replica, leader_epoch, &fault),
         Err(_) => source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms()),
     }
@@ -86,7 +87,7 @@ async fn change<F>(
 /// Queries an offset of the leader's log. `None` on failure.
 async fn list_offset(
     node: &Node,
-    source: &Source,
+    source: &FetchSource,
     replica: &Replica,
     leader_epoch: LeaderEpoch,
     timestamp: i64,

@@ -1,6 +1,6 @@
 //! Follower-side replication throttling: `follower.replication.throttled.rate` (KIP-73).
 
-use barnabas_partitions::follower::Source;
+use barnabas_partitions::follower::FetchSource;
 use barnabas_partitions::{PartitionKey, Replica};
 
 use crate::node::Node;
@@ -17,7 +17,12 @@ pub(super) struct Holds {
 impl Holds {
     /// Releases as many partitions as the quota allows, in order, and all that are no longer
     /// throttled. Returns when to call again, if any are still held.
-    pub(super) fn release(&mut self, node: &Node, source: &Source, now_ms: i64) -> Option<i64> {
+    pub(super) fn release(
+        &mut self,
+        node: &Node,
+        source: &FetchSource,
+        now_ms: i64,
+    ) -> Option<i64> {
         source.core().held().next()?;
         let each = node.replicas.replication.fetch_max_bytes.max(1).unsigned_abs();
         let capacity =

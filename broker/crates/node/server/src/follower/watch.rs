@@ -18,9 +18,9 @@ pub(super) async fn watch_followers(node: &Node) {
         let check = checks.begin(node.clock.monotonic_ms());
         let image = node.cluster.image.load_full();
         let brokers = ImageBrokers(&image);
-        node.replicas.partitions.look_at_followers(&brokers, check.awake_since_ms);
+        node.replicas.partitions.check_followers(&brokers, check.awake_since_ms);
         if check.all {
-            node.replicas.partitions.look_at_all_followers(&brokers, check.awake_since_ms);
+            node.replicas.partitions.check_all_followers(&brokers, check.awake_since_ms);
         }
     }
 }

@@ -48,12 +48,12 @@ async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool
     let mut pause = RETRY_MIN;
     while is_needed() {
         let first = assignments.take().await;
-        assignments.put_back(first);
+        assignments.requeue(first);
         tokio::time::sleep(LINGER).await;
         let batch = assignments.take().await;
         let broker_id = node.cluster.identity.node_id;
         let request = request(broker_id, epoch.load(Ordering::Acquire), &batch);
-        let result = node.cluster.controller.ask(request).await;
+        let result = node.cluster.controller.call(request).await;
         let again = match result {
             Ok(response) if response.error_code == ErrorCode::NONE => settle(batch, response),
             Ok(response) => {
@@ -66,7 +66,7 @@ async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool
             pause = RETRY_MIN;
             continue;
         }
-        assignments.put_back(again);
+        assignments.requeue(again);
         tokio::time::sleep(pause).await;
         pause = (pause * 2).min(RETRY_MAX);
     }
@@ -80,7 +80,7 @@ fn settle(mut batch: Batch, response: AssignReplicasToDirsResponse) -> Batch {
             match partition.error_code {
                 ErrorCode::NONE => {
                     if let Some(assignment) = batch.remove(&key) {
-                        assignment.known();
+                        assignment.acknowledge();
                     }
                 }
                 // The partition has since been deleted or reassigned.
@@ -134,7 +134,7 @@ mod tests {
     async fn batch() -> Batch {
         let assignments = Assignments::default();
         for (key, dir) in [(key(1, 0), A), (key(1, 1), B), (key(1, 2), A), (key(2, 0), A)] {
-            assignments.note(key, dir);
+            assignments.enqueue(key, dir);
         }
         assignments.take().await
     }

@@ -50,7 +50,7 @@ pub(super) async fn keep_registered(
         if !accepts_registration(&node.cluster.image.load()) {
             tokio::time::sleep(RETRY).await;
         } else if has_metadata && !is_known(&node) {
-            match node.cluster.controller.ask(request.clone()).await {
+            match node.cluster.controller.call(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {}
                 Ok(response) => {
                     let (code, reason) = (response.error_code, response.error_message);

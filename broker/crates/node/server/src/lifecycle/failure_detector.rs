@@ -31,7 +31,7 @@ pub(super) struct DetectorOptions {
 }
 
 /// Watches for as long as metadata is applied.
-pub(super) async fn keep(
+pub(super) async fn run(
     node: Arc<Node>,
     link: MetadataLink,
     mut leadership: watch::Receiver<Leadership>,
@@ -120,13 +120,13 @@ async fn watch(
                 match Probe::open(node.cluster.dialer.as_ref(), &target.address, limit).await {
                     Ok(opened) => {
                         connection = Some(opened);
-                        ProbeEvent::Answered
+                        ProbeEvent::Responded
                     }
                     Err(error) => failure(error),
                 }
             }
-            ProbeAction::Attend { interval, limit } => match connection.take() {
-                Some(connection) => failure(connection.attend(interval, limit).await),
+            ProbeAction::Poll { interval, limit } => match connection.take() {
+                Some(connection) => failure(connection.monitor(interval, limit).await),
                 None => ProbeEvent::Lost,
             },
             ProbeAction::Report { refused } => {
@@ -140,8 +140,8 @@ async fn watch(
 
 fn failure(error: PeerError) -> ProbeEvent {
     match error {
-        PeerError::Timeout(_) => ProbeEvent::Silent,
-        error if error.is_refusal() => ProbeEvent::Refused,
+        PeerError::Timeout(_) => ProbeEvent::TimedOut,
+        error if error.is_connection_refused() => ProbeEvent::Refused,
         _ => ProbeEvent::Lost,
     }
 }
@@ -151,7 +151,7 @@ fn failure(error: PeerError) -> ProbeEvent {
 async fn report(link: &MetadataLink, target: &ProbeTarget, refused: bool) {
     let (broker_id, broker_epoch) = (target.address.id, target.epoch);
     let result = loop {
-        match link.ask(Request::BrokerUnreachable { broker_id, broker_epoch }).await {
+        match link.submit(Request::BrokerUnreachable { broker_id, broker_epoch }).await {
             Ok(result) => break result,
             Err(NotController) => sleep(NOT_ACTIVE_PAUSE).await,
         }
@@ -163,7 +163,7 @@ async fn report(link: &MetadataLink, target: &ProbeTarget, refused: bool) {
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata_log::{Command, ControllerAnswer};
+    use barnabas_metadata_log::{Command, ControllerReply};
     use tokio::time::timeout;
 
     use super::*;
@@ -175,10 +175,10 @@ mod tests {
             for _ in 0..3 {
                 drop(commands.recv().await);
             }
-            let Some(Command::Ask { request, reply }) = commands.recv().await else { panic!() };
+            let Some(Command::Submit { request, reply }) = commands.recv().await else { panic!() };
             assert!(matches!(*request, Request::BrokerUnreachable { broker_id: 1, .. }));
             let response = Response::BrokerUnreachable(true);
-            reply.send(ControllerAnswer { response, end_offset: 0 }).unwrap();
+            reply.send(ControllerReply { response, end_offset: 0 }).unwrap();
         };
         let address = PeerAddress { id: 1, host: "broker".to_owned(), port: 9092 };
         let gone = ProbeTarget { epoch: 7, address };

@@ -164,7 +164,7 @@ impl HeartbeatSender {
         let mut last_error = String::from("no controller is active");
         loop {
             let login = self.node.security.sasl.to_controllers.as_ref();
-            let awaits_token = login.is_some_and(Credentials::are_awaited);
+            let awaits_token = login.is_some_and(Credentials::is_pending);
             let attempt = self.register_with_retries(request.clone(), &mut last_error);
             let registered = timeout(limit, attempt).await;
             if let Ok(epoch) = registered {
@@ -182,7 +182,7 @@ impl HeartbeatSender {
         last_error: &mut String,
     ) -> i64 {
         loop {
-            match self.node.cluster.controller.ask(request.clone()).await {
+            match self.node.cluster.controller.call(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {
                     return response.broker_epoch;
                 }
@@ -246,7 +246,7 @@ impl HeartbeatSender {
             full_log_dirs: space.full,
             spacious_log_dirs: space.spacious,
         };
-        match self.node.cluster.controller.ask(request).await {
+        match self.node.cluster.controller.call(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
                 self.health.count_heartbeat();
                 offline.iter().for_each(|dir| dir.set_reported());

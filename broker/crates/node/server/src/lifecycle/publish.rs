@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::image::Published;
+use barnabas_metadata::image::PublishedImage;
 use barnabas_runtime::machine;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
@@ -20,14 +20,14 @@ const REOPEN: Duration = Duration::from_secs(5);
 pub(super) fn start(
     node: Arc<Node>,
     events: Arc<ClusterEventLog>,
-    mut published: mpsc::Receiver<Published>,
+    mut published: mpsc::Receiver<PublishedImage>,
     applied: watch::Sender<i64>,
     replaced: watch::Sender<bool>,
 ) {
     machine::spawn(async move {
         let mut reopen = Instant::now();
         while let Some(published) = next(&node, &mut published, &mut reopen).await {
-            let Published { image, changes } = published;
+            let PublishedImage { image, changes } = published;
             if is_replaced(&node, &image) {
                 node.replicas.partitions.step_down();
                 replaced.send_replace(true);
@@ -59,17 +59,17 @@ fn is_fenced(node: &Node, image: &Image) -> bool {
 /// The next image, or the current one again to retry partitions that failed to open.
 async fn next(
     node: &Node,
-    published: &mut mpsc::Receiver<Published>,
+    published: &mut mpsc::Receiver<PublishedImage>,
     reopen: &mut Instant,
-) -> Option<Published> {
+) -> Option<PublishedImage> {
     tokio::select! {
         biased;
         // New images come first: an attempt may take longer than the pause.
         published = published.recv() => published,
-        () = sleep_until(*reopen + REOPEN), if node.replicas.partitions.have_failed() => {
+        () = sleep_until(*reopen + REOPEN), if node.replicas.partitions.has_open_failures() => {
             *reopen = Instant::now();
             let changes = node.replicas.partitions.failed_changes();
-            Some(Published { image: node.cluster.image.load_full(), changes })
+            Some(PublishedImage { image: node.cluster.image.load_full(), changes })
         }
     }
 }

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::config::RequestBounds;
 use crate::controller_link::ControllerHandle;
-use crate::creation::Creations;
+use crate::creation::AutoTopicCreator;
 use crate::producer_ids::ProducerIds;
 
 /// The node id and cluster id.
@@ -53,7 +53,7 @@ pub struct ClusterState {
     /// The same epoch, but set as soon as the controller has responded to the registration.
     pub registered_epoch: Arc<AtomicI64>,
     /// Automatic topic creation.
-    pub(crate) creations: Creations,
+    pub(crate) creations: AutoTopicCreator,
     /// The producer id allocator.
     pub(crate) producer_ids: ProducerIds,
 }
@@ -73,7 +73,7 @@ impl ClusterState {
             peers: Peers::new(Arc::clone(&dialer), format!("broker-{}", identity.node_id)),
             broker_epoch: watch::Sender::new(-1),
             registered_epoch: Arc::new(AtomicI64::new(-1)),
-            creations: Creations::new(clock),
+            creations: AutoTopicCreator::new(clock),
             producer_ids: ProducerIds::default(),
             identity,
             properties,
@@ -89,7 +89,7 @@ impl ClusterState {
         partition.is_some_and(|partition| partition.adding_replicas.contains(&broker))
     }
 
-    /// Creates internal topics, exempt from quotas. See [`Creations::create`].
+    /// Creates internal topics, exempt from quotas. See [`AutoTopicCreator::create`].
     pub(crate) async fn create_topics(&self, topics: Vec<CreatableTopic>, received_ms: i64) {
         self.creations.create(&self.controller, topics, Duration::ZERO, received_ms, |_| ()).await;
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use barnabas_coordinators::{Core, Joining, Shard};
+use barnabas_coordinators::{Core, Shard, TxnOperation};
 use barnabas_metadata::Image;
 use barnabas_metrics::{GroupTotals, ShardGauges, TransactionTotals};
 use barnabas_transactions::{Producer, TopicPartition};
@@ -12,21 +12,22 @@ use barnabas_wire::ErrorCode;
 use super::Node;
 
 impl Node {
-    /// Calls [`TransactionCoordinator::join`](barnabas_coordinators::TransactionCoordinator::join)
+    /// Calls
+    /// [`TransactionCoordinator::add_or_verify`](barnabas_coordinators::TransactionCoordinator::add_or_verify)
     /// and records verification metrics.
     pub async fn join_transaction(
         &self,
         image: &Image,
         transaction: (&str, Producer),
         partitions: &[TopicPartition],
-        joining: Joining,
+        joining: TxnOperation,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let started_ms = self.clock.monotonic_ms();
         let images = || self.cluster.image.load_full();
         let rejected = self
             .coordinators
             .transactions
-            .join(image, &images, transaction, partitions, joining)
+            .add_or_verify(image, &images, transaction, partitions, joining)
             .await;
         let ms = self.clock.monotonic_ms() - started_ms;
         self.monitoring.metrics.coordinators.verified(ms, rejected.len());
@@ -45,7 +46,7 @@ impl Node {
     fn group_totals(&self) -> GroupTotals {
         let mut groups = GroupTotals::default();
         for shard in self.coordinators.groups.all() {
-            let (census, epoch) = (shard.census(), (shard.partition(), shard.leader_epoch()));
+            let (census, epoch) = (shard.stats(), (shard.partition(), shard.leader_epoch()));
             for (kind, count) in census.groups {
                 *groups.groups.entry(kind).or_default() += count;
             }
@@ -62,7 +63,7 @@ impl Node {
     fn transaction_totals(&self) -> TransactionTotals {
         let mut transactions = TransactionTotals::default();
         for shard in self.coordinators.transactions.all() {
-            let (states, timed_out) = shard.census();
+            let (states, timed_out) = shard.stats();
             for (state, count) in states {
                 *transactions.states.entry(state).or_default() += count;
             }

@@ -27,7 +27,7 @@ pub struct Coordinators {
     /// The share partitions that this broker leads.
     pub share_partitions: Arc<SharePartitions>,
     /// Orders requests that wait for transaction verification.
-    pub(crate) turns: VerificationQueues,
+    pub(crate) verification_queues: VerificationQueues,
 }
 
 impl Coordinators {
@@ -65,7 +65,7 @@ impl Coordinators {
             persister,
             share_states,
             share_partitions: Arc::new(share_partitions),
-            turns: VerificationQueues::default(),
+            verification_queues: VerificationQueues::default(),
         }
     }
 }

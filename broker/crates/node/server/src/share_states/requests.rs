@@ -108,7 +108,7 @@ pub(crate) async fn summaries_of(
 ) -> Option<BTreeMap<Partition, StateSummary>> {
     let topics = partitions.iter().map(|(topic, it)| (*topic, it.iter().copied().collect()));
     let request = summary_request(group, topics);
-    let response = node.coordinators.persister.ask_broker(image, coordinator, request).await?;
+    let response = node.coordinators.persister.send_to(image, coordinator, request).await?;
     let known = summaries_in(response).into_iter();
     Some(known.filter_map(|(partition, summary)| Some((partition, summary.ok()?))).collect())
 }

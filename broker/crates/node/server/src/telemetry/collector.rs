@@ -72,7 +72,7 @@ enum SendError {
 impl SendError {
     /// Whether the collector rejected the payload itself.
     fn is_about_content(&self) -> bool {
-        matches!(self, Self::Post(error) if error.is_about_content())
+        matches!(self, Self::Post(error) if error.is_payload_error())
     }
 }
 
@@ -136,7 +136,7 @@ impl Collector {
 
     fn count(&self, pushes: usize, are_exported: bool) {
         if are_exported {
-            self.metrics.passed_on(pushes);
+            self.metrics.exported(pushes);
         } else {
             self.metrics.dropped(pushes);
         }

@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use barnabas_metadata_log::MetadataOptions;
 use barnabas_partitions::{
-    DirectoryFailure, Fault, MoveError, Produced, Read, ReadKind, Replica, Wanted, Watch,
+    DirectoryFailure, MoveError, PartitionError, Produced, ReadKind, ReadParams, ReadResult,
+    Replica, Watch,
 };
 use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_replication::LinePlace;
+use barnabas_replication::SessionPosition;
 use barnabas_runtime::SystemClock;
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault as DiskFault, FaultKind, OpenMode};
@@ -51,7 +52,7 @@ impl Broker {
     /// Starts a broker on the given log directories.
     async fn start_on(disk: SimDisk, paths: &[&str]) -> Self {
         let (shared, clock) = (Arc::new(disk.clone()), Arc::new(SystemClock::default()));
-        let metadata = MetadataOptions::alone(shared, clock, "/metadata".into(), id(0));
+        let metadata = MetadataOptions::standalone(shared, clock, "/metadata".into(), id(0));
         let dirs = paths.iter().enumerate().map(|(index, path)| (Path::new(*path), id(index)));
         let dirs: Vec<_> = dirs.collect();
         Self { inner: StandaloneBroker::start(&dirs, metadata).await, disk }
@@ -67,7 +68,7 @@ impl Broker {
         all.into_iter().find(|replica| replica.dir().path == Path::new(path)).unwrap()
     }
 
-    fn produce(&self, replica: &Replica) -> Result<Produced, Fault> {
+    fn produce(&self, replica: &Replica) -> Result<Produced, PartitionError> {
         let batch = Self::batch(self.node.clock.wall_ms());
         replica.produce(&batch, false, true, self.node.clock.as_ref())
     }
@@ -78,8 +79,8 @@ impl Broker {
         builder.build().to_bytes()
     }
 
-    fn read(replica: &Replica) -> Result<Read, Fault> {
-        replica.read(&Wanted {
+    fn read(replica: &Replica) -> Result<ReadResult, PartitionError> {
+        replica.read(&ReadParams {
             leader_only: true,
             offset: 0,
             max_bytes: 1 << 20,
@@ -93,7 +94,7 @@ impl Broker {
     /// Registers a watch at the end of the partition, as an idle reader does.
     fn watch(replica: &Replica) -> Arc<Watch> {
         let (watch, read) = (Arc::default(), Self::read(replica).unwrap());
-        assert!(replica.watch((&watch, LinePlace::default()), None, read.end_offset, &read));
+        assert!(replica.watch((&watch, SessionPosition::default()), None, read.end_offset, &read));
         watch
     }
 
@@ -107,7 +108,7 @@ impl Broker {
     }
 }
 
-fn code<T>(result: Result<T, Fault>) -> ErrorCode {
+fn code<T>(result: Result<T, PartitionError>) -> ErrorCode {
     result.err().map_or(ErrorCode::NONE, |fault| fault.code())
 }
 
@@ -123,7 +124,7 @@ async fn directory_failure_affects_only_its_partitions() {
     assert_eq!(code(Broker::read(&bad)), ErrorCode::KAFKA_STORAGE_ERROR);
     broker.disk.heal();
     let still = broker.produce(&bad);
-    assert!(matches!(still, Err(Fault::Offline)), "until the next start");
+    assert!(matches!(still, Err(PartitionError::Offline)), "until the next start");
     broker.produce(&good).unwrap();
     assert!(Broker::read(&good).unwrap().range.is_some());
     assert_eq!(broker.node.replicas.partitions.offline_dir_count(), 1);
@@ -172,7 +173,7 @@ async fn a_failed_sync_is_not_tried_again() {
     assert!(!bad.dir().flush(bad.key, produced.info.log_end_offset).await);
     broker.disk.heal();
     bad.dir().offline().await;
-    assert!(matches!(broker.produce(&bad), Err(Fault::Offline)));
+    assert!(matches!(broker.produce(&bad), Err(PartitionError::Offline)));
     assert_eq!(bad.log.recovery_point(), 0);
     broker.stop().await;
 }
@@ -198,17 +199,20 @@ async fn failure_of_last_or_metadata_directory_is_fatal() {
     assert!(broker.produce(&broker.in_dir("/a")).is_err());
     let partitions = &broker.node.replicas.partitions;
     assert_eq!(
-        partitions.lost(Path::new("/a"), soon).await,
+        partitions.fatal_dir_failure(Path::new("/a"), soon).await,
         DirectoryFailure::Metadata("/a".into())
     );
     let never = tokio::time::timeout(
         Duration::from_millis(200),
-        partitions.lost(Path::new("/metadata"), soon),
+        partitions.fatal_dir_failure(Path::new("/metadata"), soon),
     );
     assert!(never.await.is_err(), "one directory remains, and the failure was reported");
     broker.fail("write", "/b/");
     assert!(broker.produce(&broker.in_dir("/b")).is_err());
-    assert_eq!(partitions.lost(Path::new("/metadata"), soon).await, DirectoryFailure::All);
+    assert_eq!(
+        partitions.fatal_dir_failure(Path::new("/metadata"), soon).await,
+        DirectoryFailure::All
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -224,7 +228,7 @@ async fn a_full_volume_rejects_records_until_there_is_space() {
             Err(fault) => break fault,
         }
     };
-    assert!(matches!(rejected, Fault::NoSpace), "{rejected}");
+    assert!(matches!(rejected, PartitionError::NoSpace), "{rejected}");
     assert_eq!(rejected.code(), ErrorCode::KAFKA_STORAGE_ERROR);
     assert!(replica.dir().is_full() && !replica.is_offline());
     assert!(Broker::read(&replica).unwrap().range.is_some());
@@ -251,7 +255,7 @@ async fn a_follower_stores_committed_offsets_on_a_full_volume() {
     while broker.produce(&records).is_ok() {}
     let batch = Broker::batch(1000);
     let store = |replica: &Replica| replica.store(&batch, 0, broker.node.clock.as_ref());
-    assert!(matches!(store(&records), Err(Fault::NoSpace)));
+    assert!(matches!(store(&records), Err(PartitionError::NoSpace)));
     assert!(store(&offsets).unwrap().is_some());
     broker.stop().await;
 }

@@ -25,7 +25,7 @@ async fn start(dir: &Path) -> StandaloneBroker {
 /// Starts a broker that takes a metadata snapshot every `snapshot_bytes`.
 async fn start_with_snapshots_after(dir: &Path, snapshot_bytes: u64) -> StandaloneBroker {
     let (disk, clock) = (Arc::new(RealDisk), Arc::new(SystemClock::default()));
-    let metadata = MetadataOptions::alone(disk, clock, dir.to_path_buf(), DIR_ID);
+    let metadata = MetadataOptions::standalone(disk, clock, dir.to_path_buf(), DIR_ID);
     let metadata = MetadataOptions { snapshot_bytes, ..metadata };
     let broker = StandaloneBroker::start(&[(dir, DIR_ID)], metadata).await;
     assert_eq!(broker.node.monitoring.health.state(), BrokerState::Running);
@@ -107,10 +107,10 @@ async fn replaced_broker_resigns_leadership_and_fails() {
     // Simulate a pause during which another process registers with the same broker ID.
     let broker_epoch = broker.lifecycle.broker_epoch();
     let unreachable = Request::BrokerUnreachable { broker_id: 1, broker_epoch };
-    broker.lifecycle.link().ask(unreachable).await.unwrap();
+    broker.lifecycle.link().submit(unreachable).await.unwrap();
     let other = Registration { log_dirs: vec![DIR_ID], ..registration(&[]) };
     let other = other.request(Uuid([9; 16]), 0);
-    let registered = broker.node.cluster.controller.ask(other).await.unwrap();
+    let registered = broker.node.cluster.controller.call(other).await.unwrap();
     assert_eq!(registered.error_code, ErrorCode::NONE);
     let error = broker.lifecycle.failed().await;
     assert!(matches!(error, LifecycleError::Replaced(1)), "{error}");

@@ -15,7 +15,7 @@ use super::support::StandaloneBroker;
 async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_response() {
     let (disk, clock) = (Arc::new(SimDisk::new(1)), Arc::new(SystemClock::default()));
     let id = Uuid([7; 16]);
-    let metadata = MetadataOptions::alone(disk, clock, "/metadata".into(), id);
+    let metadata = MetadataOptions::standalone(disk, clock, "/metadata".into(), id);
     // This broker sends no heartbeats of its own once it runs.
     let broker = StandaloneBroker::start(&[(Path::new("/a"), id)], metadata).await;
     assert!(broker.node.monitoring.health.is_ready());
@@ -27,7 +27,7 @@ async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_r
             want_fence,
             ..BrokerHeartbeatRequest::default()
         };
-        broker.node.cluster.controller.ask(request).await.unwrap();
+        broker.node.cluster.controller.call(request).await.unwrap();
         broker.until(|image| image.cluster.broker(1).unwrap().fenced == want_fence).await;
         assert_eq!(broker.node.monitoring.health.is_ready(), !want_fence);
     }

@@ -3,7 +3,7 @@ use crate::batch::RecordBatch;
 use crate::builder::{BatchBuilder, BatchOptions, ProducerFields};
 use crate::compression::Codec;
 
-const HORIZON: Horizon = Horizon { at_ms: 90_000, always: false };
+const HORIZON: DeleteHorizon = DeleteHorizon { at_ms: 90_000, always: false };
 
 /// Records `k0` to `k4` at 1000 to 1004 ms; the fourth is a tombstone.
 fn batch(codec: Codec) -> RecordBatch {
@@ -18,7 +18,7 @@ fn batch(codec: Codec) -> RecordBatch {
     RecordBatch::parse(&builder.build().to_bytes()).unwrap()
 }
 
-fn kept(batch: &RecordBatch, horizon: Horizon, keep: &[i64]) -> Filtered {
+fn kept(batch: &RecordBatch, horizon: DeleteHorizon, keep: &[i64]) -> Filtered {
     let plain = batch.decompress(1 << 20).unwrap();
     filter(&batch.header, &plain, horizon, |record| keep.contains(&record.offset)).unwrap()
 }
@@ -65,7 +65,7 @@ fn a_tombstone_gives_its_batch_a_horizon_once() {
     let first = rewritten(kept(&before, HORIZON, &all));
     assert_eq!(first.header.delete_horizon_ms(), Some(90_000));
     assert_eq!(records(&first), records(&before), "timestamps are the same");
-    let later = Horizon { at_ms: 120_000, always: false };
+    let later = DeleteHorizon { at_ms: 120_000, always: false };
     assert_eq!(kept(&first, later, &all), Filtered::Unchanged);
     let fewer = rewritten(kept(&first, later, &[103, 104]));
     assert_eq!(fewer.header.delete_horizon_ms(), Some(90_000));
@@ -76,7 +76,7 @@ fn a_tombstone_gives_its_batch_a_horizon_once() {
 fn sets_horizon_without_tombstones_only_if_forced() {
     let before = rewritten(kept(&batch(Codec::None), HORIZON, &[100, 104]));
     assert_eq!(kept(&before, HORIZON, &[100, 104]), Filtered::Unchanged);
-    let always = Horizon { always: true, ..HORIZON };
+    let always = DeleteHorizon { always: true, ..HORIZON };
     let marked = rewritten(kept(&before, always, &[100, 104]));
     assert_eq!(marked.header.delete_horizon_ms(), Some(90_000));
     assert_eq!(kept(&before, always, &[]), Filtered::Nothing);

@@ -4,7 +4,7 @@ use std::io::Read;
 
 use bytes::Bytes;
 
-use super::{Rules, ValidationError, too_large};
+use super::{ValidationError, ValidationRules, too_large};
 use crate::batch::EncodedBatch;
 use crate::compression::{Codec, compress_into, decompress, decompressor};
 use crate::header::{BatchError, BatchHeader};
@@ -20,7 +20,7 @@ pub(super) fn rewrite(
     mut stored: BatchHeader,
     records: &Bytes,
     target: Codec,
-    rules: &Rules,
+    rules: &ValidationRules,
     deltas_in_order: bool,
 ) -> Result<EncodedBatch, ValidationError> {
     let codec = header.codec().map_err(ValidationError::Corrupt)?;

@@ -26,13 +26,13 @@ fn changed(change: impl FnOnce(&mut BatchHeader)) -> Bytes {
 }
 
 fn rejected(bytes: &Bytes) -> ValidationError {
-    validate(bytes, &Rules::default(), NOW).unwrap_err()
+    validate(bytes, &ValidationRules::default(), NOW).unwrap_err()
 }
 
 #[test]
 fn good_batch_is_kept_verbatim() {
     let bytes = bytes();
-    let validated = validate(&bytes, &Rules::default(), NOW).unwrap();
+    let validated = validate(&bytes, &ValidationRules::default(), NOW).unwrap();
     assert_eq!(validated.batch.to_bytes(), bytes);
     assert_eq!(validated.batch.parts()[1].as_ptr(), bytes[HEADER_LEN..].as_ptr());
     assert_eq!(validated.max_timestamp, NOW);
@@ -43,7 +43,7 @@ fn good_batch_is_kept_verbatim() {
 #[test]
 fn wrong_max_timestamp_is_corrected() {
     let bytes = changed(|header| header.max_timestamp = 5);
-    let validated = validate(&bytes, &Rules::default(), NOW).unwrap();
+    let validated = validate(&bytes, &ValidationRules::default(), NOW).unwrap();
     let stored = RecordBatch::parse(&validated.batch.to_bytes()).unwrap();
     stored.verify().unwrap();
     assert_eq!(stored.header.max_timestamp, NOW);
@@ -51,7 +51,8 @@ fn wrong_max_timestamp_is_corrected() {
 
 #[test]
 fn log_append_time_is_set_in_place() {
-    let rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
+    let rules =
+        ValidationRules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
     for codec in [Codec::None, Codec::Zstd] {
         let bytes = builder(BatchOptions { codec, ..Default::default() }).build().to_bytes();
         let validated = validate(&bytes, &rules, NOW + 77).unwrap();
@@ -107,11 +108,11 @@ fn rejects_invalid_headers() {
 #[test]
 fn size_is_checked_before_and_after_recompression() {
     let bytes = bytes();
-    let rules = Rules { max_message_bytes: bytes.len() - 1, ..Default::default() };
+    let rules = ValidationRules { max_message_bytes: bytes.len() - 1, ..Default::default() };
     let error = validate(&bytes, &rules, NOW).unwrap_err();
     assert_eq!(error, ValidationError::TooLarge { size: bytes.len(), max: bytes.len() - 1 });
     let packed = builder(BatchOptions { codec: Codec::Gzip, ..Default::default() }).build();
-    let rules = Rules {
+    let rules = ValidationRules {
         max_message_bytes: packed.size() + 10,
         codec: Some(Codec::None),
         ..Default::default()
@@ -123,7 +124,7 @@ fn size_is_checked_before_and_after_recompression() {
 #[test]
 fn zstd_needs_a_new_enough_request() {
     let packed = builder(BatchOptions { codec: Codec::Zstd, ..Default::default() }).build();
-    let rules = Rules { allow_zstd: false, ..Default::default() };
+    let rules = ValidationRules { allow_zstd: false, ..Default::default() };
     let error = validate(&packed.to_bytes(), &rules, NOW).unwrap_err();
     assert_eq!(error, ValidationError::UnsupportedCompression);
 }
@@ -133,14 +134,14 @@ fn compacted_topics_need_keys() {
     let mut builder = BatchBuilder::new(BatchOptions::default());
     builder.append(NOW, Some(b"k"), None);
     builder.append(NOW, None, Some(b"v"));
-    let rules = Rules { compacted: true, ..Default::default() };
+    let rules = ValidationRules { compacted: true, ..Default::default() };
     let error = validate(&builder.build().to_bytes(), &rules, NOW).unwrap_err();
     assert_eq!(error, ValidationError::Records(vec![(1, RecordFault::MissingKey)]));
 }
 
 #[test]
 fn timestamps_are_bounded_on_both_sides() {
-    let rules = Rules { before_max_ms: 100, after_max_ms: 50, ..Default::default() };
+    let rules = ValidationRules { before_max_ms: 100, after_max_ms: 50, ..Default::default() };
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for timestamp in [NOW - 100, NOW - 101, NOW + 50, NOW + 51, -1] {
         builder.append(timestamp, None, None);
@@ -161,8 +162,9 @@ fn producers_may_not_claim_log_append_time_without_a_time_or_in_such_a_topic() {
             header.max_timestamp = max_timestamp;
         })
     };
-    let append_time = Rules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
-    for (bytes, rules) in [(claimed(-1), Rules::default()), (claimed(NOW), append_time)] {
+    let append_time =
+        ValidationRules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
+    for (bytes, rules) in [(claimed(-1), ValidationRules::default()), (claimed(NOW), append_time)] {
         match validate(&bytes, &rules, NOW).unwrap_err() {
             ValidationError::Records(faults) => {
                 assert_eq!(faults.len(), 10);
@@ -177,9 +179,10 @@ fn producers_may_not_claim_log_append_time_without_a_time_or_in_such_a_topic() {
 fn batch_copied_from_a_log_append_time_topic_gets_its_create_times_back() {
     for codec in [Codec::None, Codec::Gzip, Codec::Lz4, Codec::Snappy, Codec::Zstd] {
         let produced = builder(BatchOptions { codec, ..Default::default() }).build().to_bytes();
-        let topic = Rules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
+        let topic =
+            ValidationRules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
         let copied = validate(&produced, &topic, NOW + 77).unwrap().batch.to_bytes();
-        let validated = validate(&copied, &Rules::default(), NOW + 99).unwrap();
+        let validated = validate(&copied, &ValidationRules::default(), NOW + 99).unwrap();
         assert_eq!(validated.batch.to_bytes(), produced, "{codec:?}");
         assert_eq!((validated.max_timestamp, validated.log_append_time), (NOW, -1));
     }
@@ -196,7 +199,7 @@ fn holes_in_the_deltas_are_closed() {
     header.records_count = 2;
     header.last_offset_delta = 1;
     let bytes = EncodedBatch::seal(header, Bytes::from(sparse)).to_bytes();
-    let validated = validate(&bytes, &Rules::default(), NOW).unwrap();
+    let validated = validate(&bytes, &ValidationRules::default(), NOW).unwrap();
     assert!(validated.rewritten);
     let stored = RecordBatch::parse(&validated.batch.to_bytes()).unwrap();
     let payload = stored.decompress(1000).unwrap();
@@ -211,7 +214,7 @@ proptest! {
         let producer = ProducerFields { id: 12, epoch: 3, base_sequence: 40 };
         let options = BatchOptions { codec: codecs[from], producer, ..Default::default() };
         let original = RecordBatch::parse(&builder(options).build().to_bytes()).unwrap();
-        let rules = Rules { codec: Some(codecs[to]), ..Default::default() };
+        let rules = ValidationRules { codec: Some(codecs[to]), ..Default::default() };
         let validated = validate(original.bytes(), &rules, NOW).unwrap();
         prop_assert_eq!(validated.rewritten, from != to);
         let stored = RecordBatch::parse(&validated.batch.to_bytes()).unwrap();
@@ -224,7 +227,7 @@ proptest! {
 
     #[test]
     fn random_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-        let _ = validate(&Bytes::from(bytes), &Rules::default(), NOW);
+        let _ = validate(&Bytes::from(bytes), &ValidationRules::default(), NOW);
     }
 
     #[test]
@@ -238,7 +241,7 @@ proptest! {
         header.last_offset_delta = count - 1;
         header.attributes = codec;
         let bytes = EncodedBatch::seal(header, Bytes::from(records)).to_bytes();
-        let _ = validate(&bytes, &Rules::default(), NOW);
+        let _ = validate(&bytes, &ValidationRules::default(), NOW);
     }
 }
 
@@ -247,8 +250,8 @@ fn compacted_topic_rejects_batch_too_large_to_clean() {
     let mut builder = BatchBuilder::new(BatchOptions { codec: Codec::Zstd, ..Default::default() });
     builder.append(NOW, Some(b"k"), Some(&vec![0; MAX_COMPACTED_BYTES]));
     let bytes = builder.build().to_bytes();
-    validate(&bytes, &Rules::default(), NOW).unwrap();
-    let rules = Rules { compacted: true, ..Default::default() };
+    validate(&bytes, &ValidationRules::default(), NOW).unwrap();
+    let rules = ValidationRules { compacted: true, ..Default::default() };
     let error = validate(&bytes, &rules, NOW).unwrap_err();
     assert_eq!(error, ValidationError::InvalidRecords(BatchError::TooLarge));
 }

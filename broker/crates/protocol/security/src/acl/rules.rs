@@ -46,7 +46,7 @@ impl AccessRules {
         operation: Operation,
         resource: Resource<'_>,
     ) -> bool {
-        if self.super_users.contain(requester.principal) {
+        if self.super_users.contains(requester.principal) {
             return true;
         }
         let Some(acls) = &self.acls else { return false };

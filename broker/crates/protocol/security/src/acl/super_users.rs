@@ -38,7 +38,7 @@ impl SuperUsers {
 
     /// Whether `principal` is a super user.
     #[must_use]
-    pub fn contain(&self, principal: &Principal) -> bool {
+    pub fn contains(&self, principal: &Principal) -> bool {
         self.names.contains(principal.name())
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::scram::{ClientFirstError, ServerFirst};
-use super::{BearerToken, Denied, Mechanism, ScramMechanism, Users, bearer, plain};
+use super::{BearerToken, Mechanism, SaslError, ScramMechanism, Users, bearer, plain};
 use crate::Principal;
 
 /// Minimum interval between the starts of two re-authentications.
@@ -40,7 +40,7 @@ enum Exchange {
     ScramProof(ScramMechanism, Box<ServerFirst>, Option<i64>),
     Bearer,
     /// The next message fails with this error.
-    Rejected(Denied),
+    Rejected(SaslError),
 }
 
 /// A successfully authenticated client.
@@ -65,11 +65,11 @@ struct Session {
 /// A request that is illegal in the current state. The connection closes without a response.
 #[derive(Clone, Copy, Debug, Error, PartialEq, Eq)]
 #[error("not expected before authentication, or without SASL")]
-pub struct Unexpected;
+pub struct UnexpectedRequest;
 
 /// Result of a SaslHandshake request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Handshake {
+pub enum HandshakeOutcome {
     /// The mechanism is enabled.
     Accepted,
     /// The mechanism is not enabled. The connection closes after the response.
@@ -78,7 +78,7 @@ pub enum Handshake {
 
 /// Result of processing a SASL message.
 #[derive(Debug)]
-pub enum Verdict {
+pub enum SaslOutcome {
     /// The exchange continues with this challenge.
     Continue(Vec<u8>),
     /// Authentication succeeded.
@@ -89,16 +89,16 @@ pub enum Verdict {
         lifetime_ms: i64,
     },
     /// Authentication failed. The connection closes after the response.
-    Denied(Denied),
+    Denied(SaslError),
 }
 
 /// Result of a SaslHandshake request on an authenticated connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reauthentication {
+pub enum ReauthenticationOutcome {
     /// Re-authentication has started.
-    Begun,
+    Started,
     /// The session does not expire, or the last re-authentication was too recent.
-    Refused,
+    Rejected,
 }
 
 impl Authenticator {
@@ -117,7 +117,7 @@ impl Authenticator {
 
     /// Whether the session has expired, so the client must re-authenticate before other requests.
     #[must_use]
-    pub fn has_ended(&self, now_ms: i64) -> bool {
+    pub fn has_expired(&self, now_ms: i64) -> bool {
         let expires_ms = self.session.as_ref().and_then(|session| session.expires_ms);
         expires_ms.is_some_and(|expires_ms| now_ms > expires_ms)
     }
@@ -140,25 +140,25 @@ impl Authenticator {
     /// # Errors
     ///
     /// Fails if authentication has started.
-    pub fn may_ask_versions(&self) -> Result<(), Unexpected> {
-        if matches!(self.state, SaslState::Start) { Ok(()) } else { Err(Unexpected) }
+    pub fn check_api_versions(&self) -> Result<(), UnexpectedRequest> {
+        if matches!(self.state, SaslState::Start) { Ok(()) } else { Err(UnexpectedRequest) }
     }
 
     /// Handles a SaslHandshake request on an authenticated connection.
-    pub fn reauthenticate(&mut self, now_ms: i64) -> Reauthentication {
+    pub fn reauthenticate(&mut self, now_ms: i64) -> ReauthenticationOutcome {
         let expires = self.session.as_ref().is_some_and(|session| session.expires_ms.is_some());
         let is_soon =
             self.reauthenticated_ms.is_some_and(|ms| now_ms - ms < REAUTHENTICATION_MIN_MS);
         if !expires || is_soon {
-            return Reauthentication::Refused;
+            return ReauthenticationOutcome::Rejected;
         }
         self.reauthenticated_ms = Some(now_ms);
         self.state = SaslState::Start;
-        Reauthentication::Begun
+        ReauthenticationOutcome::Started
     }
 
     /// Fails authentication because another request arrived instead of a SASL message.
-    pub fn break_off(&mut self) {
+    pub fn abort(&mut self) {
         self.state = SaslState::Failed;
     }
 
@@ -167,18 +167,18 @@ impl Authenticator {
     /// # Errors
     ///
     /// Fails if a mechanism was already selected.
-    pub fn handshake(&mut self, mechanism: &str) -> Result<Handshake, Unexpected> {
+    pub fn handshake(&mut self, mechanism: &str) -> Result<HandshakeOutcome, UnexpectedRequest> {
         if !matches!(self.state, SaslState::Start) {
-            return Err(Unexpected);
+            return Err(UnexpectedRequest);
         }
         let mut enabled = self.enabled.iter().map(|(enabled, _)| *enabled);
         let Some(chosen) = enabled.find(|enabled| enabled.name() == mechanism) else {
             self.state = SaslState::Failed;
-            return Ok(Handshake::Unsupported);
+            return Ok(HandshakeOutcome::Unsupported);
         };
         let before = self.session.as_ref().map_or(chosen, |session| session.mechanism);
         self.state = SaslState::Tokens(match chosen {
-            _ if before != chosen => Exchange::Rejected(Denied::OtherMechanism {
+            _ if before != chosen => Exchange::Rejected(SaslError::MechanismChanged {
                 before: before.name(),
                 now: chosen.name(),
             }),
@@ -186,7 +186,7 @@ impl Authenticator {
             Mechanism::Scram(mechanism) => Exchange::Scram(mechanism),
             Mechanism::OauthBearer => Exchange::Bearer,
         });
-        Ok(Handshake::Accepted)
+        Ok(HandshakeOutcome::Accepted)
     }
 
     /// Processes a SASL message. `nonce` must be a fresh random string.
@@ -200,33 +200,35 @@ impl Authenticator {
         token: &[u8],
         nonce: &str,
         users: &dyn Users,
-    ) -> Result<Verdict, Unexpected> {
+    ) -> Result<SaslOutcome, UnexpectedRequest> {
         if !self.expects_token() {
-            return Err(Unexpected);
+            return Err(UnexpectedRequest);
         }
         // Any error leaves the state at `Failed`.
         let SaslState::Tokens(exchange) = std::mem::replace(&mut self.state, SaslState::Failed)
         else {
-            return Err(Unexpected);
+            return Err(UnexpectedRequest);
         };
         let again = self.session.is_some();
-        let denied =
-            |mechanism: ScramMechanism| Denied::Credentials { mechanism: mechanism.name(), again };
+        let denied = |mechanism: ScramMechanism| SaslError::Credentials {
+            mechanism: mechanism.name(),
+            again,
+        };
         let accepted = match exchange {
             Exchange::Rejected(error) => Err(error),
             Exchange::Plain => plain::authenticate(token, users)
                 .map(|user| Authenticated::new(Mechanism::Plain, user, String::new())),
             Exchange::Bearer => match bearer::authenticate(token, again, users) {
-                Ok(BearerToken { user, life_ms }) => {
+                Ok(BearerToken { user, lifetime_ms: life_ms }) => {
                     let authenticated =
                         Authenticated::new(Mechanism::OauthBearer, user, String::new());
                     Ok(Authenticated { life_ms: Some(life_ms), ..authenticated })
                 }
-                Err(error @ Denied::Token(_)) => {
+                Err(error @ SaslError::Token(_)) => {
                     // The client must acknowledge the error before the connection closes.
-                    let response = error.answer().into_bytes();
+                    let response = error.client_message().into_bytes();
                     self.state = SaslState::Tokens(Exchange::Rejected(error));
-                    return Ok(Verdict::Continue(response));
+                    return Ok(SaslOutcome::Continue(response));
                 }
                 Err(error) => Err(error),
             },
@@ -237,9 +239,9 @@ impl Authenticator {
                         first.token_life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
                     let exchange = Exchange::ScramProof(mechanism, Box::new(first), expires_ms);
                     self.state = SaslState::Tokens(exchange);
-                    return Ok(Verdict::Continue(message));
+                    return Ok(SaslOutcome::Continue(message));
                 }
-                Err(ClientFirstError::OtherIdentity) => Err(Denied::OtherIdentity),
+                Err(ClientFirstError::OtherIdentity) => Err(SaslError::AuthorizationIdMismatch),
                 Err(ClientFirstError::Malformed) => Err(denied(mechanism)),
             },
             Exchange::ScramProof(mechanism, first, expires_ms) => match first.finish(token) {
@@ -256,8 +258,8 @@ impl Authenticator {
             },
         };
         Ok(match accepted.and_then(|authenticated| self.start_session(now_ms, authenticated)) {
-            Ok((lifetime_ms, message)) => Verdict::Accepted { message, lifetime_ms },
-            Err(error) => Verdict::Denied(error),
+            Ok((lifetime_ms, message)) => SaslOutcome::Accepted { message, lifetime_ms },
+            Err(error) => SaslOutcome::Denied(error),
         })
     }
 
@@ -266,18 +268,18 @@ impl Authenticator {
         &mut self,
         now_ms: i64,
         authenticated: Authenticated,
-    ) -> Result<(i64, Vec<u8>), Denied> {
+    ) -> Result<(i64, Vec<u8>), SaslError> {
         let Authenticated { mechanism, user, message, life_ms, is_by_token } = authenticated;
         let before = self.session.as_ref().map(|session| session.principal.name());
         if let Some(before) = before.filter(|before| *before != user) {
-            return Err(Denied::OtherPrincipal { before: before.to_owned(), now: user });
+            return Err(SaslError::PrincipalChanged { before: before.to_owned(), now: user });
         }
         let enabled = self.enabled.iter().find(|(enabled, _)| *enabled == mechanism);
         let longest_ms = enabled.and_then(|(_, life_ms)| *life_ms);
         let life_ms = life_ms.into_iter().chain(longest_ms).min();
         let expires_ms = life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
         let principal = match is_by_token {
-            true => Principal::by_token(&user),
+            true => Principal::token_owner(&user),
             false => Principal::user(&user),
         };
         self.session = Some(Session { mechanism, principal, expires_ms });
@@ -304,7 +306,7 @@ mod tests {
     use super::super::scram::tests::{
         TOKEN_ID, TOKEN_LIFE_MS, TestUsers, TokenLogin, delegation_key,
     };
-    use super::super::{Login, Secret};
+    use super::super::{SaslCredentials, Secret};
     use super::*;
 
     const SHA_256: Mechanism = Mechanism::Scram(ScramMechanism::Sha256);
@@ -320,21 +322,21 @@ mod tests {
         now_ms: i64,
         mechanism: Mechanism,
         user: &str,
-    ) -> Verdict {
+    ) -> SaslOutcome {
         let password = Secret::new(format!("pencil of {user}"));
-        let login = Login { mechanism, user: user.to_owned(), password };
-        assert_eq!(server.handshake(mechanism.name()), Ok(Handshake::Accepted));
+        let login = SaslCredentials { mechanism, user: user.to_owned(), password };
+        assert_eq!(server.handshake(mechanism.name()), Ok(HandshakeOutcome::Accepted));
         let (mut message, mut proof) = login.begin("client".to_owned());
         let users = TestUsers::new("alice", "pencil of alice").and("bob", "pencil of bob");
         loop {
             let outcome = server.token(now_ms, &message, "server", &users).unwrap();
-            let Verdict::Continue(response) = &outcome else { return outcome };
+            let SaslOutcome::Continue(response) = &outcome else { return outcome };
             message = proof.next(response).unwrap().expect("a proof");
         }
     }
 
-    fn lifetime(outcome: &Verdict) -> i64 {
-        let Verdict::Accepted { lifetime_ms, .. } = outcome else { panic!("{outcome:?}") };
+    fn lifetime(outcome: &SaslOutcome) -> i64 {
+        let SaslOutcome::Accepted { lifetime_ms, .. } = outcome else { panic!("{outcome:?}") };
         *lifetime_ms
     }
 
@@ -342,28 +344,28 @@ mod tests {
     fn enforces_request_order() {
         let mut server = connection(None);
         let users = TestUsers::new("alice", "pencil");
-        assert_eq!(server.may_ask_versions(), Ok(()));
+        assert_eq!(server.check_api_versions(), Ok(()));
         assert!(server.token(0, b"\0alice\0pencil", "", &users).is_err());
         assert_eq!(server.principal(), None);
         assert_eq!(lifetime(&log_in(&mut server, 0, Mechanism::Plain, "alice")), 0);
         assert_eq!(server.principal().map(Principal::name), Some("alice"));
-        assert_eq!(server.may_ask_versions(), Err(Unexpected));
-        assert_eq!(server.handshake("PLAIN"), Err(Unexpected));
+        assert_eq!(server.check_api_versions(), Err(UnexpectedRequest));
+        assert_eq!(server.handshake("PLAIN"), Err(UnexpectedRequest));
         assert!(server.token(0, b"\0alice\0pencil", "", &users).is_err());
-        assert_eq!(server.reauthenticate(5000), Reauthentication::Refused);
-        assert!(!server.has_ended(i64::MAX));
+        assert_eq!(server.reauthenticate(5000), ReauthenticationOutcome::Rejected);
+        assert!(!server.has_expired(i64::MAX));
     }
 
     #[test]
     fn failure_is_terminal() {
         let mut server = connection(None);
-        assert_eq!(server.handshake("GSSAPI"), Ok(Handshake::Unsupported));
+        assert_eq!(server.handshake("GSSAPI"), Ok(HandshakeOutcome::Unsupported));
         assert!(server.has_failed());
-        assert_eq!(server.handshake("PLAIN"), Err(Unexpected));
+        assert_eq!(server.handshake("PLAIN"), Err(UnexpectedRequest));
         for mechanism in Mechanism::ALL {
             let mut server = connection(None);
             let outcome = log_in(&mut server, 0, mechanism, "mallory");
-            let Verdict::Denied(error) = outcome else { panic!("{outcome:?}") };
+            let SaslOutcome::Denied(error) = outcome else { panic!("{outcome:?}") };
             assert!(!error.to_string().contains("mallory"), "{error}");
             assert!(server.has_failed());
             assert_eq!(server.principal(), None);
@@ -374,22 +376,28 @@ mod tests {
     fn reauthentication_requires_same_user_and_mechanism() {
         let mut server = connection(Some(10_000));
         assert_eq!(lifetime(&log_in(&mut server, 0, SHA_256, "alice")), 10_000);
-        assert!(!server.has_ended(10_000));
-        assert!(server.has_ended(10_001));
-        assert_eq!(server.reauthenticate(9000), Reauthentication::Begun);
+        assert!(!server.has_expired(10_000));
+        assert!(server.has_expired(10_001));
+        assert_eq!(server.reauthenticate(9000), ReauthenticationOutcome::Started);
         assert_eq!(server.principal(), None);
         assert_eq!(lifetime(&log_in(&mut server, 9000, SHA_256, "alice")), 10_000);
-        assert!(!server.has_ended(19_000));
-        assert_eq!(server.reauthenticate(9999), Reauthentication::Refused);
-        assert_eq!(server.reauthenticate(10_000), Reauthentication::Begun);
+        assert!(!server.has_expired(19_000));
+        assert_eq!(server.reauthenticate(9999), ReauthenticationOutcome::Rejected);
+        assert_eq!(server.reauthenticate(10_000), ReauthenticationOutcome::Started);
         let outcome = log_in(&mut server, 10_000, SHA_256, "bob");
-        assert!(matches!(outcome, Verdict::Denied(Denied::OtherPrincipal { .. })), "{outcome:?}");
+        assert!(
+            matches!(outcome, SaslOutcome::Denied(SaslError::PrincipalChanged { .. })),
+            "{outcome:?}"
+        );
 
         let mut server = connection(Some(10_000));
         log_in(&mut server, 0, SHA_256, "alice");
         server.reauthenticate(5000);
         let outcome = log_in(&mut server, 5000, Mechanism::Plain, "alice");
-        assert!(matches!(outcome, Verdict::Denied(Denied::OtherMechanism { .. })), "{outcome:?}");
+        assert!(
+            matches!(outcome, SaslOutcome::Denied(SaslError::MechanismChanged { .. })),
+            "{outcome:?}"
+        );
     }
 
     #[test]
@@ -397,7 +405,7 @@ mod tests {
         let mut server = connection(None);
         let outcome = log_in(&mut server, 0, Mechanism::OauthBearer, "alice");
         assert_eq!(lifetime(&outcome), TOKEN_LIFE_MS);
-        assert!(server.has_ended(TOKEN_LIFE_MS + 1));
+        assert!(server.has_expired(TOKEN_LIFE_MS + 1));
         let mut server = connection(Some(10_000));
         assert_eq!(lifetime(&log_in(&mut server, 0, Mechanism::OauthBearer, "alice")), 10_000);
     }
@@ -411,17 +419,17 @@ mod tests {
             let mut server = connection(None);
             server.handshake(SHA_256.name()).unwrap();
             let first = server.token(0, &client.message(), "server", &users).unwrap();
-            let Verdict::Continue(response) = first else { panic!("{first:?}") };
+            let SaslOutcome::Continue(response) = first else { panic!("{first:?}") };
             let outcome = server.token(proved_ms, &client.prove(&response), "", &users).unwrap();
             (server, outcome)
         };
         let (server, outcome) = log_in(1000);
         assert_eq!(lifetime(&outcome), TOKEN_LIFE_MS - 1000);
-        assert!(!server.has_ended(TOKEN_LIFE_MS) && server.has_ended(TOKEN_LIFE_MS + 1));
+        assert!(!server.has_expired(TOKEN_LIFE_MS) && server.has_expired(TOKEN_LIFE_MS + 1));
         let principal = server.principal().expect("authenticated");
-        assert_eq!((principal.name(), principal.is_by_token()), ("ann", true));
+        assert_eq!((principal.name(), principal.is_token_authenticated()), ("ann", true));
         let (server, outcome) = log_in(TOKEN_LIFE_MS);
-        assert!(matches!(outcome, Verdict::Denied(_)), "{outcome:?}");
+        assert!(matches!(outcome, SaslOutcome::Denied(_)), "{outcome:?}");
         assert_eq!(server.principal(), None);
     }
 }

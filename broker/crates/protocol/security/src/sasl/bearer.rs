@@ -1,6 +1,6 @@
 //! SASL/OAUTHBEARER (RFC 7628, `OAuthBearerSaslServer`).
 
-use super::{BearerToken, Denied, Mechanism, Secret, Users};
+use super::{BearerToken, Mechanism, SaslError, Secret, Users};
 
 /// The client's acknowledgement of a rejected token.
 const ERROR_ACK: &[u8] = &[1];
@@ -10,14 +10,15 @@ pub(super) fn authenticate(
     message: &[u8],
     again: bool,
     users: &dyn Users,
-) -> Result<BearerToken, Denied> {
-    let malformed = Denied::Credentials { mechanism: Mechanism::OauthBearer.name(), again };
+) -> Result<BearerToken, SaslError> {
+    let malformed = SaslError::Credentials { mechanism: Mechanism::OauthBearer.name(), again };
     let (identity, token) = parse(message).ok_or(malformed)?;
-    let validated = users.token(token).map_err(Denied::Token)?;
+    let validated = users.token(token).map_err(SaslError::Token)?;
     match identity {
-        Some(identity) if identity != validated.user => {
-            Err(Denied::OtherSubject { identity: identity.to_owned(), subject: validated.user })
-        }
+        Some(identity) if identity != validated.user => Err(SaslError::SubjectMismatch {
+            identity: identity.to_owned(),
+            subject: validated.user,
+        }),
         _ => Ok(validated),
     }
 }
@@ -63,12 +64,12 @@ mod tests {
         assert_eq!(response("n,a=alice,|auth=bearer pencil|ext=1||"), Ok("alice".to_owned()));
         let other = response("n,a=bob,|auth=Bearer pencil||").unwrap_err();
         assert_eq!(
-            other.answer(),
+            other.client_message(),
             "Authentication failed: Client requested an authorization id (bob) that is different \
              from the token's principal name (alice)"
         );
-        let unknown = Denied::Token(InvalidToken::Form);
-        assert_eq!(unknown.answer(), r#"{"status":"invalid_token"}"#);
+        let unknown = SaslError::Token(InvalidToken::Malformed);
+        assert_eq!(unknown.client_message(), r#"{"status":"invalid_token"}"#);
         assert_eq!(response("n,,|auth=Bearer pencils||"), Err(unknown));
         let malformed = [
             "",
@@ -82,7 +83,7 @@ mod tests {
         ];
         for message in malformed {
             assert_eq!(
-                response(message).unwrap_err().answer(),
+                response(message).unwrap_err().client_message(),
                 "Authentication failed during authentication due to invalid credentials with SASL \
                  mechanism OAUTHBEARER",
                 "{message}"

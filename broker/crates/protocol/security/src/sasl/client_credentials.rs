@@ -28,17 +28,17 @@ pub struct ClientCredentials {
 
 /// An access token from the token endpoint.
 #[derive(Clone, Debug)]
-pub struct Grant {
+pub struct AccessToken {
     /// The token that this node authenticates with.
     pub token: Secret,
     /// Remaining lifetime.
-    pub life: Duration,
+    pub lifetime: Duration,
 }
 
 /// An unusable token response, caused by the server or by clock skew.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum InvalidGrant {
+pub enum InvalidTokenResponse {
     /// The response is not JSON or has no token.
     #[error("the response has no access_token")]
     Missing,
@@ -76,23 +76,23 @@ impl ClientCredentials {
     }
 }
 
-impl Grant {
+impl AccessToken {
     /// Parses a token response. `now_ms` is Unix time.
     ///
     /// # Errors
     ///
-    /// See [`InvalidGrant`].
-    pub fn parse(response: &[u8], now_ms: i64) -> Result<Self, InvalidGrant> {
+    /// See [`InvalidTokenResponse`].
+    pub fn parse(response: &[u8], now_ms: i64) -> Result<Self, InvalidTokenResponse> {
         let response: JsonObject =
-            serde_json::from_slice(response).map_err(|_| InvalidGrant::Missing)?;
+            serde_json::from_slice(response).map_err(|_| InvalidTokenResponse::Missing)?;
         let tokens =
             ["access_token", "id_token"].into_iter().filter_map(|name| response.text(name));
         let token = tokens.map(str::trim).find(|token| !token.is_empty());
-        let token = token.ok_or(InvalidGrant::Missing)?;
+        let token = token.ok_or(InvalidTokenResponse::Missing)?;
         let life_ms = expiry_s(token)?.saturating_mul(1000).saturating_sub(now_ms);
         match u64::try_from(life_ms) {
             Ok(life_ms @ 1..) => {
-                Ok(Self { token: Secret::new(token), life: Duration::from_millis(life_ms) })
+                Ok(Self { token: Secret::new(token), lifetime: Duration::from_millis(life_ms) })
             }
             _ => Err(InvalidToken::Expired.into()),
         }
@@ -144,21 +144,21 @@ mod tests {
         let token = |claims: &str| format!("e30.{}.AA", URL_SAFE_NO_PAD.encode(claims));
         let parse = |name: &str, token: &str| {
             let response = format!(r#"{{"{name}": "{token}", "expires_in": 9}}"#);
-            Grant::parse(response.as_bytes(), 1_000_000)
+            AccessToken::parse(response.as_bytes(), 1_000_000)
         };
         let good = token(r#"{"exp": 1060}"#);
         for name in ["access_token", "id_token"] {
             let grant = parse(name, &good).expect(name);
             assert!(grant.token.is(&good));
-            assert_eq!(grant.life, Duration::from_secs(60));
+            assert_eq!(grant.lifetime, Duration::from_secs(60));
             assert!(!format!("{grant:?}").contains(&good));
         }
         let rejected = [
-            (parse("refresh_token", &good), InvalidGrant::Missing),
-            (parse("access_token", ""), InvalidGrant::Missing),
-            (Grant::parse(b"<html>", 0), InvalidGrant::Missing),
-            (parse("access_token", "opaque"), InvalidToken::Form.into()),
-            (parse("access_token", &good.replace("e30", "e\\n0")), InvalidToken::Form.into()),
+            (parse("refresh_token", &good), InvalidTokenResponse::Missing),
+            (parse("access_token", ""), InvalidTokenResponse::Missing),
+            (AccessToken::parse(b"<html>", 0), InvalidTokenResponse::Missing),
+            (parse("access_token", "opaque"), InvalidToken::Malformed.into()),
+            (parse("access_token", &good.replace("e30", "e\\n0")), InvalidToken::Malformed.into()),
             (parse("access_token", &token("{}")), InvalidToken::Claim("exp".to_owned()).into()),
             (parse("access_token", &token(r#"{"exp": 1000}"#)), InvalidToken::Expired.into()),
         ];

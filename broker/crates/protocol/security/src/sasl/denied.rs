@@ -10,7 +10,7 @@ const INVALID_TOKEN: &str = r#"{"status":"invalid_token"}"#;
 /// An authentication failure caused by the client. No message reveals whether a user exists.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Denied {
+pub enum SaslError {
     /// Malformed PLAIN message.
     #[error("Invalid SASL/PLAIN response: expected 3 tokens, got {0}")]
     Tokens(usize),
@@ -28,7 +28,7 @@ pub enum Denied {
         "Authentication failed: Client requested an authorization id that is different from \
          username"
     )]
-    OtherIdentity,
+    AuthorizationIdMismatch,
     /// SCRAM with a wrong password or an unknown user, or a malformed SCRAM or OAUTHBEARER message.
     #[error(
         "Authentication failed during {} due to invalid credentials with SASL mechanism \
@@ -46,7 +46,7 @@ pub enum Denied {
         "Authentication failed: Client requested an authorization id that is different from the \
          token's principal name"
     )]
-    OtherSubject {
+    SubjectMismatch {
         /// The requested authorization id.
         identity: String,
         /// The user that the token belongs to.
@@ -57,7 +57,7 @@ pub enum Denied {
     Token(InvalidToken),
     /// Re-authentication as a different principal.
     #[error("Cannot change principals during re-authentication from User.{before}: User.{now}")]
-    OtherPrincipal {
+    PrincipalChanged {
         /// The current principal.
         before: String,
         /// The requested principal.
@@ -68,7 +68,7 @@ pub enum Denied {
         "SASL mechanism '{now}' requested by client is not supported for re-authentication of \
          mechanism '{before}'"
     )]
-    OtherMechanism {
+    MechanismChanged {
         /// The current mechanism.
         before: &'static str,
         /// The requested mechanism.
@@ -76,13 +76,13 @@ pub enum Denied {
     },
 }
 
-impl Denied {
+impl SaslError {
     /// The error message for the client, identical to Apache Kafka's.
     #[must_use]
-    pub fn answer(&self) -> String {
+    pub fn client_message(&self) -> String {
         match self {
             Self::Token(_) => INVALID_TOKEN.to_owned(),
-            Self::OtherSubject { identity, subject } => format!(
+            Self::SubjectMismatch { identity, subject } => format!(
                 "Authentication failed: Client requested an authorization id ({identity}) that is \
                  different from the token's principal name ({subject})"
             ),

@@ -7,7 +7,7 @@ use super::{Mechanism, Secret, bearer, plain};
 
 /// Client credentials and the SASL mechanism to use them with.
 #[derive(Clone, Debug)]
-pub struct Login {
+pub struct SaslCredentials {
     /// The SASL mechanism.
     pub mechanism: Mechanism,
     /// The username. OAUTHBEARER does not send it.
@@ -22,7 +22,7 @@ pub struct Login {
 pub struct LoginError(#[from] ClientError);
 
 /// A client-side SASL exchange in progress.
-pub struct Proof {
+pub struct ClientExchange {
     password: Secret,
     next: ExchangeState,
 }
@@ -36,10 +36,10 @@ enum ExchangeState {
     ServerFinal(ExpectedSignature),
 }
 
-impl Login {
+impl SaslCredentials {
     /// Returns the initial message. `nonce` must be a fresh random string.
     #[must_use]
-    pub fn begin(&self, nonce: String) -> (Vec<u8>, Proof) {
+    pub fn begin(&self, nonce: String) -> (Vec<u8>, ClientExchange) {
         let (message, next) = match self.mechanism {
             Mechanism::Plain => (plain::message(&self.user, &self.password), ExchangeState::Done),
             Mechanism::OauthBearer => {
@@ -50,22 +50,26 @@ impl Login {
                 (first.message(), ExchangeState::ServerFirst(first))
             }
         };
-        (message, Proof { password: self.password.clone(), next })
+        (message, ClientExchange { password: self.password.clone(), next })
     }
 
-    /// Like [`Login::begin`], for the ID and HMAC of a delegation token. Only SCRAM supports them.
+    /// Like [`SaslCredentials::begin`], for the ID and HMAC of a delegation token. Only SCRAM
+    /// supports them.
     #[must_use]
-    pub fn begin_with_delegation_token(&self, nonce: String) -> (Vec<u8>, Proof) {
+    pub fn begin_with_delegation_token(&self, nonce: String) -> (Vec<u8>, ClientExchange) {
         let Mechanism::Scram(mechanism) = self.mechanism else { return self.begin(nonce) };
         let first = ClientFirst::new(mechanism, &self.user, nonce).with_token_extension();
         (
             first.message(),
-            Proof { password: self.password.clone(), next: ExchangeState::ServerFirst(first) },
+            ClientExchange {
+                password: self.password.clone(),
+                next: ExchangeState::ServerFirst(first),
+            },
         )
     }
 }
 
-impl Proof {
+impl ClientExchange {
     /// Processes a server message. Returns the next client message, or `None` when authentication
     /// is complete.
     ///

@@ -1,27 +1,27 @@
 //! SASL/PLAIN (RFC 4616, `PlainSaslServer`).
 
-use super::{Denied, Secret, Users};
+use super::{SaslError, Secret, Users};
 
 /// Validates the client message and returns the username.
-pub(super) fn authenticate(message: &[u8], users: &dyn Users) -> Result<String, Denied> {
+pub(super) fn authenticate(message: &[u8], users: &dyn Users) -> Result<String, SaslError> {
     let message = String::from_utf8_lossy(message);
     let tokens: Vec<&str> = message.splitn(4, '\0').collect();
     let [identity, user, password] = tokens[..] else {
-        return Err(Denied::Tokens(tokens.len()));
+        return Err(SaslError::Tokens(tokens.len()));
     };
     if user.is_empty() {
-        return Err(Denied::NoUser);
+        return Err(SaslError::NoUser);
     }
     if password.is_empty() {
-        return Err(Denied::NoPassword);
+        return Err(SaslError::NoPassword);
     }
     let repaired = undo_latin1(password);
     let is_right = |known: &Secret| known.is(password) || repaired.is_some_and(|it| known.is(&it));
     if !users.password(user).is_some_and(is_right) {
-        return Err(Denied::Password);
+        return Err(SaslError::Password);
     }
     if !identity.is_empty() && identity != user {
-        return Err(Denied::OtherIdentity);
+        return Err(SaslError::AuthorizationIdMismatch);
     }
     Ok(user.to_owned())
 }
@@ -50,7 +50,7 @@ mod tests {
             |password: &str| authenticate(&message("alice", &Secret::new(password)), &users);
         assert_eq!(login("p\u{e4}ss").unwrap(), "alice");
         assert_eq!(login("p\u{c3}\u{a4}ss").unwrap(), "alice");
-        assert_eq!(login("p\u{c3}\u{b6}ss").unwrap_err(), Denied::Password);
+        assert_eq!(login("p\u{c3}\u{b6}ss").unwrap_err(), SaslError::Password);
     }
 
     #[test]
@@ -63,12 +63,12 @@ mod tests {
             authenticate(&message("alice", &Secret::new("pencil")), &users).unwrap(),
             "alice"
         );
-        assert_eq!(denied("\0alice\0pencils"), Denied::Password);
-        assert_eq!(denied("\0bob\0pencil"), Denied::Password);
-        assert_eq!(denied("bob\0alice\0pencil"), Denied::OtherIdentity);
-        assert_eq!(denied("\0\0pencil"), Denied::NoUser);
-        assert_eq!(denied("\0alice\0"), Denied::NoPassword);
-        assert_eq!(denied("alice"), Denied::Tokens(1));
-        assert_eq!(denied("\0alice\0pencil\0"), Denied::Tokens(4));
+        assert_eq!(denied("\0alice\0pencils"), SaslError::Password);
+        assert_eq!(denied("\0bob\0pencil"), SaslError::Password);
+        assert_eq!(denied("bob\0alice\0pencil"), SaslError::AuthorizationIdMismatch);
+        assert_eq!(denied("\0\0pencil"), SaslError::NoUser);
+        assert_eq!(denied("\0alice\0"), SaslError::NoPassword);
+        assert_eq!(denied("alice"), SaslError::Tokens(1));
+        assert_eq!(denied("\0alice\0pencil\0"), SaslError::Tokens(4));
     }
 }

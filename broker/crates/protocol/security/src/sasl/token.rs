@@ -8,7 +8,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use super::json_object::JsonObject;
-use super::token_keys::{Algorithm, TokenKeys};
+use super::token_keys::{Algorithm, Jwks};
 
 /// Maximum token length in bytes. Most tokens are under 4 KiB.
 const LENGTH_MAX: usize = 64 << 10;
@@ -34,7 +34,7 @@ pub struct BearerToken {
     /// Principal name.
     pub user: String,
     /// Remaining lifetime.
-    pub life_ms: i64,
+    pub lifetime_ms: i64,
 }
 
 /// Reason for rejecting a token, caused by the token or by the broker's configuration.
@@ -43,7 +43,7 @@ pub struct BearerToken {
 pub enum InvalidToken {
     /// The token is not three base64 parts with a JSON header and payload.
     #[error("it is not a signed JSON Web Token")]
-    Form,
+    Malformed,
     /// The token exceeds the length limit.
     #[error("it is longer than {} KiB", LENGTH_MAX >> 10)]
     Length,
@@ -67,7 +67,7 @@ pub enum InvalidToken {
     Expired,
     /// `nbf` is in the future.
     #[error("it is not valid yet")]
-    Early,
+    NotYetValid,
     /// `exp` precedes `iat` or `nbf`.
     #[error("it expires before it was issued, or before it is valid")]
     Times,
@@ -85,24 +85,19 @@ impl TokenRules {
     /// # Errors
     ///
     /// See [`InvalidToken`].
-    pub fn check(
-        &self,
-        token: &str,
-        keys: &TokenKeys,
-        now_s: i64,
-    ) -> Result<BearerToken, InvalidToken> {
+    pub fn check(&self, token: &str, keys: &Jwks, now_s: i64) -> Result<BearerToken, InvalidToken> {
         if token.len() > LENGTH_MAX {
             return Err(InvalidToken::Length);
         }
-        let (signed, signature) = token.rsplit_once('.').ok_or(InvalidToken::Form)?;
-        let (header, claims) = signed.split_once('.').ok_or(InvalidToken::Form)?;
+        let (signed, signature) = token.rsplit_once('.').ok_or(InvalidToken::Malformed)?;
+        let (header, claims) = signed.split_once('.').ok_or(InvalidToken::Malformed)?;
         let header = json_object(header)?;
         if header.get("crit").is_some() {
             return Err(InvalidToken::Extension);
         }
-        let algorithm = header.text("alg").ok_or(InvalidToken::Form)?;
+        let algorithm = header.text("alg").ok_or(InvalidToken::Malformed)?;
         let algorithm = Algorithm::from_name(algorithm).ok_or(InvalidToken::Algorithm)?;
-        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| InvalidToken::Form)?;
+        let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| InvalidToken::Malformed)?;
         let mut keys = keys.candidates(&algorithm, header.text("kid")).peekable();
         if keys.peek().is_none() {
             return Err(InvalidToken::Key);
@@ -128,7 +123,7 @@ impl TokenRules {
         let user = claims.text(&self.user_claim).map(str::trim);
         let user = user.filter(|user| !user.is_empty()).ok_or_else(|| missing(&self.user_claim))?;
         let life_ms = expires_s.saturating_sub(now_s).max(1).saturating_mul(1000);
-        Ok(BearerToken { user: user.to_owned(), life_ms })
+        Ok(BearerToken { user: user.to_owned(), lifetime_ms: life_ms })
     }
 
     /// Validates the time claims and returns the expiry time.
@@ -152,7 +147,7 @@ impl TokenRules {
         if not_before_s
             .is_some_and(|not_before_s| now_s.saturating_add(self.clock_skew_s) < not_before_s)
         {
-            return Err(InvalidToken::Early);
+            return Err(InvalidToken::NotYetValid);
         }
         Ok(expires_s)
     }
@@ -195,18 +190,18 @@ pub(super) fn expiry_s(token: &str) -> Result<i64, InvalidToken> {
     if token.len() > LENGTH_MAX {
         return Err(InvalidToken::Length);
     }
-    let (signed, _) = token.rsplit_once('.').ok_or(InvalidToken::Form)?;
-    let (_, claims) = signed.split_once('.').ok_or(InvalidToken::Form)?;
+    let (signed, _) = token.rsplit_once('.').ok_or(InvalidToken::Malformed)?;
+    let (_, claims) = signed.split_once('.').ok_or(InvalidToken::Malformed)?;
     if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(InvalidToken::Form);
+        return Err(InvalidToken::Malformed);
     }
     let expires_s = json_object(claims)?.get("exp").and_then(seconds);
     expires_s.ok_or_else(|| InvalidToken::Claim("exp".to_owned()))
 }
 
 fn json_object(part: &str) -> Result<JsonObject, InvalidToken> {
-    let text = URL_SAFE_NO_PAD.decode(part).map_err(|_| InvalidToken::Form)?;
-    serde_json::from_slice(&text).map_err(|_| InvalidToken::Form)
+    let text = URL_SAFE_NO_PAD.decode(part).map_err(|_| InvalidToken::Malformed)?;
+    serde_json::from_slice(&text).map_err(|_| InvalidToken::Malformed)
 }
 
 #[cfg(test)]

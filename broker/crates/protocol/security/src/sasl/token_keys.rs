@@ -27,7 +27,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 /// The public keys of an issuer.
 #[derive(Clone, Debug, Default)]
-pub struct TokenKeys {
+pub struct Jwks {
     keys: Vec<Key>,
     malformed: Vec<String>,
 }
@@ -35,7 +35,7 @@ pub struct TokenKeys {
 /// An invalid JWKS document.
 #[derive(Debug, Error)]
 #[non_exhaustive]
-pub enum InvalidKeys {
+pub enum InvalidJwks {
     /// The document is not JSON or not a key set.
     #[error("it is not a JSON Web Key Set: {0}")]
     Form(#[from] serde_json::Error),
@@ -150,13 +150,13 @@ impl Curve {
     }
 }
 
-impl TokenKeys {
+impl Jwks {
     /// Parses a JWKS, skipping encryption keys and unsupported or malformed keys.
     ///
     /// # Errors
     ///
-    /// See [`InvalidKeys`].
-    pub fn parse(text: &[u8]) -> Result<Self, InvalidKeys> {
+    /// See [`InvalidJwks`].
+    pub fn parse(text: &[u8]) -> Result<Self, InvalidJwks> {
         let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
         let mut read = Self::default();
         for (at, member) in serde_json::from_slice::<KeySet>(text)?.keys.into_iter().enumerate() {
@@ -176,9 +176,9 @@ impl TokenKeys {
             }
         }
         match read.keys.len() {
-            0 => Err(InvalidKeys::Empty),
+            0 => Err(InvalidJwks::Empty),
             1..=KEYS_MAX => Ok(read),
-            _ => Err(InvalidKeys::Size),
+            _ => Err(InvalidJwks::Size),
         }
     }
 

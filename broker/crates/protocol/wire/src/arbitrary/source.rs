@@ -20,7 +20,7 @@ pub struct Source {
     vocabulary: Option<Vocabulary>,
 }
 
-/// The names and ids for [`Source::absurd`]. Neither list may be empty.
+/// The names and ids for [`Source::edge_cases`]. Neither list may be empty.
 #[derive(Clone, Copy, Debug)]
 pub struct Vocabulary {
     /// Values of strings.
@@ -37,7 +37,7 @@ impl Source {
 
     /// A source of well-formed edge cases: numbers are 0, 1, -1 or the limits of their type, and
     /// names and ids are drawn from `vocabulary`.
-    pub fn absurd(seed: u64, vocabulary: Vocabulary) -> Self {
+    pub fn edge_cases(seed: u64, vocabulary: Vocabulary) -> Self {
         Self { state: seed, vocabulary: Some(vocabulary) }
     }
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
-use barnabas_security::sasl::Login;
+use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::api::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use barnabas_wire::{
     Decoder, ErrorCode, Message, Request, ResponseHeader, SecretBytes, encode_request,
@@ -76,7 +76,7 @@ impl Connection {
     /// Authenticates with SASL. Returns whether the broker accepted the credentials.
     pub(super) async fn authenticate(
         &self,
-        login: &Login,
+        login: &SaslCredentials,
         nonce: String,
     ) -> Result<bool, NoResponse> {
         let mechanism = login.mechanism.name().to_owned();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use barnabas_security::sasl::Login;
+use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
 use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use barnabas_wire::{ErrorCode, Request};
@@ -30,7 +30,7 @@ pub struct Router {
     random: Random,
     bootstrap: Vec<SocketAddr>,
     /// SASL credentials, if the cluster requires authentication.
-    login: Option<Login>,
+    login: Option<SaslCredentials>,
     brokers: BTreeMap<i32, SocketAddr>,
     leaders: BTreeMap<Partition, i32>,
     /// Highest leader epochs seen, used to ignore stale metadata.
@@ -46,7 +46,7 @@ impl Router {
         network: HostNetwork,
         random: Random,
         bootstrap: Vec<SocketAddr>,
-        login: Option<Login>,
+        login: Option<SaslCredentials>,
     ) -> Self {
         Self {
             network,
@@ -217,7 +217,7 @@ impl Router {
     pub(super) async fn authenticate(
         &self,
         address: SocketAddr,
-        login: &Login,
+        login: &SaslCredentials,
     ) -> Result<Option<Connection>, NoResponse> {
         let connection = Connection::open(&self.network, address).await?;
         let nonce = format!("{:x}", self.random.number());

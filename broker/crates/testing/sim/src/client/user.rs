@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
 use barnabas_security::acl::Permission;
-use barnabas_security::sasl::{ITERATIONS_MIN, Login, Mechanism, ScramMechanism, Secret};
+use barnabas_security::sasl::{ITERATIONS_MIN, Mechanism, SaslCredentials, ScramMechanism, Secret};
 use barnabas_security::{Operation, ResourceType};
 use barnabas_wire::SecretBytes;
 use barnabas_wire::api::alter_user_scram_credentials::{
@@ -89,9 +89,13 @@ impl User {
     }
 
     /// The credentials with password number `password`.
-    pub(super) fn login(&self, password: u32) -> Login {
+    pub(super) fn login(&self, password: u32) -> SaslCredentials {
         let mechanism = Mechanism::Scram(MECHANISM);
-        Login { mechanism, user: self.name.clone(), password: Secret::new(self.text(password)) }
+        SaslCredentials {
+            mechanism,
+            user: self.name.clone(),
+            password: Secret::new(self.text(password)),
+        }
     }
 
     pub(super) fn next_password(&self) -> ScramCredentialUpsertion {

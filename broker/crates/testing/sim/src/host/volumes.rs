@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use barnabas_broker::FirstVoters;
+use barnabas_broker::InitialVoters;
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{Disk, Fault};
 
@@ -48,7 +48,7 @@ impl Host {
         let _ = self.edit_files(|disk| disk.remove_dir(Path::new(volume)));
         if volume == self.layout.metadata_dir {
             // The operator empties `--initial-controllers` once the quorum has formed.
-            self.voters = FirstVoters::Known;
+            self.voters = InitialVoters::Known;
             self.metadata_losses += 1;
         }
     }
@@ -75,7 +75,7 @@ impl Host {
     /// Changes files durably while no process runs. Injected faults do not get in the way.
     pub fn edit_files<T>(&self, edit: impl FnOnce(&SimDisk) -> T) -> T {
         self.disk.heal();
-        self.disk.never_crash();
+        self.disk.cancel_crash();
         let result = edit(&self.disk);
         self.disk.sync_all();
         self.heal_disk();

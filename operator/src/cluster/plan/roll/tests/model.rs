@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::plan::roll::{Next, Node, NodePod, next};
-use crate::cluster::state::live::Live;
-use crate::k8s::pods::Phase;
+use crate::cluster::plan::roll::{Node, NodePod, RollAction, next};
+use crate::cluster::state::live::KafkaState;
+use crate::k8s::pods::PodState;
 use crate::kafka::{Broker, Partition, Quorum};
 
 /// Number of simulated clusters.
@@ -121,9 +121,9 @@ impl Model {
     fn nodes(&self) -> Vec<Node> {
         let node = |machine: &Machine| {
             let phase = match machine {
-                Machine { downtime: 0, .. } => Phase::Ready,
-                Machine { stopping: true, .. } => Phase::Stopping,
-                _ => Phase::Starting,
+                Machine { downtime: 0, .. } => PodState::Ready,
+                Machine { stopping: true, .. } => PodState::Stopping,
+                _ => PodState::Starting,
             };
             let pod = NodePod {
                 name: machine.id.to_string(),
@@ -139,7 +139,7 @@ impl Model {
     }
 
     /// Returns the Kafka state, if a broker responds.
-    fn live(&mut self, fault_free: bool) -> Option<Live> {
+    fn live(&mut self, fault_free: bool) -> Option<KafkaState> {
         if !self.machines.iter().any(|m| m.broker && m.serves())
             || !fault_free && self.rng.one_in(15)
         {
@@ -150,7 +150,7 @@ impl Model {
         let voters = self.machines.iter().filter(|m| known && m.controller).map(current);
         let observers = self.machines.iter().filter(|m| known && !m.controller).map(current);
         let broker = |m: &Machine| (m.id, Broker { rack: None, fenced: !m.serves() });
-        Some(Live {
+        Some(KafkaState {
             brokers: self.machines.iter().filter(|m| m.broker).map(broker).collect(),
             partitions: self.partitions.clone(),
             min_isr: self.min_isr.clone(),
@@ -278,22 +278,22 @@ impl Model {
     fn reconcile(&mut self, rolling: &mut bool, fault_free: bool) -> bool {
         let (nodes, live) = (self.nodes(), self.live(fault_free));
         let step = next(&nodes, live.as_ref(), *rolling);
-        *rolling = step != Next::Done;
+        *rolling = step != RollAction::Done;
         match step {
-            Next::Done => return true,
-            Next::Restart { pod, .. } => {
+            RollAction::Done => return true,
+            RollAction::Restart { pod, .. } => {
                 let id = pod.parse().unwrap();
                 self.check(id);
                 self.take_down(id, true);
             }
-            Next::Elect(partitions) => {
+            RollAction::Elect(partitions) => {
                 for (topic, _) in partitions {
                     let found =
                         self.partitions.iter_mut().find(|p| *p.topic == *topic.as_str()).unwrap();
                     found.leader = found.replicas.first().copied();
                 }
             }
-            Next::Leave(_) | Next::Wait(_) | Next::Pause(_) => {}
+            RollAction::RemoveVoters(_) | RollAction::Wait(_) | RollAction::Pause(_) => {}
         }
         false
     }

@@ -17,7 +17,7 @@ use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{LeaderRecoveryState, PartitionImage};
 use barnabas_wire::Uuid;
 
-use super::{Change, Election, Rules, Target};
+use super::{Election, ElectionRules, PartitionChangeBuilder, TargetAssignment};
 
 fn list(text: &str) -> Vec<i32> {
     if text == "-" { Vec::new() } else { text.split(',').map(|id| id.parse().unwrap()).collect() }
@@ -57,7 +57,7 @@ fn record(line: &str) -> String {
     };
     let acceptable_leaders = list(cells[8]);
     let acceptable = |id: i32| acceptable_leaders.contains(&id);
-    let rules = Rules {
+    let rules = ElectionRules {
         version: MetadataVersion::from_level(cells[18].parse().unwrap()).unwrap(),
         elr_enabled: cells[9] == "1",
         min_isr: cells[10].parse().unwrap(),
@@ -67,7 +67,7 @@ fn record(line: &str) -> String {
         "PREFERRED" => Election::Preferred,
         _ => Election::Unclean,
     };
-    let mut change = Change::new(Uuid([1; 16]), 0, &partition, &acceptable, rules)
+    let mut change = PartitionChangeBuilder::new(Uuid([1; 16]), 0, &partition, &acceptable, rules)
         .election(election)
         .recovery(recovery(cells[17]))
         .incomplete(list(cells[13]).first().copied());
@@ -77,7 +77,7 @@ fn record(line: &str) -> String {
     if let Some(replicas) = optional_list(cells[14]) {
         let replicas = replicas.into_iter().map(|id| (id, Uuid::UNASSIGNED_DIR)).collect();
         let (adding, removing) = (list(cells[15]), list(cells[16]));
-        change = change.reassign(Target { replicas, adding, removing });
+        change = change.reassign(TargetAssignment { replicas, adding, removing });
     }
     let Some(mut record) = change.build() else { return "none".to_owned() };
     if let Some(elr) = &mut record.eligible_leader_replicas {

@@ -1,7 +1,7 @@
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::leave_group::LeaveGroupRequest;
 
-use crate::Step;
+use crate::GroupOutput;
 use crate::fixture::{Fixture, GROUP, join};
 
 #[test]
@@ -55,7 +55,7 @@ fn old_versions_name_one_member() {
             member_id: member.into(),
             ..LeaveGroupRequest::default()
         };
-        let response = fixture.coordinator.leave(&request, 2, 0, &mut Step::default());
+        let response = fixture.coordinator.leave(&request, 2, 0, &mut GroupOutput::default());
         assert!(response.members.is_empty());
         response.error_code
     };

@@ -2,7 +2,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 
 use super::{Consumer, id, settle, start};
-use crate::Step;
+use crate::GroupOutput;
 use crate::error::GroupError;
 use crate::fixture::{Fixture, GROUP, commit};
 
@@ -53,7 +53,7 @@ fn an_empty_group_is_deleted_with_its_offsets() {
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
     commit_in(&mut fixture, "a", a.epoch, 9);
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let early = fixture.coordinator.delete_group(GROUP, &mut step);
     assert_eq!(early, Err(GroupError::NonEmptyGroup));
     a.leave(&mut fixture, -1);

@@ -3,13 +3,13 @@
 use barnabas_wire::ErrorCode;
 
 use super::{Consumer, REBALANCE_MS, send, set_topics, settle, start};
-use crate::Step;
+use crate::GroupOutput;
 use crate::fixture::Fixture;
 
 fn move_coordinator(fixture: &mut Fixture) {
     fixture.coordinator = fixture.replayed();
     set_topics(fixture, 1, &[("t", 4)]);
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut step);
     fixture.take(step);
 }

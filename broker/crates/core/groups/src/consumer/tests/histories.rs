@@ -9,7 +9,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::{Consumer, Topics, check_log, describe, send};
-use crate::Step;
+use crate::GroupOutput;
 use crate::fixture::Fixture;
 
 const MEMBERS: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -74,7 +74,7 @@ impl Simulation {
             Event::Restart => {
                 self.fixture.coordinator = self.fixture.replayed();
                 self.publish();
-                let mut step = Step::default();
+                let mut step = GroupOutput::default();
                 self.fixture.coordinator.loaded(self.fixture.now_ms, &mut step);
                 self.fixture.take(step);
             }

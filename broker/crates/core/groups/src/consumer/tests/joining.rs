@@ -21,7 +21,7 @@ fn the_first_member_gets_all_partitions_at_once() {
     );
     let listed = fixture.coordinator.list_groups(&ListGroupsRequest::default());
     assert_eq!((listed[0].group_id.as_str(), listed[0].group_type.as_str()), (GROUP, "consumer"));
-    let stats = fixture.coordinator.census();
+    let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("consumer", "Stable"), 1)]);
     assert_eq!(stats.events.consumer_rebalances, 1);
     check_log(&fixture);

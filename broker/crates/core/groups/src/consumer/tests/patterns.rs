@@ -4,7 +4,7 @@ use barnabas_wire::ErrorCode;
 
 use super::{Consumer, send, set_topics, settle, start};
 use crate::fixture::{Fixture, GROUP};
-use crate::{Step, TopicPattern};
+use crate::{GroupOutput, TopicPattern};
 
 /// A member that subscribes by pattern only.
 fn with_pattern(id: &'static str, pattern: &str) -> Consumer {
@@ -19,9 +19,9 @@ fn match_with(fixture: &mut Fixture, patterns: &[String], topics: &[&str], versi
         (text.clone(), names.map(|name| (*name).to_owned()).collect())
     };
     let matches: BTreeMap<String, Vec<String>> = patterns.iter().map(matching).collect();
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let now_ms = fixture.now_ms;
-    fixture.coordinator.take_matches(GROUP, matches, version, now_ms, &mut step).unwrap();
+    fixture.coordinator.apply_matches(GROUP, matches, version, now_ms, &mut step).unwrap();
     fixture.take(step);
 }
 

@@ -9,7 +9,7 @@ use barnabas_wire::api::offset_commit::{
 use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
-use crate::output::{Client, Step};
+use crate::output::{Client, GroupOutput};
 use crate::record;
 
 /// The first version that returns GROUP_ID_NOT_FOUND for an unknown group.
@@ -22,7 +22,7 @@ impl Coordinator {
         request: &OffsetCommitRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> OffsetCommitResponse {
         let checked = self.check_commit(request, client, now_ms);
         let retention_ms = request.retention_time_ms;
@@ -62,7 +62,7 @@ impl Coordinator {
         topic: &str,
         partition: &OffsetCommitRequestPartition,
         committed: CommittedOffset,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if committed.metadata.len() > self.config().offset_metadata_max_bytes {
             return Err(GroupError::OffsetMetadataTooLarge);

@@ -12,7 +12,7 @@ use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::output::Step;
+use crate::output::GroupOutput;
 use crate::record;
 
 impl Coordinator {
@@ -20,7 +20,7 @@ impl Coordinator {
     pub fn delete_offsets(
         &mut self,
         request: &OffsetDeleteRequest,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> OffsetDeleteResponse {
         let mut response = OffsetDeleteResponse::default();
         let group = self.group(&request.group_id).ok_or(GroupError::GroupIdNotFound);
@@ -45,7 +45,7 @@ impl Coordinator {
     }
 
     /// Deletes the offsets of deleted topics, but not of recreated topics with the same name.
-    pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, step: &mut Step) {
+    pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, step: &mut GroupOutput) {
         let is_deleted = |name: &str, _: i32, committed: &CommittedOffset| {
             if committed.topic_id == Uuid::ZERO {
                 return topics.values().any(|deleted| deleted == name);
@@ -63,7 +63,7 @@ impl Coordinator {
         group: &str,
         topic: &str,
         partition: i32,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if self.group(group).is_some_and(|group| group.is_subscribed_to(topic)) {
             return Err(GroupError::GroupSubscribedToTopic);

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coordinator::Coordinator;
-use crate::output::Step;
+use crate::output::GroupOutput;
 
 impl Coordinator {
     /// Deletes expired offsets, then empty groups without offsets, and schedules the next check.
-    pub(crate) fn expire_offsets(&mut self, now_ms: i64, step: &mut Step) {
+    pub(crate) fn expire_offsets(&mut self, now_ms: i64, step: &mut GroupOutput) {
         self.schedule_expiry(now_ms);
         let retention_ms = self.config().offsets_retention_ms;
         let wall_ms = now_ms + self.config().wall_ahead_ms;

@@ -7,7 +7,7 @@ use barnabas_wire::api::offset_delete::{
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestTopics;
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::Step;
+use crate::GroupOutput;
 use crate::coordinator::Coordinator;
 use crate::fixture::{Fixture, GROUP, commit, join_with, sync};
 
@@ -154,7 +154,7 @@ fn an_explicit_retention_is_kept_and_survives_a_restart() {
     fixture.commit_in(&request, 4);
     assert_eq!(fixture.log[0].value.as_ref().unwrap()[..2], [0, 1], "written as version 1");
     fixture.coordinator = fixture.replayed();
-    fixture.coordinator.loaded(0, &mut Step::default());
+    fixture.coordinator.loaded(0, &mut GroupOutput::default());
     fixture.wait(DAY_MS + CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
 }
@@ -167,7 +167,7 @@ fn delete(fixture: &mut Fixture, topic: &str) -> (ErrorCode, Option<ErrorCode>) 
             partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
         }],
     };
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let response = fixture.coordinator.delete_offsets(&request, &mut step);
     fixture.take(step);
     let partition = response.topics.first().map(|topic| topic.partitions[0].error_code);
@@ -206,7 +206,7 @@ fn rejects_offset_delete_for_active_non_consumer_group() {
 fn topic_deletion_removes_offsets() {
     let mut fixture = Fixture::new();
     fixture.commit("", -1, 5);
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let deleted = |id: u8| BTreeMap::from([(Uuid([id; 16]), "t".to_owned())]);
     fixture.coordinator.topics_deleted(&deleted(1), &mut step);
     fixture.take(step);
@@ -217,7 +217,7 @@ fn topic_deletion_removes_offsets() {
     request.topics[0].topic_id = Uuid([2; 16]);
     assert_eq!(fixture.commit_in(&request, 9), ErrorCode::NONE);
     for (id, left) in [(1, 7), (2, -1)] {
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         fixture.coordinator.topics_deleted(&deleted(id), &mut step);
         fixture.take(step);
         assert_eq!(offset_of(&fixture.coordinator, "t"), left);
@@ -231,9 +231,9 @@ fn wall_clock_jump_does_not_shorten_retention() {
     fixture.coordinator.set_wall_ahead_ms(7 * DAY_MS);
     fixture.commit("", -1, 5);
     let mut restarted = fixture.replayed();
-    restarted.loaded(7 * DAY_MS, &mut Step::default());
+    restarted.loaded(7 * DAY_MS, &mut GroupOutput::default());
     for (day, left) in [(13, 5), (15, -1)] {
-        restarted.expire(day * DAY_MS, &mut Step::default());
+        restarted.expire(day * DAY_MS, &mut GroupOutput::default());
         assert_eq!(offset_of(&restarted, "t"), left, "on day {day}");
     }
 }
@@ -241,7 +241,7 @@ fn wall_clock_jump_does_not_shorten_retention() {
 #[test]
 fn reads_offsets_as_of_high_watermark() {
     let mut fixture = Fixture::new();
-    fixture.coordinator.loaded(0, &mut Step::default());
+    fixture.coordinator.loaded(0, &mut GroupOutput::default());
     let fetch = |high_watermark: i64, fixture: &Fixture| -> Option<i64> {
         let name = "t".to_owned();
         let requested =
@@ -265,7 +265,7 @@ fn reads_offsets_as_of_high_watermark() {
     let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
     let topics = vec![OffsetDeleteRequestTopic { name: "t".into(), partitions }];
     let request = OffsetDeleteRequest { group_id: GROUP.into(), topics };
-    fixture.coordinator.delete_offsets(&request, &mut Step::default());
+    fixture.coordinator.delete_offsets(&request, &mut GroupOutput::default());
     fixture.coordinator.appended(14, 12);
     let at = |high_watermark| fetch(high_watermark, &fixture);
     assert_eq!([12, 13, 14].map(at), [43, 44, -1].map(Some));

@@ -12,7 +12,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use crate::committed_offset::CommittedOffset;
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
-use crate::output::Step;
+use crate::output::GroupOutput;
 use crate::record::{self, Record};
 
 impl Coordinator {
@@ -25,7 +25,7 @@ impl Coordinator {
         request: &TxnOffsetCommitRequest,
         id_of: impl Fn(&str) -> Uuid,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> TxnOffsetCommitResponse {
         let checked = self.check_transactional_commit(request, &id_of);
         let committed_ms = now_ms + self.config().wall_ahead_ms;

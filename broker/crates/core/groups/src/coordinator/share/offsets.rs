@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, Topic};
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::group::Group;
-use crate::output::Step;
+use crate::output::GroupOutput;
 use crate::share::{self, GroupUpdate};
 
 impl Coordinator {
@@ -39,7 +39,7 @@ impl Coordinator {
         &mut self,
         request: &AlterShareGroupOffsetsRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(Vec<AlterShareGroupOffsetsResponseTopic>, InitialStates), GroupError> {
         let name = &request.group_id;
         let new;
@@ -97,7 +97,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<Partitions, GroupError> {
         let Ok(group) = find(&self.groups, name) else { return Ok(Partitions::new()) };
         check_empty(group)?;
@@ -121,7 +121,7 @@ impl Coordinator {
         &mut self,
         request: &DeleteShareGroupOffsetsRequest,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(Vec<DeleteShareGroupOffsetsResponseTopic>, Partitions), GroupError> {
         let name = &request.group_id;
         let group = find(&self.groups, name)?;
@@ -163,7 +163,7 @@ impl Coordinator {
         name: &str,
         topics: &BTreeSet<Uuid>,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish_deletion(topics);
@@ -176,7 +176,7 @@ impl Coordinator {
         &mut self,
         topics: &BTreeMap<Uuid, String>,
         now_ms: i64,
-        step: &mut Step,
+        step: &mut GroupOutput,
     ) {
         let has_state = |group: &Group| {
             let names = group.as_share().map(|group| &group.states().names);

@@ -14,7 +14,7 @@ use barnabas_wire::api::delete_share_group_offsets::{
 use super::{heartbeat, initialize, join_group, start, start_offsets, with_one_member};
 use crate::assignment::Partitions;
 use crate::fixture::{Fixture, GROUP, id};
-use crate::{GroupError, InitialStates, Step};
+use crate::{GroupError, GroupOutput, InitialStates};
 
 /// Alters offsets of `t`. Returns the partition errors and the state to initialize.
 fn alter(
@@ -30,7 +30,7 @@ fn alter(
         partitions: partitions.collect(),
     };
     let request = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic] };
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
     let (responses, initial) =
         fixture.coordinator.alter_share_offsets(&request, now_ms, &mut step)?;
     fixture.take(step);
@@ -43,7 +43,7 @@ fn delete(fixture: &mut Fixture, topics: &[&str]) -> Result<(usize, Partitions),
         .map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: (*name).to_owned() });
     let request =
         DeleteShareGroupOffsetsRequest { group_id: GROUP.into(), topics: topics.collect() };
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
     let (rejections, partitions) =
         fixture.coordinator.begin_share_offset_deletion(&request, now_ms, &mut step)?;
     fixture.take(step);
@@ -78,7 +78,7 @@ fn offsets_are_deleted_without_members_only() {
     assert_eq!(delete(&mut fixture, &["t", "ghost"]), Ok((1, both())));
     assert_eq!(fixture.coordinator.share_partitions(GROUP), Partitions::new());
     assert_eq!(delete(&mut fixture, &["t"]), Ok((0, both())), "the first attempt may have failed");
-    let (now_ms, mut step, topics) = (fixture.now_ms, Step::default(), [id("t")].into());
+    let (now_ms, mut step, topics) = (fixture.now_ms, GroupOutput::default(), [id("t")].into());
     let ended = fixture.coordinator.end_share_offset_deletion(GROUP, &topics, now_ms, &mut step);
     assert_eq!(ended, Ok(()));
     assert_eq!(delete(&mut fixture, &["t"]), Ok((1, Partitions::new())));
@@ -98,7 +98,7 @@ fn listing_respects_limits() {
 fn a_group_is_deleted_after_its_state() {
     let mut fixture = start();
     with_one_member(&mut fixture);
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
     let begun = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut step);
     assert_eq!(begun, Err(GroupError::NonEmptyGroup));
     heartbeat(&mut fixture, "a", -1);
@@ -107,7 +107,7 @@ fn a_group_is_deleted_after_its_state() {
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
     fixture.take(step);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));
-    let none = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut Step::default());
+    let none = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut GroupOutput::default());
     assert_eq!(none, Ok(Partitions::new()), "groups of other kinds have no state");
 }
 
@@ -115,7 +115,7 @@ fn a_group_is_deleted_after_its_state() {
 fn removes_deleted_topics() {
     let mut fixture = start();
     with_one_member(&mut fixture);
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
     let topics = [(id("t"), "t".to_owned())].into();
     fixture.coordinator.share_topics_deleted(&topics, now_ms, &mut step);
     assert_eq!(step.records.len(), 1);

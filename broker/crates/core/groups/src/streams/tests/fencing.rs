@@ -74,7 +74,7 @@ fn protocols_do_not_mix_while_there_are_members() {
     assert_eq!(error(&mut fixture, &heartbeat_request("a", -1)), ErrorCode::NONE);
     let replayed = fixture.replayed();
     assert_eq!(replayed.describe_streams_group(GROUP).unwrap().group_state, "Empty");
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
     fixture.take(step);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));

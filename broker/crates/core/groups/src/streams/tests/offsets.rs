@@ -22,7 +22,7 @@ fn commit(fixture: &mut Fixture, member: &str, epoch: i32, partition_index: i32)
         ..OffsetCommitRequest::default()
     };
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 9 };
-    let (now_ms, mut step) = (fixture.now_ms, Step::default());
+    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
     let response = fixture.coordinator.commit_offsets(&request, &client, now_ms, &mut step);
     fixture.take(step);
     response.topics[0].partitions[0].error_code

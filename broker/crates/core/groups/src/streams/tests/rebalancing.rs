@@ -136,7 +136,7 @@ fn each_new_epoch_counts_as_a_rebalance() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     settle(&mut fixture, &mut threads);
-    let stats = fixture.coordinator.census();
+    let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("streams", "Stable"), 1)]);
     // The first epoch is that of the empty group.
     let epochs = u64::from(describe(&fixture).group_epoch.unsigned_abs());

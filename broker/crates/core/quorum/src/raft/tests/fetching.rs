@@ -101,7 +101,7 @@ fn a_voter_retries_the_leader_before_it_waits_for_another_peer() {
 
 #[test]
 fn observer_skips_failed_leader_in_bootstrap_servers() {
-    let election = Election { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
+    let election = ElectionState { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
     let voters = VoterHistory::new(VoterSet::new([voter(2), voter(3)]), 1);
     let mut fixture = Fixture::with_voters(election, voters);
     fixture.raft.config.bootstrap = vec![endpoint(2), endpoint(3)];
@@ -180,7 +180,7 @@ fn an_empty_chunk_ends_the_transfer() {
 fn ignores_probe_timeout_during_snapshot_transfer() {
     let (mut fixture, _) = Fixture::amid_snapshot(1_000);
     fixture.now = 1_400;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(3_000));
 }
 
@@ -191,10 +191,10 @@ fn longer_fetch_timeout_tolerates_longer_stall() {
         Timeouts { fetch_ms: 20_000, request_ms: 20_000, ..Timeouts::default() };
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_600;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(20_000));
     fixture.now = 9_000;
-    fixture.step(Event::Silent { node: NodeId(2) });
+    fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(10_030));
 }
 

@@ -86,7 +86,7 @@ fn adding_a_voter_requires_catch_up_and_commit() {
 #[test]
 fn adding_second_voter_resets_check_quorum() {
     let voters = VoterHistory::new(VoterSet::new([voter(1)]), 1);
-    let stored = Election { epoch: Epoch(4), leader: None, voted: None };
+    let stored = ElectionState { epoch: Epoch(4), leader: None, voted: None };
     let mut fixture = Fixture::with_voters(stored, voters);
     assert_eq!(fixture.raft.leading(), Some(Epoch(5)));
     fixture.log.epochs.push((5, 11));

@@ -15,7 +15,7 @@ fn static_voters() -> VoterHistory {
 
 /// A leader of static voters, which has committed a record of its epoch.
 fn leader() -> Fixture {
-    let election = Election { epoch: Epoch(5), leader: None, voted: Some(key(1)) };
+    let election = ElectionState { epoch: Epoch(5), leader: None, voted: Some(key(1)) };
     let mut fixture = Fixture::with_voters(election, static_voters()).elected();
     let change = ControlRecord::LeaderChange(crate::LeaderChange::default());
     fixture.step(Event::LogChanged { control: vec![(10, change)] });
@@ -26,7 +26,7 @@ fn leader() -> Fixture {
 }
 
 fn follower() -> Fixture {
-    let election = Election { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
+    let election = ElectionState { epoch: Epoch(5), leader: Some(NodeId(2)), voted: None };
     Fixture::with_voters(election, static_voters())
 }
 

@@ -39,10 +39,10 @@ impl Fixture {
         let mut fresh_id = None;
         loop {
             self.now_ms += 1;
-            let init = Init { request: &request, fresh_id, record_version: 1 };
+            let init = InitParams { request: &request, fresh_id, record_version: 1 };
             match self.coordinator.init_producer_id(init, self.now_ms, &mut self.records)? {
-                Successor::Producer(producer) => return Ok(producer),
-                Successor::NeedsId => fresh_id = Some(self.fresh_id()),
+                NextProducer::Producer(producer) => return Ok(producer),
+                NextProducer::NeedsId => fresh_id = Some(self.fresh_id()),
             }
         }
     }
@@ -65,10 +65,10 @@ impl Fixture {
     ) -> Result<Producer, TransactionError> {
         let mut fresh_id = None;
         loop {
-            let end = End { transactional_id: ID, producer, is_committed, version, fresh_id };
+            let end = EndParams { transactional_id: ID, producer, is_committed, version, fresh_id };
             match self.coordinator.end_transaction(end, self.now_ms, &mut self.records)? {
-                Successor::Producer(producer) => return Ok(producer),
-                Successor::NeedsId => fresh_id = Some(self.fresh_id()),
+                NextProducer::Producer(producer) => return Ok(producer),
+                NextProducer::NeedsId => fresh_id = Some(self.fresh_id()),
             }
         }
     }
@@ -77,7 +77,7 @@ impl Fixture {
     fn complete(&mut self) -> Vec<i16> {
         let decided = self.coordinator.decided();
         for marker in &decided {
-            self.coordinator.marked(marker, self.now_ms, &mut self.records);
+            self.coordinator.marker_written(marker, self.now_ms, &mut self.records);
         }
         decided.iter().map(|marker| marker.producer_epoch).collect()
     }
@@ -334,7 +334,7 @@ fn rejects_invalid_and_oversized_requests() {
         (request(ID, max_ms + 1), TransactionError::InvalidTimeout),
     ];
     for (request, error) in cases {
-        let init = Init { request: &request, fresh_id: Some(1), record_version: 1 };
+        let init = InitParams { request: &request, fresh_id: Some(1), record_version: 1 };
         let result = fixture.coordinator.init_producer_id(init, 0, &mut fixture.records);
         assert_eq!(result, Err(error));
     }
@@ -361,7 +361,7 @@ fn full_coordinator_rejects_only_new_ids() {
         transaction_timeout_ms: TIMEOUT_MS,
         ..InitProducerIdRequest::default()
     };
-    let init = Init { request: &request, fresh_id: Some(1), record_version: 1 };
+    let init = InitParams { request: &request, fresh_id: Some(1), record_version: 1 };
     let rejected = fixture.coordinator.init_producer_id(init, 0, &mut fixture.records);
     assert_eq!(rejected, Err(TransactionError::CoordinatorNotAvailable));
     assert_eq!(fixture.init(None), Ok(after(first, 1)));

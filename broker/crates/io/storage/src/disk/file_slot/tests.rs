@@ -62,12 +62,12 @@ impl File {
         Self { name, slot: FileSlot::default(), unsynced: Unsynced::default() }
     }
 
-    fn open(&self, partition_dir: &PartitionDir) -> Result<Opened, DiskError> {
+    fn open(&self, partition_dir: &PartitionDir) -> Result<FileLease, DiskError> {
         self.slot.open(partition_dir, || self.name.clone(), OpenMode::Create)
     }
 
     fn write(&mut self, partition_dir: &PartitionDir, byte: u8) {
-        let Opened { file, handle } = self.open(partition_dir).unwrap();
+        let FileLease { file, handle } = self.open(partition_dir).unwrap();
         file.write_at(&[IoSlice::new(&[byte])], file.size().unwrap()).unwrap();
         self.unsynced.record(partition_dir, handle);
     }

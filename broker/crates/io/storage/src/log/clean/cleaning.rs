@@ -23,7 +23,7 @@ use crate::segment::{PendingBatch, Segment, StoredBatches, WalkError};
 pub(super) struct Cleaning<'a> {
     pub(super) log: &'a Log,
     pub(super) options: &'a CleanOptions<'a>,
-    pub(super) cuts: u64,
+    pub(super) truncations: u64,
     pub(super) partition_dir: Arc<PartitionDir>,
     pub(super) config: Arc<LogConfig>,
     pub(super) view: View,
@@ -33,7 +33,8 @@ pub(super) struct Cleaning<'a> {
 
 impl Cleaning<'_> {
     pub(super) fn run(&self, cleanable: &Cleanable) -> Result<Cleaned, CleanError> {
-        let mut done = Cleaned { upto: cleanable.upto, cuts: self.cuts, ..Cleaned::default() };
+        let mut done =
+            Cleaned { upto: cleanable.upto, truncations: self.truncations, ..Cleaned::default() };
         let (mut from, mut upto) = (cleanable.from, cleanable.upto);
         if upto <= from {
             // Only whole closed segments can be rewritten.
@@ -141,7 +142,7 @@ impl Cleaning<'_> {
             }
             staged.finish()?;
             self.check_interrupt()?;
-            self.log.replace(old, &staged, self.cuts, self.options.now_ms)
+            self.log.replace(old, &staged, self.truncations, self.options.now_ms)
         });
         if !matches!(written, Ok(true)) && !self.log.has_failed() {
             staged.discard()?;
@@ -251,7 +252,7 @@ impl Cleaning<'_> {
         loop {
             match (self.options.pace)(self.bytes.take()) {
                 _ if self.is_interrupted() => return Err(CleanError::Interrupted),
-                Pace::Go => return Ok(()),
+                Pace::Continue => return Ok(()),
                 Pace::Wait => {}
                 Pace::Stop => return Err(CleanError::Interrupted),
             }
@@ -261,7 +262,7 @@ impl Cleaning<'_> {
     fn is_interrupted(&self) -> bool {
         self.log.is_deleted()
             || self.log.is_cleaning_paused.load(Ordering::Acquire)
-            || self.log.cuts() != self.cuts
+            || self.log.truncations() != self.truncations
     }
 
     /// Maps errors caused by concurrent changes to the log to `Interrupted`.

@@ -47,13 +47,13 @@ pub(super) fn compacted(config: &mut LogConfig) {
 }
 
 pub(super) fn clean_options(now_ms: i64) -> CleanOptions<'static> {
-    let pace = &|_| Pace::Go;
+    let pace = &|_| Pace::Continue;
     CleanOptions {
         key_bytes: 1 << 20,
         key_load: 0.9,
         buffer_bytes: 700,
         now_ms,
-        cuts: None,
+        truncations: None,
         removal_bound: i64::MAX,
         revisits: false,
         pace,
@@ -411,7 +411,7 @@ fn clean_during(log: &Log, at: usize, event: &dyn Fn()) -> (Result<Cleaned, Clea
         if pauses.get() == at {
             event();
         }
-        Pace::Go
+        Pace::Continue
     };
     let options = CleanOptions { buffer_bytes: 1, pace: &pace, ..clean_options(20_000) };
     let done = log.clean(None, &options);
@@ -479,7 +479,7 @@ fn truncation_aborts_cleaning() {
 fn deletion_or_stop_aborts_cleaning() {
     let (disk, log) = filled(40);
     let (done, _) = clean_during(&log, 20, &|| {
-        log.set_aside(std::path::Path::new("/d/topic-0.1-delete")).unwrap();
+        log.mark_deleted(std::path::Path::new("/d/topic-0.1-delete")).unwrap();
     });
     assert!(matches!(done, Err(CleanError::Interrupted)), "{done:?}");
     log.delete().unwrap();
@@ -508,7 +508,7 @@ fn move_and_delete_wait_for_cleaning_to_abort() {
             });
             begins.recv().unwrap();
             if moves {
-                let _kept = log.keep_from_cleaning();
+                let _kept = log.pause_cleaning();
                 log.exchange(&copy);
                 assert_eq!(log.dir(), std::path::Path::new("/e/topic-0"));
             } else {
@@ -564,7 +564,7 @@ fn corrupt_log_is_not_cleaned() {
     log.release().unwrap();
     disk.flip_bit(std::path::Path::new("/d/topic-0/00000000000000000000.log"), 200, 3);
     let corrupt = log.clean(None, &clean_options(20_000));
-    assert!(matches!(corrupt, Err(CleanError::Log(LogError::Damaged { .. }))), "{corrupt:?}");
+    assert!(matches!(corrupt, Err(CleanError::Log(LogError::Corrupt { .. }))), "{corrupt:?}");
 }
 
 #[test]

@@ -183,7 +183,7 @@ fn truncates_torn_tail_but_rejects_corruption() {
     write(&disk, "00000000000000000000.log", &[corrupt, message(1)].concat());
     for clean in [true, false] {
         let rejected = open(&disk, clean).map(drop);
-        let Err(LogError::Damaged { position: 0, reason: BatchError::Crc { .. }, .. }) = rejected
+        let Err(LogError::Corrupt { position: 0, reason: BatchError::Crc { .. }, .. }) = rejected
         else {
             panic!("{rejected:?}");
         };

@@ -147,7 +147,7 @@ fn failures_are_distinguished() {
     assert_eq!(error("write", os(space)), Severity::Full);
     assert_eq!(error("write", os(quota)), Severity::Full);
     assert_eq!(error("sync", os(space)), Severity::Broken);
-    assert_eq!(error("open", os(files)), Severity::Passing);
+    assert_eq!(error("open", os(files)), Severity::Transient);
     assert_eq!(error("open", os(absent)), Severity::Missing);
 }
 
@@ -194,7 +194,7 @@ fn bit_rot_is_not_mistaken_for_torn_tail() {
             // The checksum covers neither offset nor epoch.
             Ok(_) if position % (size / 4) < 16 => {}
             Ok(log) => assert!(matches!(log.end_offset(), 6 | 9 | 12), "{position}"),
-            Err(LogError::Damaged { .. }) => assert!(position < size / 2, "{position}"),
+            Err(LogError::Corrupt { .. }) => assert!(position < size / 2, "{position}"),
             Err(error) => panic!("{position}: {error}"),
         }
     }

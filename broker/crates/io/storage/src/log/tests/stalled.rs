@@ -183,13 +183,13 @@ fn cleaning_does_not_start_during_truncation() {
                 key_load: 0.9,
                 buffer_bytes: 100,
                 now_ms: 1_000,
-                cuts: None,
+                truncations: None,
                 removal_bound: i64::MAX,
                 revisits: false,
                 pace: &|_| {
                     // The receiver may be gone once the truncation completes.
                     let _ = sender.send(());
-                    Pace::Go
+                    Pace::Continue
                 },
             };
             let _ = log.clean(None, &options);
@@ -271,7 +271,7 @@ fn deletion_during_sync_is_not_a_disk_error() {
         while !flush.is_finished() {
             let Ok(_) = syncs.recv_timeout(Duration::from_millis(10)) else { continue };
             if count == at {
-                log.set_aside(Path::new("/data/topic-0.1-delete")).unwrap();
+                log.mark_deleted(Path::new("/data/topic-0.1-delete")).unwrap();
                 log.delete().unwrap();
             }
             count += 1;

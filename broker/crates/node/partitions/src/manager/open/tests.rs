@@ -32,7 +32,7 @@ async fn a_log_that_fails_to_open_keeps_its_place_in_the_elr() {
     assert!(!partitions.assignments.has_lost(), "the ISR may be from before the shutdown");
     partitions.set_started();
     apply(&partitions, DIR_ID, &[2]).await;
-    assert!(partitions.have_failed() && !partitions.assignments.has_lost());
+    assert!(partitions.has_open_failures() && !partitions.assignments.has_lost());
 }
 
 #[tokio::test]
@@ -57,7 +57,7 @@ async fn a_leader_whose_log_may_be_in_an_absent_directory_keeps_looking_for_a_su
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[2]).await;
     partitions.set_started();
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[1]).await;
-    assert!(partitions.have_failed() && !partitions.assignments.has_lost());
+    assert!(partitions.has_open_failures() && !partitions.assignments.has_lost());
 }
 
 #[tokio::test]

@@ -40,7 +40,7 @@ pub(crate) async fn handle(
             started.extend(moves.map(|it| format!("{}-{}", topic.name, it.partition_index)));
             results.entry(topic.name).or_default().extend(responses);
         }
-        ctx.security().audit.changed_parts(ctx.occasion(), &dir.path, started.into_iter());
+        ctx.security().audit.changed_parts(ctx.audit_context(), &dir.path, started.into_iter());
     }
     let results = results
         .into_iter()

@@ -1,7 +1,7 @@
 //! ApiVersions: the listener's APIs and the cluster's features (KIP-35, KIP-511, KIP-584).
 
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
-use barnabas_net::Software;
+use barnabas_net::ClientSoftware;
 use barnabas_quorum::KRAFT_VERSION_MAX;
 use barnabas_wire::api::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
@@ -51,7 +51,7 @@ pub(crate) async fn handle(
     if ctx.version >= 3 {
         let (name, version) = (request.client_software_name, request.client_software_version);
         // The first name and version that a client sends are kept.
-        let _ = ctx.connection.software.set(Software { name, version });
+        let _ = ctx.connection.software.set(ClientSoftware { name, version });
     }
     let image = cluster.image.load();
     let kraft_version =

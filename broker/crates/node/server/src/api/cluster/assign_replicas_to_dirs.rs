@@ -19,7 +19,7 @@ pub(crate) async fn handle(
     if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         return error_response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
-    match ctx.controller().ask(request).await {
+    match ctx.controller().call(request).await {
         Ok(response) => response,
         Err(_) => error_response(ErrorCode::NOT_CONTROLLER),
     }

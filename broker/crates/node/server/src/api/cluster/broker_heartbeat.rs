@@ -15,7 +15,7 @@ pub(crate) async fn handle(
     if !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         return rejected(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
-    match ctx.controller().ask(request).await {
+    match ctx.controller().call(request).await {
         Ok(response) => response,
         Err(_) => rejected(ErrorCode::NOT_CONTROLLER),
     }

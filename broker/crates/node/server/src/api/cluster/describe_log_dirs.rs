@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use barnabas_partitions::{LogDir, Moving, Replica};
+use barnabas_partitions::{LogDir, MoveStatus, Replica};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest,
@@ -69,7 +69,7 @@ fn current(replica: &Replica) -> DescribeLogDirsPartition {
     }
 }
 
-fn future(moving: &Moving) -> DescribeLogDirsPartition {
+fn future(moving: &MoveStatus) -> DescribeLogDirsPartition {
     DescribeLogDirsPartition {
         partition_index: moving.replica.key.partition,
         partition_size: i64::try_from(moving.size).unwrap_or(i64::MAX),

@@ -121,7 +121,9 @@ impl MetadataView<'_> {
     fn all_topics(&self) -> Vec<MetadataResponseTopic> {
         let topics = self.image.topics.iter();
         topics
-            .filter(|topic| self.ctx.shows(Operation::Describe, Resource::Topic(&topic.name)))
+            .filter(|topic| {
+                self.ctx.allows_unaudited(Operation::Describe, Resource::Topic(&topic.name))
+            })
             .map(|topic| self.topic(topic))
             .collect()
     }

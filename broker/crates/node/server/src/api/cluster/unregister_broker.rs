@@ -20,7 +20,7 @@ pub(crate) async fn handle(
         let message = "altering the cluster is not allowed".to_owned();
         return error_response(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
     }
-    match ctx.controller().ask(request).await {
+    match ctx.controller().call(request).await {
         Ok(response) => response,
         Err(_) => {
             let no_controller = no_controller();

@@ -27,7 +27,7 @@ pub(crate) async fn handle(
     }
     let names = request.feature_updates.iter().map(|update| update.feature.clone());
     let names: Vec<String> = names.collect();
-    match ctx.controller().ask(upgrade_request(request)).await {
+    match ctx.controller().call(upgrade_request(request)).await {
         Ok(mut response) => {
             // The controller responds in the latest version, which is all-or-nothing and has no
             // results. Older clients expect a result per feature.

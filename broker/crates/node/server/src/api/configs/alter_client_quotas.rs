@@ -7,7 +7,7 @@ use barnabas_wire::api::alter_client_quotas::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::{Refused, no_controller};
+use crate::api::resource_error::{ResourceError, no_controller};
 
 pub(crate) async fn handle(
     ctx: &RequestContext,
@@ -17,15 +17,15 @@ pub(crate) async fn handle(
         let code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         return error_response(
             request.entries,
-            &Refused::new(code, "altering quotas is not allowed"),
+            &ResourceError::new(code, "altering quotas is not allowed"),
         );
     }
     let entries = request.entries.clone();
-    let response = ctx.controller().ask(request).await;
+    let response = ctx.controller().call(request).await;
     response.unwrap_or_else(|_| error_response(entries, &no_controller()))
 }
 
-fn error_response(entries: Vec<EntryData>, rejected: &Refused) -> AlterClientQuotasResponse {
+fn error_response(entries: Vec<EntryData>, rejected: &ResourceError) -> AlterClientQuotasResponse {
     let rejected = |entry: EntryData| ResponseEntryData {
         error_code: rejected.code,
         error_message: Some(rejected.message.clone()),

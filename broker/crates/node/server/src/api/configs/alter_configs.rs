@@ -6,10 +6,10 @@ use barnabas_wire::api::alter_configs::{
 };
 
 use super::config_resource::alter;
-use super::tls_change::{Change, take_rejected};
+use super::tls_change::{ConfigChange, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Security};
 
 /// Validates this node's TLS configs, then forwards to the controller.
@@ -33,7 +33,7 @@ async fn alter_shared(ctx: &RequestContext, request: AlterConfigsRequest) -> Alt
     let AlterConfigsRequest { resources, validate_only } = request;
     let send = async |resources| {
         let request = AlterConfigsRequest { resources, validate_only };
-        match ctx.controller().ask(request).await {
+        match ctx.controller().call(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
@@ -46,13 +46,16 @@ fn id(resource: &AlterConfigsResource) -> (i8, &str) {
     (resource.resource_type, &resource.resource_name)
 }
 
-fn change(resource: &AlterConfigsResource) -> Change<'_> {
+fn change(resource: &AlterConfigsResource) -> ConfigChange<'_> {
     let configs = resource.configs.iter();
     let edits = configs.map(|it| (it.name.as_str(), Some(AlterOp::Set), it.value.as_deref()));
-    Change { edits: edits.collect(), replaces_all: true }
+    ConfigChange { edits: edits.collect(), replaces_all: true }
 }
 
-fn error_response(resource: &AlterConfigsResource, error: Refused) -> AlterConfigsResourceResponse {
+fn error_response(
+    resource: &AlterConfigsResource,
+    error: ResourceError,
+) -> AlterConfigsResourceResponse {
     AlterConfigsResourceResponse {
         error_code: error.code,
         error_message: Some(error.message),

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
 
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Monitoring};
 
 /// The resource type; the resource is named by a broker's id.
@@ -24,7 +24,7 @@ pub(super) fn describe(
     cluster: &ClusterState,
     monitoring: &Monitoring,
     name: &str,
-) -> Result<Vec<DescribeConfigsResourceResult>, Refused> {
+) -> Result<Vec<DescribeConfigsResourceResult>, ResourceError> {
     check_node(cluster, name)?;
     let levels = monitoring.loggers.all().into_iter().map(|(name, level)| {
         let value = Some(level.name().to_owned());
@@ -40,7 +40,7 @@ pub(super) fn alter(
     ctx: &RequestContext,
     resource: &AlterConfigsResource,
     validate_only: bool,
-) -> Result<(), Refused> {
+) -> Result<(), ResourceError> {
     check_node(cluster, &resource.resource_name)?;
     let mut names = BTreeSet::new();
     let mut changes = Vec::with_capacity(resource.configs.len());
@@ -57,7 +57,7 @@ pub(super) fn alter(
     for (logger, level) in &changes {
         let level = level.map_or("as at the start", LogLevel::name);
         let what = format!("Logger {}: {logger} {level}", cluster.identity.node_id);
-        ctx.security().audit.changed(ctx.occasion(), &what, "");
+        ctx.security().audit.changed(ctx.audit_context(), &what, "");
     }
     monitoring.loggers.change(changes.iter().copied());
     Ok(())
@@ -66,7 +66,7 @@ pub(super) fn alter(
 fn check<'a>(
     monitoring: &Monitoring,
     config: &'a AlterableConfig,
-) -> Result<LevelChange<'a>, Refused> {
+) -> Result<LevelChange<'a>, ResourceError> {
     let name = config.name.as_str();
     let deletes = match AlterOp::from_value(config.config_operation) {
         Some(AlterOp::Set) => false,
@@ -75,7 +75,7 @@ fn check<'a>(
     };
     if !monitoring.loggers.exists(name) {
         let message = format!("Logger {name} does not exist: use DescribeConfigs to list loggers");
-        return Err(Refused::new(ErrorCode::INVALID_CONFIG, message));
+        return Err(ResourceError::new(ErrorCode::INVALID_CONFIG, message));
     }
     if deletes {
         if name == ROOT {
@@ -91,12 +91,12 @@ fn check<'a>(
         None => {
             let known = LogLevel::NAMES.map(|(name, _)| name).join(", ");
             let message = format!("invalid log level {value} for {name}: expected one of {known}");
-            Err(Refused::new(ErrorCode::INVALID_CONFIG, message))
+            Err(ResourceError::new(ErrorCode::INVALID_CONFIG, message))
         }
     }
 }
 
-fn check_node(cluster: &ClusterState, name: &str) -> Result<(), Refused> {
+fn check_node(cluster: &ClusterState, name: &str) -> Result<(), ResourceError> {
     let id = cluster.identity.node_id;
     if name.parse() == Ok(id) {
         return Ok(());
@@ -104,6 +104,6 @@ fn check_node(cluster: &ClusterState, name: &str) -> Result<(), Refused> {
     Err(invalid(format!("Unexpected broker id, expected {id}, but received {name:?}")))
 }
 
-fn invalid(message: String) -> Refused {
-    Refused::new(ErrorCode::INVALID_REQUEST, message)
+fn invalid(message: String) -> ResourceError {
+    ResourceError::new(ErrorCode::INVALID_REQUEST, message)
 }

@@ -5,7 +5,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::{Refused, no_controller};
+use crate::api::resource_error::{ResourceError, no_controller};
 
 /// Authorizes `operation` on a config resource. Unknown types are authorized against the cluster,
 /// so unauthorized clients learn nothing.
@@ -13,7 +13,7 @@ pub(super) fn authorize(
     ctx: &RequestContext,
     operation: Operation,
     (resource_type, name): (i8, &str),
-) -> Result<(), Refused> {
+) -> Result<(), ResourceError> {
     let (resource, code) = match ConfigResourceType::from_value(resource_type) {
         Some(ConfigResourceType::Topic) => {
             (Resource::Topic(name), ErrorCode::TOPIC_AUTHORIZATION_FAILED)
@@ -28,7 +28,7 @@ pub(super) fn authorize(
     if ctx.allows(operation, resource) {
         return Ok(());
     }
-    Err(Refused::new(code, format!("{operation:?} of this resource is not allowed")))
+    Err(ResourceError::new(code, format!("{operation:?} of this resource is not allowed")))
 }
 
 /// Splits resources into authorized and denied, preserving their order.
@@ -36,7 +36,7 @@ fn split_allowed<R>(
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
-) -> (Vec<R>, Vec<(R, Refused)>) {
+) -> (Vec<R>, Vec<(R, ResourceError)>) {
     let (mut allowed, mut rejected) = (Vec::new(), Vec::new());
     for resource in resources {
         match authorize(ctx, Operation::AlterConfigs, id(&resource)) {
@@ -52,7 +52,7 @@ pub(super) async fn alter<R: Clone, A>(
     ctx: &RequestContext,
     resources: Vec<R>,
     id: impl Fn(&R) -> (i8, &str),
-    reject: impl Fn(&R, Refused) -> A,
+    reject: impl Fn(&R, ResourceError) -> A,
     send: impl AsyncFnOnce(Vec<R>) -> Option<Vec<A>>,
 ) -> Vec<A> {
     let (allowed, rejected) = split_allowed(ctx, resources, id);

@@ -12,7 +12,7 @@ use barnabas_wire::api::describe_client_quotas::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::ClusterState;
 
 /// Reads this broker's metadata image.
@@ -25,7 +25,7 @@ pub(crate) async fn handle(
         Filter::new(request)
     } else {
         let code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
-        Err(Refused::new(code, "describing quotas is not allowed"))
+        Err(ResourceError::new(code, "describing quotas is not allowed"))
     };
     match filter {
         Ok(filter) => {
@@ -34,7 +34,7 @@ pub(crate) async fn handle(
             let entries = found.map(|(entity, values)| described(entity, values)).collect();
             DescribeClientQuotasResponse { entries: Some(entries), ..Default::default() }
         }
-        Err(Refused { code, message }) => DescribeClientQuotasResponse {
+        Err(ResourceError { code, message }) => DescribeClientQuotasResponse {
             error_code: code,
             error_message: Some(message),
             entries: None,
@@ -60,13 +60,13 @@ struct Filter {
 }
 
 impl Filter {
-    fn new(request: DescribeClientQuotasRequest) -> Result<Self, Refused> {
-        let invalid = |message: String| Refused::new(ErrorCode::INVALID_REQUEST, message);
+    fn new(request: DescribeClientQuotasRequest) -> Result<Self, ResourceError> {
+        let invalid = |message: String| ResourceError::new(ErrorCode::INVALID_REQUEST, message);
         let mut parts = BTreeMap::new();
         for ComponentData { entity_type, match_type, r#match: name } in request.components {
             if ![quota::USER, quota::CLIENT_ID, quota::IP].contains(&entity_type.as_str()) {
                 let message = format!("unsupported entity type {entity_type:?}");
-                return Err(Refused::new(ErrorCode::UNSUPPORTED_VERSION, message));
+                return Err(ResourceError::new(ErrorCode::UNSUPPORTED_VERSION, message));
             }
             let wanted = match (match_type, name) {
                 (0, Some(name)) => Match::Name(Some(name)),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::config::{
-    ConfigDef, Described, Layers, describe_broker, describe_client_metrics,
+    ConfigDef, DescribedConfig, Layers, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
@@ -18,12 +18,12 @@ use barnabas_wire::api::describe_configs::{
     DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
 };
 
-use self::allowance::Allowance;
+use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Monitoring};
 
 /// Reads this broker's metadata image.
@@ -36,9 +36,11 @@ pub(crate) async fn handle(
     let image = cluster.image.load_full();
     let live = LiveConfig::new(Arc::clone(&cluster.properties));
     let live = live.with_image(cluster.identity.node_id, &image);
-    let options =
-        Shown { synonyms: request.include_synonyms, documentation: request.include_documentation };
-    let mut allowance = Allowance::default();
+    let options = DescribeOptions {
+        synonyms: request.include_synonyms,
+        documentation: request.include_documentation,
+    };
+    let mut allowance = ResourceBudget::default();
     let results = request.resources.into_iter().map(|resource| {
         let id = (resource.resource_type, resource.resource_name.as_str());
         let allowed = authorize(ctx, Operation::DescribeConfigs, id)
@@ -54,7 +56,7 @@ pub(crate) async fn handle(
 }
 
 /// Optional details to include in the response.
-struct Shown {
+struct DescribeOptions {
     synonyms: bool,
     documentation: bool,
 }
@@ -64,16 +66,16 @@ fn describe(
     image: &Image,
     layers: Layers<'_>,
     (resource_type, name): (i8, &str),
-) -> Result<Vec<Described>, Refused> {
-    let invalid = |message: String| Refused::new(ErrorCode::INVALID_REQUEST, message);
+) -> Result<Vec<DescribedConfig>, ResourceError> {
+    let invalid = |message: String| ResourceError::new(ErrorCode::INVALID_REQUEST, message);
     match ConfigResourceType::from_value(resource_type) {
         Some(ConfigResourceType::Topic) => {
             if let Err(error) = validate_topic_name(name) {
-                return Err(Refused::new(error.code, error.message));
+                return Err(ResourceError::new(error.code, error.message));
             }
             if image.topics.by_name(name).is_none() {
                 let message = format!("topic {name} does not exist");
-                return Err(Refused::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message));
+                return Err(ResourceError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message));
             }
             let none = ResourceConfigs::new();
             let overrides = image.configs.get(&ConfigResource::topic(name));
@@ -111,7 +113,7 @@ fn describe(
 
 fn result(
     resource: DescribeConfigsResource,
-    described: Result<Vec<DescribeConfigsResourceResult>, Refused>,
+    described: Result<Vec<DescribeConfigsResourceResult>, ResourceError>,
 ) -> DescribeConfigsResult {
     let DescribeConfigsResource { resource_type, resource_name, configuration_keys } = resource;
     // As in Kafka, an empty list selects all keys.
@@ -127,8 +129,8 @@ fn result(
     DescribeConfigsResult { error_code, error_message, resource_type, resource_name, configs }
 }
 
-fn entry(config: Described, options: &Shown) -> DescribeConfigsResourceResult {
-    let Described { name, value, definition, source, read_only, synonyms } = config;
+fn entry(config: DescribedConfig, options: &DescribeOptions) -> DescribeConfigsResourceResult {
+    let DescribedConfig { name, value, definition, source, read_only, synonyms } = config;
     let synonyms =
         synonyms.into_iter().filter(|_| options.synonyms).map(|synonym| DescribeConfigsSynonym {
             name: synonym.name,

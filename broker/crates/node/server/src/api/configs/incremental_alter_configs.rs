@@ -11,11 +11,11 @@ use barnabas_wire::api::incremental_alter_configs::{
 
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
-use super::tls_change::{Change, take_rejected};
+use super::tls_change::{ConfigChange, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Monitoring, Security};
 
 /// Forwards to the controller, except for log levels, which are local to each node.
@@ -41,7 +41,7 @@ pub(crate) async fn handle(
         let allowed = authorize(ctx, Operation::AlterConfigs, id(resource));
         let once = allowed.and_then(|()| match seen.insert(&resource.resource_name) {
             true => Ok(()),
-            false => Err(Refused::new(
+            false => Err(ResourceError::new(
                 ErrorCode::INVALID_REQUEST,
                 "the resource is named twice in the request",
             )),
@@ -51,7 +51,7 @@ pub(crate) async fn handle(
         {
             Ok(()) => AlterConfigsResourceResponse {
                 error_message: None,
-                ..error_response(resource, Refused::new(ErrorCode::NONE, ""))
+                ..error_response(resource, ResourceError::new(ErrorCode::NONE, ""))
             },
             Err(error) => error_response(resource, error),
         }
@@ -67,7 +67,7 @@ async fn alter_shared(
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
     let send = async |resources| {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
-        match ctx.controller().ask(request).await {
+        match ctx.controller().call(request).await {
             Ok(response) => Some(response.responses),
             Err(_) => None,
         }
@@ -80,7 +80,7 @@ fn id(resource: &AlterConfigsResource) -> (i8, &str) {
     (resource.resource_type, &resource.resource_name)
 }
 
-fn change(resource: &AlterConfigsResource) -> Change<'_> {
+fn change(resource: &AlterConfigsResource) -> ConfigChange<'_> {
     let edits = resource.configs.iter().map(|config| {
         (
             config.name.as_str(),
@@ -88,10 +88,13 @@ fn change(resource: &AlterConfigsResource) -> Change<'_> {
             config.value.as_deref(),
         )
     });
-    Change { edits: edits.collect(), replaces_all: false }
+    ConfigChange { edits: edits.collect(), replaces_all: false }
 }
 
-fn error_response(resource: &AlterConfigsResource, error: Refused) -> AlterConfigsResourceResponse {
+fn error_response(
+    resource: &AlterConfigsResource,
+    error: ResourceError,
+) -> AlterConfigsResourceResponse {
     AlterConfigsResourceResponse {
         error_code: error.code,
         error_message: Some(error.message),

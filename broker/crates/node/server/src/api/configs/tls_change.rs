@@ -11,7 +11,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::{ClusterState, Security};
 
 const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
@@ -20,7 +20,7 @@ const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
 pub(super) type Edit<'a> = (&'a str, Option<AlterOp>, Option<&'a str>);
 
 /// The requested edits to one resource's configs.
-pub(super) struct Change<'a> {
+pub(super) struct ConfigChange<'a> {
     pub(super) edits: Vec<Edit<'a>>,
     /// Whether configs without an edit are deleted, as by AlterConfigs.
     pub(super) replaces_all: bool,
@@ -34,25 +34,25 @@ pub(super) fn take_rejected<R>(
     ctx: &RequestContext,
     resources: &mut Vec<R>,
     id: fn(&R) -> (i8, &str),
-    change: fn(&R) -> Change<'_>,
-) -> Option<(R, Refused)> {
+    change: fn(&R) -> ConfigChange<'_>,
+) -> Option<(R, ResourceError)> {
     let node_id = cluster.identity.node_id.to_string();
     let own_id = (ConfigResourceType::Broker.value(), node_id.as_str());
     let index = resources.iter().position(|resource| id(resource) == own_id)?;
     let is_repeated = resources[index + 1..].iter().any(|resource| id(resource) == own_id);
     // The errors reveal which files exist, so authorization comes first.
-    if is_repeated || !ctx.shows(Operation::AlterConfigs, Resource::Cluster) {
+    if is_repeated || !ctx.allows_unaudited(Operation::AlterConfigs, Resource::Cluster) {
         return None;
     }
     let message = validate(cluster, security, &change(&resources[index])).err()?;
     // Apache Kafka uses this code, not INVALID_CONFIG (KAFKA-13609).
-    Some((resources.remove(index), Refused::new(ErrorCode::INVALID_REQUEST, message)))
+    Some((resources.remove(index), ResourceError::new(ErrorCode::INVALID_REQUEST, message)))
 }
 
 fn validate(
     cluster: &ClusterState,
     security: &Security,
-    change: &Change<'_>,
+    change: &ConfigChange<'_>,
 ) -> Result<(), String> {
     let image = cluster.image.load_full();
     let live = LiveConfig::new(Arc::clone(&cluster.properties));
@@ -74,7 +74,7 @@ fn validate(
 }
 
 /// The dynamic configs after the change; `None` if the controller will reject it.
-fn apply(before: &ResourceConfigs, change: &Change<'_>) -> Option<ResourceConfigs> {
+fn apply(before: &ResourceConfigs, change: &ConfigChange<'_>) -> Option<ResourceConfigs> {
     let mut after = if change.replaces_all { ResourceConfigs::new() } else { before.clone() };
     for &(name, op, value) in &change.edits {
         let op = op?;

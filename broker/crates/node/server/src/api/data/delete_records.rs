@@ -98,12 +98,12 @@ async fn delete(
     let deleted = threads.run(move || deleting.delete_records(before)).await;
     let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|fault| fault.code())?;
     let what = format!("{topic}-{} before {start}", requested.partition_index);
-    ctx.security().audit.deleted(ctx.occasion(), &what);
+    ctx.security().audit.deleted(ctx.audit_context(), &what);
     let is_live = |id: NodeId| {
         let image = cluster.image.load();
         image.cluster.broker(id.0).is_some_and(|broker| !broker.fenced)
     };
-    let everywhere = replicas.partitions.deleted_everywhere(&replica, start, is_live);
+    let everywhere = replicas.partitions.wait_for_low_watermark(&replica, start, is_live);
     match timeout_at(until, everywhere).await {
         Ok(low) => low.map_err(|fault| fault.code()),
         Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),

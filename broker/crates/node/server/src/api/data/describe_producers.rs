@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_producers::{
 use super::lookup;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::queries::Named;
+use crate::api::queries::SeenPartitions;
 use crate::node::{ClusterState, ReplicaManager};
 
 pub(crate) async fn handle(
@@ -19,7 +19,7 @@ pub(crate) async fn handle(
     request: DescribeProducersRequest,
 ) -> DescribeProducersResponse {
     let image = cluster.image.load();
-    let mut seen = Named::default();
+    let mut seen = SeenPartitions::default();
     let topics = request.topics.into_iter().map(|mut requested| {
         seen.keep_new(&requested.name, &mut requested.partition_indexes);
         let partitions = requested.partition_indexes.iter().map(|index| {

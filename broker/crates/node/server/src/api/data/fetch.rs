@@ -17,7 +17,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 
 use crate::api::{IntoReply, Reply, RequestContext};
-use crate::fetch_sessions::{FetchSessions, Plan};
+use crate::fetch_sessions::{FetchSessions, SessionPlan};
 use crate::node::{Monitoring, Node, ReplicaManager};
 use outcome::FetchedPartition;
 use round::Fetch;
@@ -60,8 +60,8 @@ async fn serve(
         let message = FetchResponse { session_id: plan.session_id().0, ..Default::default() };
         return Ok(Reply { throttle: Some(throttle), ..Reply::new(message, Vec::new()) });
     }
-    let results: Vec<_> = round.iter().map(FetchedPartition::answered).collect();
-    let planned = sessions(&node.replicas).answer(&plan, &results, node.clock.monotonic_ms());
+    let results: Vec<_> = round.iter().map(FetchedPartition::session_result).collect();
+    let planned = sessions(&node.replicas).respond(&plan, &results, node.clock.monotonic_ms());
     let reply = planned.map_or_else(error_reply, |planned| {
         let watched = fetch.watch(&plan, &round, &planned.quiet);
         if !watched.is_empty() {
@@ -78,7 +78,7 @@ async fn wait(
     monitoring: &Monitoring,
     ctx: &RequestContext,
     fetch: &Fetch<'_>,
-    plan: &mut Plan,
+    plan: &mut SessionPlan,
     mut round: Vec<FetchedPartition>,
 ) -> Result<Vec<FetchedPartition>, SessionError> {
     let progress = |key: &_| {
@@ -88,7 +88,7 @@ async fn wait(
     };
     let mut since = None;
     while let Some(active) = fetch.wait_for(plan, &round) {
-        ctx.begin_to_wait();
+        ctx.mark_waiting();
         since.get_or_insert_with(Instant::now);
         let waiters = &replicas.partitions.waiters;
         let is_over = tokio::select! {
@@ -111,7 +111,7 @@ async fn wait(
     Ok(round)
 }
 
-async fn idle_changed(plan: &Plan) {
+async fn idle_changed(plan: &SessionPlan) {
     match &plan.watch {
         Some(watch) if plan.has_idle => watch.changed().await,
         _ => std::future::pending().await,

@@ -1,7 +1,7 @@
 //! InitProducerId: an id for an idempotent or transactional producer (KIP-98, KIP-360).
 
 use barnabas_metadata::feature::TRANSACTION_VERSION;
-use barnabas_transactions::{Init, Producer, Successor, TransactionError};
+use barnabas_transactions::{InitParams, NextProducer, Producer, TransactionError};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 
@@ -66,13 +66,13 @@ async fn transactional(
     let record_version = i16::from(image.features.level(TRANSACTION_VERSION) > 0);
     let mut fresh_id = None;
     loop {
-        let init = Init { request, fresh_id, record_version };
+        let init = InitParams { request, fresh_id, record_version };
         let initialized = shard
             .change(|core, now_ms, records| core.init_producer_id(init, now_ms, records))
             .await?;
         match initialized.map_err(TransactionError::code)? {
-            Successor::Producer(producer) => return Ok(producer),
-            Successor::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
+            NextProducer::Producer(producer) => return Ok(producer),
+            NextProducer::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
         }
     }
 }

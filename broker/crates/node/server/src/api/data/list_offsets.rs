@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_metadata::Image;
-use barnabas_partitions::{Fault, FoundOffset, ReadKind, Replica};
+use barnabas_partitions::{FoundOffset, PartitionError, ReadKind, Replica};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
@@ -121,7 +121,7 @@ impl OffsetLookup<'_> {
         search: F,
     ) -> Result<Option<FoundOffset>, ErrorCode>
     where
-        F: FnOnce(&Replica) -> Result<Option<FoundOffset>, Fault> + Send + 'static,
+        F: FnOnce(&Replica) -> Result<Option<FoundOffset>, PartitionError> + Send + 'static,
     {
         let threads = replica.dir().threads.clone();
         match threads.run(move || search(&replica)).await {

@@ -18,7 +18,7 @@ pub(crate) async fn handle(
 ) -> OffsetForLeaderEpochResponse {
     let image = cluster.image.load();
     // Followers need `ClusterAction`; consumers need `Describe` on the topic.
-    let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
+    let is_broker = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     let topics = request.topics.into_iter().map(|requested| {
         let partitions = requested.partitions.iter().map(|partition| {
             let named = (requested.topic.as_str(), partition.partition);

@@ -9,7 +9,7 @@ use std::time::Instant;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
-use barnabas_partitions::{Fault, PartitionKey, Produced, Replica, VerificationGuard};
+use barnabas_partitions::{PartitionError, PartitionKey, Produced, Replica, VerificationGuard};
 use barnabas_records::ValidationError;
 use barnabas_replication::{AckOutcome, WaitingProduce};
 use barnabas_wire::api::produce::{
@@ -59,14 +59,14 @@ pub(crate) async fn handle(
     round.announce(0);
     if !round.deferred.is_empty() {
         let announced = round.pending.len();
-        ctx.begin_to_wait();
+        ctx.mark_waiting();
         Box::pin(verified::append(&mut round, &mut response)).await;
         round.announce(announced);
     }
     let pending = std::mem::take(&mut round.pending);
     let unsynced = flush_if_required(&pending).await;
     if pending.iter().any(|pending| !pending.produced.acknowledged) && acks == -1 {
-        ctx.begin_to_wait();
+        ctx.mark_waiting();
         wait_for_replicas(node, pending, timeout_ms, &mut response).await;
     }
     if !unsynced.is_empty() {
@@ -163,7 +163,7 @@ impl Appends<'_> {
     /// Wakes the requests waiting on the appends from index `first` on.
     fn announce(&self, first: usize) {
         for PendingAppend { replica, produced } in self.pending.iter().skip(first) {
-            replica.announce(produced, &self.node.replicas.partitions.waiters);
+            replica.notify_produced(produced, &self.node.replicas.partitions.waiters);
         }
     }
 
@@ -229,7 +229,7 @@ impl Appends<'_> {
             return failed(index, code);
         };
         let records = data.records.unwrap_or_default();
-        match verified::awaited(self, &replica, &records) {
+        match verified::batch_to_defer(self, &replica, &records) {
             Some(batch) => {
                 self.deferred.push(Deferred { place, replica, batch, records });
                 // A placeholder until [`PendingResponse::replace`].
@@ -322,9 +322,9 @@ fn outcome_code(outcome: AckOutcome) -> ErrorCode {
     }
 }
 
-fn rejected(index: i32, fault: &Fault) -> PartitionProduceResponse {
+fn rejected(index: i32, fault: &PartitionError) -> PartitionProduceResponse {
     let record_errors = match fault {
-        Fault::Validation(ValidationError::Records(faults)) => faults
+        PartitionError::Validation(ValidationError::Records(faults)) => faults
             .iter()
             .map(|(batch_index, fault)| BatchIndexAndErrorMessage {
                 batch_index: *batch_index,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use barnabas_controller::{Question, resend};
+use barnabas_controller::{TypedRequest, resend};
 use barnabas_metadata::Image;
 use barnabas_wire::Request;
 use barnabas_wire::api::{
@@ -17,14 +17,14 @@ use barnabas_wire::api::{
 use crate::controller_link::add_voter_wait;
 
 /// A forwardable request. Requests for the controller core delegate to [`resend`].
-pub(in crate::api) trait Repeat: Request + Clone {
+pub(in crate::api) trait Retryable: Request + Clone {
     /// The minimum response timeout, for requests that the controller may delay.
-    fn least_wait(&self) -> Duration {
+    fn min_timeout(&self) -> Duration {
         Duration::ZERO
     }
 
     /// Makes the request safe to retry. `before` is the metadata at the first attempt.
-    fn again(self, _before: &Image) -> Self {
+    fn for_retry(self, _before: &Image) -> Self {
         self
     }
 
@@ -35,24 +35,24 @@ pub(in crate::api) trait Repeat: Request + Clone {
 }
 
 // Handled by the quorum.
-impl Repeat for AddRaftVoterRequest {
-    fn least_wait(&self) -> Duration {
+impl Retryable for AddRaftVoterRequest {
+    fn min_timeout(&self) -> Duration {
         add_voter_wait(self)
     }
 }
-impl Repeat for DescribeQuorumRequest {}
-impl Repeat for RemoveRaftVoterRequest {}
+impl Retryable for DescribeQuorumRequest {}
+impl Retryable for RemoveRaftVoterRequest {}
 
 // Safe to retry: an orphaned token expires, and expiry times can be set twice.
-impl Repeat for CreateDelegationTokenRequest {}
-impl Repeat for ExpireDelegationTokenRequest {}
-impl Repeat for RenewDelegationTokenRequest {}
+impl Retryable for CreateDelegationTokenRequest {}
+impl Retryable for ExpireDelegationTokenRequest {}
+impl Retryable for RenewDelegationTokenRequest {}
 
 macro_rules! decided_by_controller {
     ($($request:ident)*) => {$(
-        impl Repeat for $request {
-            fn again(self, before: &Image) -> Self {
-                Self::question(resend::again(self.clone().into(), before)).unwrap_or(self)
+        impl Retryable for $request {
+            fn for_retry(self, before: &Image) -> Self {
+                Self::from_request(resend::prepare_retry(self.clone().into(), before)).unwrap_or(self)
             }
 
             fn settle(
@@ -62,8 +62,8 @@ macro_rules! decided_by_controller {
                 now: &Image,
             ) -> Self::Response {
                 let (request, received) = (self.clone().into(), response.clone().into());
-                let settled = resend::settle(&request, received, before, now);
-                Self::answer(settled).unwrap_or(response)
+                let settled = resend::adjust_response(&request, received, before, now);
+                Self::extract_response(settled).unwrap_or(response)
             }
         }
     )*};
@@ -94,7 +94,7 @@ mod tests {
     fn a_forwarded_add_raft_voter_is_awaited_beyond_its_own_timeout() {
         let request =
             |timeout_ms| AddRaftVoterRequest { timeout_ms, ..AddRaftVoterRequest::default() };
-        assert!(request(90_000).least_wait() > Duration::from_secs(90));
-        assert_eq!(request(-1).least_wait(), request(0).least_wait());
+        assert!(request(90_000).min_timeout() > Duration::from_secs(90));
+        assert_eq!(request(-1).min_timeout(), request(0).min_timeout());
     }
 }

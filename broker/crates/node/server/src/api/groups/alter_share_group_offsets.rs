@@ -57,7 +57,7 @@ async fn alter(
         let altered = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         altered.map(move |it| format!("{}-{}", topic.topic_name, it.partition_index))
     });
-    ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, altered);
+    ctx.security().audit.changed_parts(ctx.audit_context(), &request.group_id, altered);
     responses.extend(rejections);
     Ok(AlterShareGroupOffsetsResponse { responses, ..AlterShareGroupOffsetsResponse::default() })
 }

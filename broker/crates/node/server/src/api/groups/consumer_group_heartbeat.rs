@@ -40,7 +40,7 @@ async fn heartbeat(
     group::check_topics(ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
-    let quiet = shard.try_look(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
+    let quiet = shard.try_query(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }
@@ -80,7 +80,8 @@ async fn match_patterns(
         if let Ok(pattern) = TopicPattern::new(&text) {
             for names in names.chunks(NAMES_PER_YIELD) {
                 let names = names.iter().filter(|name| {
-                    pattern.matches(name) && ctx.shows(Operation::Describe, Resource::Topic(name))
+                    pattern.matches(name)
+                        && ctx.allows_unaudited(Operation::Describe, Resource::Topic(name))
                 });
                 matching.extend(names.map(ToString::to_string));
                 tokio::task::yield_now().await;
@@ -89,7 +90,7 @@ async fn match_patterns(
         matches.insert(text, matching);
     }
     let taken = shard
-        .change(|core, now_ms, step| core.take_matches(group, matches, version, now_ms, step))
+        .change(|core, now_ms, step| core.apply_matches(group, matches, version, now_ms, step))
         .await?;
     taken.map_err(GroupError::code)
 }

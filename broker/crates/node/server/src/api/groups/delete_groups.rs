@@ -38,6 +38,6 @@ async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<()
     }
     let deleted = shard.change(|core, _, step| core.delete_group(name, step)).await?;
     deleted.map_err(GroupError::code)?;
-    ctx.security().audit.deleted(ctx.occasion(), name);
+    ctx.security().audit.deleted(ctx.audit_context(), name);
     Ok(())
 }

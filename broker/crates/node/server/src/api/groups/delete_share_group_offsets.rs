@@ -81,6 +81,6 @@ async fn delete(
     }));
     let deleted = responses.iter().filter(|topic| topic.error_code == ErrorCode::NONE);
     let deleted = deleted.map(|topic| topic.topic_name.clone());
-    ctx.security().audit.changed_parts(ctx.occasion(), name, deleted);
+    ctx.security().audit.changed_parts(ctx.audit_context(), name, deleted);
     Ok(DeleteShareGroupOffsetsResponse { responses, ..DeleteShareGroupOffsetsResponse::default() })
 }

@@ -8,7 +8,7 @@ use barnabas_wire::api::describe_groups::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::queries::once;
+use crate::api::queries::distinct;
 use crate::node::{ClusterState, Coordinators};
 
 pub(crate) async fn handle(
@@ -18,7 +18,7 @@ pub(crate) async fn handle(
     request: DescribeGroupsRequest,
 ) -> DescribeGroupsResponse {
     let mut response = DescribeGroupsResponse::default();
-    for name in once(request.groups) {
+    for name in distinct(request.groups) {
         let mut described = match describe(cluster, coordinators, ctx, &name) {
             Ok(described) => described,
             Err(error_code) => {

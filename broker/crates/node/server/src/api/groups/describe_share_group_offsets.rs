@@ -85,7 +85,7 @@ async fn describe_topics(
     for (topic_id, numbers) in partitions {
         let Some(topic) = image.topics.by_id(topic_id) else { continue };
         // A request for all topics omits unauthorized ones.
-        if !ctx.shows(Operation::Describe, Resource::Topic(&topic.name)) {
+        if !ctx.allows_unaudited(Operation::Describe, Resource::Topic(&topic.name)) {
             continue;
         }
         let of_partition = |number: i32| {

@@ -16,7 +16,7 @@ pub(crate) async fn handle(
 ) -> HeartbeatResponse {
     let heartbeat =
         match group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id) {
-            Ok(shard) => shard.look(|core, now_ms| core.heartbeat(&request, now_ms)).await,
+            Ok(shard) => shard.query(|core, now_ms| core.heartbeat(&request, now_ms)).await,
             Err(error) => Err(error),
         };
     heartbeat.unwrap_or_else(|error_code| {

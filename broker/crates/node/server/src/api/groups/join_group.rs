@@ -39,7 +39,7 @@ async fn join(
     let client = group::client(ctx);
     let random = group::randomness();
     let reply = shard
-        .ask(|core, number, now_ms, step| {
+        .change_deferred(|core, number, now_ms, step| {
             core.join(request, &client, Ticket(number), random, now_ms, step);
         })
         .await?;

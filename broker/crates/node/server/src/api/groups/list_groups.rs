@@ -23,10 +23,10 @@ pub(crate) async fn handle(
             }
         }
     }
-    if !ctx.shows(Operation::Describe, Resource::Cluster) {
-        response
-            .groups
-            .retain(|listed| ctx.shows(Operation::Describe, Resource::Group(&listed.group_id)));
+    if !ctx.allows_unaudited(Operation::Describe, Resource::Cluster) {
+        response.groups.retain(|listed| {
+            ctx.allows_unaudited(Operation::Describe, Resource::Group(&listed.group_id))
+        });
     }
     response
 }

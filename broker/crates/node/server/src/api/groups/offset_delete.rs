@@ -49,7 +49,7 @@ async fn delete(
         let deleted = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         deleted.map(move |it| format!("{}-{}", topic.name, it.partition_index))
     });
-    ctx.security().audit.changed_parts(ctx.occasion(), &request.group_id, deleted);
+    ctx.security().audit.changed_parts(ctx.audit_context(), &request.group_id, deleted);
     if response.error_code == ErrorCode::NONE {
         // The response lists topics in request order.
         for (topic, unknown) in response.topics.iter_mut().zip(unknown) {

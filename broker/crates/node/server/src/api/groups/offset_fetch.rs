@@ -15,7 +15,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::queries::{Named, add_topics, respond_to_each};
+use crate::api::queries::{SeenPartitions, add_topics, respond_to_each};
 use crate::node::{ClusterState, Coordinators};
 
 /// From this version on, requests carry multiple groups (KIP-709).
@@ -90,7 +90,7 @@ async fn fetch_topics(
     let mut rejections = Vec::new();
     let mut accepted = Vec::new();
     // Offset metadata may be large, so deduplicate partitions.
-    let mut named = Named::default();
+    let mut named = SeenPartitions::default();
     for mut topic in topics {
         match resolve(ctx, &image, &mut topic) {
             Ok(()) => {
@@ -131,14 +131,14 @@ async fn read(
         }
         found
     };
-    shard.look(latest).await
+    shard.query(latest).await
 }
 
 /// Whether to list a topic among all offsets: it must be authorized, and have an id if the version
 /// uses ids.
 fn may_see(ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
     let can_be_named = ctx.version < TOPIC_IDS_SINCE || topic.topic_id != Uuid::ZERO;
-    can_be_named && ctx.shows(Operation::Describe, Resource::Topic(&topic.name))
+    can_be_named && ctx.allows_unaudited(Operation::Describe, Resource::Topic(&topic.name))
 }
 
 fn resolve(

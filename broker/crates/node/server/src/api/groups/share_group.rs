@@ -36,7 +36,7 @@ pub(super) async fn initialize(
         );
     }
     let taken = shard.change(|core, now_ms, step| {
-        core.take_share_states(group, &initialized, &rejected, now_ms, step)
+        core.complete_share_initialization(group, &initialized, &rejected, now_ms, step)
     });
     if let Err(error) = taken.await.and_then(|taken| taken.map_err(GroupError::code)) {
         // The next group coordinator has no record of the state and initializes it again.

@@ -11,7 +11,7 @@ use barnabas_wire::api::share_group_describe::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::queries::once;
+use crate::api::queries::distinct;
 use crate::node::{ClusterState, Coordinators};
 
 pub(crate) async fn handle(
@@ -21,7 +21,7 @@ pub(crate) async fn handle(
     request: ShareGroupDescribeRequest,
 ) -> ShareGroupDescribeResponse {
     let mut response = ShareGroupDescribeResponse::default();
-    for group_id in once(request.group_ids) {
+    for group_id in distinct(request.group_ids) {
         let described = describe(cluster, coordinators, ctx, &group_id);
         let mut described = described.unwrap_or_else(|error_code| DescribedGroup {
             error_code,

@@ -36,7 +36,7 @@ async fn heartbeat(
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
-        shard.try_look(|core, now_ms| core.quiet_share_heartbeat(&request, &client, now_ms));
+        shard.try_query(|core, now_ms| core.quiet_share_heartbeat(&request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }

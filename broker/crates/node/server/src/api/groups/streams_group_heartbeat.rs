@@ -56,7 +56,7 @@ async fn heartbeat(
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
-        shard.try_look(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
+        shard.try_query(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
     let mut result = match quiet.await.map_err(plain)? {
         Some(result) => result,
         None => {
@@ -101,7 +101,7 @@ async fn create_missing(
     result: &mut StreamsHeartbeat,
 ) {
     let mut topics = std::mem::take(&mut result.missing_topics);
-    if !ctx.shows(Operation::Create, Resource::Cluster) {
+    if !ctx.allows_unaudited(Operation::Create, Resource::Cluster) {
         let is_denied =
             |topic: &&CreatableTopic| !ctx.allows(Operation::Create, Resource::Topic(&topic.name));
         let rejected = topics.iter().filter(is_denied).map(|topic| topic.name.clone());

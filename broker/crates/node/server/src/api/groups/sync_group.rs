@@ -39,7 +39,9 @@ async fn sync(
     }
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
     let reply = shard
-        .ask(|core, number, now_ms, step| core.sync(request, Ticket(number), now_ms, step))
+        .change_deferred(|core, number, now_ms, step| {
+            core.sync(request, Ticket(number), now_ms, step)
+        })
         .await?;
     match reply {
         Reply::Sync(response) => Ok(response),

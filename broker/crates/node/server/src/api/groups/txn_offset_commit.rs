@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_coordinators::{GroupShard, Joining, OFFSETS_TOPIC, ProducerTransaction};
+use barnabas_coordinators::{GroupShard, OFFSETS_TOPIC, ProducerTransaction, TxnOperation};
 use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, VerificationGuard};
 use barnabas_transactions::{Producer, TopicPartition};
@@ -65,15 +65,15 @@ async fn commit(
     request: &TxnOffsetCommitRequest,
 ) -> Result<TxnOffsetCommitResponse, ErrorCode> {
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch };
-    let joining = Joining::of_offset_commit(ctx.version);
+    let joining = TxnOperation::of_offset_commit(ctx.version);
     let id_of = |name: &str| image.topics.by_name(name).map_or(Uuid::ZERO, |topic| topic.id);
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
     let key = PartitionKey { topic: id_of(OFFSETS_TOPIC), partition: shard.partition() };
-    let mut ticket = node.coordinators.turns.enqueue([(key, producer.id)].into());
+    let mut ticket = node.coordinators.verification_queues.enqueue([(key, producer.id)].into());
     ticket.ready().await;
     let guard = if node.coordinators.transactions.verifies(joining) {
-        let guard = shard.verify(producer, joining == Joining::Add)?;
+        let guard = shard.verify(producer, joining == TxnOperation::Add)?;
         if guard.is_some() {
             let topic = OFFSETS_TOPIC.to_owned();
             let partition = [TopicPartition { topic, partition: shard.partition() }];

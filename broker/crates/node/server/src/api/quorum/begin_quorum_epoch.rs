@@ -8,7 +8,8 @@ use barnabas_wire::api::begin_quorum_epoch::{
 };
 
 use super::quorum_peer::{
-    TOPIC, ask, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
+    TOPIC, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
+    send_to_quorum,
 };
 use crate::api::RequestContext;
 use crate::node::ClusterState;
@@ -36,7 +37,7 @@ pub(crate) async fn handle(
         voter: (request.voter_id >= 0)
             .then(|| replica(request.voter_id, partition.voter_directory_id)),
     };
-    let response = match ask(cluster, command).await {
+    let response = match send_to_quorum(cluster, command).await {
         Ok(response) => response,
         Err(code) => return rejected(code),
     };

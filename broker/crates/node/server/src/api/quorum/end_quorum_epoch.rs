@@ -8,7 +8,8 @@ use barnabas_wire::api::end_quorum_epoch::{
 use barnabas_wire::{ErrorCode, Uuid};
 
 use super::quorum_peer::{
-    TOPIC, ask, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
+    TOPIC, authorize, endpoints, leader_id, metadata_partition, node_endpoints, replica,
+    send_to_quorum,
 };
 use crate::api::RequestContext;
 use crate::node::ClusterState;
@@ -40,7 +41,7 @@ pub(crate) async fn handle(
             candidates.map(|key| replica(key.candidate_id, key.candidate_directory_id)).collect()
         },
     };
-    let response = match ask(cluster, command).await {
+    let response = match send_to_quorum(cluster, command).await {
         Ok(response) => response,
         Err(code) => return rejected(code),
     };

@@ -7,7 +7,9 @@ use barnabas_wire::api::fetch_snapshot::{
 };
 use barnabas_wire::{ErrorCode, Records};
 
-use super::quorum_peer::{TOPIC, ask, authorize, leader_id, node_endpoints, only, replica};
+use super::quorum_peer::{
+    TOPIC, authorize, leader_id, node_endpoints, only, replica, send_to_quorum,
+};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
@@ -46,7 +48,7 @@ pub(crate) async fn handle(
         position: partition.position,
         max_bytes: request.max_bytes,
     };
-    let response = match ask(cluster, command).await {
+    let response = match send_to_quorum(cluster, command).await {
         Ok(response) => response,
         Err(code) => return rejected(code),
     };

@@ -2,7 +2,7 @@
 
 pub(in crate::api) use barnabas_metadata::METADATA_TOPIC as TOPIC;
 pub(in crate::api) use barnabas_metadata_log::only;
-use barnabas_quorum::{Endpoint, Leadership, NodeId, Question, ReplicaKey};
+use barnabas_quorum::{Endpoint, Leadership, NodeId, ReplicaKey, TypedRequest};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::access::{Operation, Resource};
@@ -34,17 +34,17 @@ pub(in crate::api) fn authorize(ctx: &RequestContext) -> Result<(), ErrorCode> {
 }
 
 /// Passes a request to the quorum. A cluster id mismatch is a top-level error.
-pub(in crate::api) async fn ask<Q: Question>(
+pub(in crate::api) async fn send_to_quorum<Q: TypedRequest>(
     cluster: &ClusterState,
     request: Q,
-) -> Result<Q::Answer, ErrorCode> {
+) -> Result<Q::Response, ErrorCode> {
     let controller = cluster.controller.get().ok_or(ErrorCode::BROKER_NOT_AVAILABLE)?;
     let response = controller.peer(request.into()).await;
     let response = response.map_err(|_| ErrorCode::BROKER_NOT_AVAILABLE)?;
     if response.error() == ErrorCode::INCONSISTENT_CLUSTER_ID {
         return Err(ErrorCode::INCONSISTENT_CLUSTER_ID);
     }
-    Q::answer(response).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
+    Q::extract_response(response).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)
 }
 
 /// Builds endpoints from (listener, host, port) tuples.

@@ -5,7 +5,9 @@ use barnabas_wire::api::update_raft_voter::{
     CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
 
-use super::quorum_peer::{ask, authorize, endpoints, leader_endpoint, leader_id, replica};
+use super::quorum_peer::{
+    authorize, endpoints, leader_endpoint, leader_id, replica, send_to_quorum,
+};
 use crate::api::RequestContext;
 use crate::node::ClusterState;
 
@@ -30,7 +32,7 @@ pub(crate) async fn handle(
             kraft_version_max: request.kraft_version_feature.max_supported_version,
         },
     };
-    let response = match ask(cluster, command).await {
+    let response = match send_to_quorum(cluster, command).await {
         Ok(response) => response,
         Err(code) => return rejected(code),
     };

@@ -7,7 +7,7 @@ use barnabas_wire::api::vote::{
 };
 
 use super::quorum_peer::{
-    TOPIC, ask, authorize, leader_id, metadata_partition, node_endpoints, replica,
+    TOPIC, authorize, leader_id, metadata_partition, node_endpoints, replica, send_to_quorum,
 };
 use crate::api::RequestContext;
 use crate::node::ClusterState;
@@ -37,7 +37,7 @@ pub(crate) async fn handle(
         },
         pre_vote: partition.pre_vote,
     };
-    let response = match ask(cluster, command).await {
+    let response = match send_to_quorum(cluster, command).await {
         Ok(response) => response,
         Err(code) => return error_response(code),
     };

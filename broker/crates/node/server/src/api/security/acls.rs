@@ -4,18 +4,18 @@ use barnabas_wire::ErrorCode;
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 
 /// Authorizes `operation` on the cluster, then checks that ACLs are enabled. This order hides the
 /// authorizer configuration from unauthorized clients.
-pub(super) fn authorize(ctx: &RequestContext, operation: Operation) -> Result<(), Refused> {
+pub(super) fn authorize(ctx: &RequestContext, operation: Operation) -> Result<(), ResourceError> {
     if !ctx.allows(operation, Resource::Cluster) {
         let message = format!("{operation:?} of the cluster is not allowed");
-        return Err(Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message));
+        return Err(ResourceError::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message));
     }
     if !ctx.security().authorizer.has_acls() {
         let message = "No Authorizer is configured.";
-        return Err(Refused::new(ErrorCode::SECURITY_DISABLED, message));
+        return Err(ResourceError::new(ErrorCode::SECURITY_DISABLED, message));
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! CreateDelegationToken (KIP-48, KIP-373).
 
-use barnabas_controller::{ByUser, TokenPrincipal};
+use barnabas_controller::{TokenPrincipal, WithPrincipal};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
@@ -18,8 +18,8 @@ pub(crate) async fn handle(
     let owner = TokenPrincipal::owner(&ctx.principal, &request);
     let created = match check(ctx, &owner) {
         Ok(()) => {
-            let command = ByUser { user: ctx.principal.clone(), request };
-            let result = ctx.controller().ask(command).await;
+            let command = WithPrincipal { user: ctx.principal.clone(), request };
+            let result = ctx.controller().call(command).await;
             result.map_err(|_| ErrorCode::NOT_CONTROLLER)
         }
         Err(error_code) => Err(error_code),

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_acls::{
 use super::acls::authorize;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 use crate::node::ClusterState;
 
 pub(crate) async fn handle(
@@ -21,7 +21,7 @@ pub(crate) async fn handle(
         .and_then(|()| describe(&cluster.image.load().acls, request));
     match found {
         Ok(resources) => DescribeAclsResponse { resources, ..DescribeAclsResponse::default() },
-        Err(Refused { code, message }) => DescribeAclsResponse {
+        Err(ResourceError { code, message }) => DescribeAclsResponse {
             error_code: code,
             error_message: Some(message),
             ..DescribeAclsResponse::default()
@@ -33,7 +33,7 @@ pub(crate) async fn handle(
 fn describe(
     acls: &AclsImage,
     request: DescribeAclsRequest,
-) -> Result<Vec<DescribeAclsResource>, Refused> {
+) -> Result<Vec<DescribeAclsResource>, ResourceError> {
     let filter = AclFilter {
         resource_type: request.resource_type_filter,
         resource_name: request.resource_name_filter,
@@ -45,7 +45,7 @@ fn describe(
     };
     if let Some(field) = filter.unknown_field() {
         let message = format!("the filter has an unknown {field}");
-        return Err(Refused::new(ErrorCode::INVALID_REQUEST, message));
+        return Err(ResourceError::new(ErrorCode::INVALID_REQUEST, message));
     }
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     for entry in acls.candidates(&filter).filter(|entry| filter.matches(entry)) {

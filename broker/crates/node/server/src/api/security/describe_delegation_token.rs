@@ -69,15 +69,15 @@ fn users(token: &DelegationTokenRecord) -> impl Iterator<Item = &str> {
 /// A token is always visible to its owner, requester and renewers.
 fn is_visible(ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
     users(token).any(|known| known == user)
-        || ctx.shows(Operation::Describe, Resource::DelegationToken(&token.token_id))
-        || ctx.shows(Operation::DescribeTokens, Resource::User(&token.owner))
+        || ctx.allows_unaudited(Operation::Describe, Resource::DelegationToken(&token.token_id))
+        || ctx.allows_unaudited(Operation::DescribeTokens, Resource::User(&token.owner))
 }
 
 fn described(token: &DelegationTokenRecord, key: &DelegationKey) -> DescribedDelegationToken {
-    let owner = TokenPrincipal::of_record(&token.owner);
-    let requester = TokenPrincipal::of_record(&token.requester);
+    let owner = TokenPrincipal::parse(&token.owner);
+    let requester = TokenPrincipal::parse(&token.requester);
     let renewer = |renewer: &String| {
-        let TokenPrincipal { principal_type, name } = TokenPrincipal::of_record(renewer);
+        let TokenPrincipal { principal_type, name } = TokenPrincipal::parse(renewer);
         DescribedDelegationTokenRenewer { principal_type, principal_name: name }
     };
     DescribedDelegationToken {

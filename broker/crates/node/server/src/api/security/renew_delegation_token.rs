@@ -1,6 +1,6 @@
 //! RenewDelegationToken (KIP-48).
 
-use barnabas_controller::ByUser;
+use barnabas_controller::WithPrincipal;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
@@ -19,7 +19,7 @@ pub(crate) async fn handle(
     if !allows_token_requests(ctx) {
         return reject(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
-    let command = ByUser { user: ctx.principal.clone(), request };
-    let result = ctx.controller().ask(command).await;
+    let command = WithPrincipal { user: ctx.principal.clone(), request };
+    let result = ctx.controller().call(command).await;
     result.unwrap_or_else(|_| reject(ErrorCode::NOT_CONTROLLER))
 }

@@ -16,7 +16,7 @@ use crate::node::{ClusterState, Coordinators, Monitoring};
 pub(super) type Acknowledged = BTreeMap<TopicPartition, Result<Vec<Acknowledgement>, AckError>>;
 
 /// Applies acknowledgements and returns each partition's result once it is durable.
-pub(super) async fn take(
+pub(super) async fn apply(
     cluster: &ClusterState,
     coordinators: &Coordinators,
     monitoring: &Monitoring,

@@ -44,7 +44,7 @@ async fn acknowledge(
     let shares = &node.coordinators.share_partitions;
     let rejected = |error: SessionError| (error.code(), Some(error.to_string()));
     shares.session_acknowledge(group_id, member_id, *epoch).map_err(rejected)?;
-    let ack_results = acknowledged::take(
+    let ack_results = acknowledged::apply(
         &node.cluster,
         &node.coordinators,
         &node.monitoring,

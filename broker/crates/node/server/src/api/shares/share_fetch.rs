@@ -52,7 +52,7 @@ async fn serve(
     let partitions = session(&node.coordinators, ctx, member, request, !acks.is_empty()).await?;
     let shares = &node.coordinators.share_partitions;
     let (ack_results, fetched) = tokio::join!(
-        acknowledged::take(&node.cluster, &node.coordinators, &node.monitoring, ctx, member, acks),
+        acknowledged::apply(&node.cluster, &node.coordinators, &node.monitoring, ctx, member, acks),
         fetch(&node.cluster, &node.coordinators, ctx, member, request, mode, partitions),
     );
     if *epoch == FINAL_EPOCH {

@@ -8,7 +8,7 @@ use barnabas_wire::api::alter_partition_reassignments::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::resource_error::{Refused, no_controller};
+use crate::api::resource_error::{ResourceError, no_controller};
 
 pub(crate) async fn handle(
     ctx: &RequestContext,
@@ -16,17 +16,17 @@ pub(crate) async fn handle(
 ) -> AlterPartitionReassignmentsResponse {
     if !ctx.allows(Operation::Alter, Resource::Cluster) {
         let message = "altering the cluster is not allowed".to_owned();
-        let rejected = Refused::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
+        let rejected = ResourceError::new(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, message);
         return reject(request.topics, &rejected);
     }
-    let result = ctx.controller().ask(request).await;
+    let result = ctx.controller().call(request).await;
     result.unwrap_or_else(|_| reject(Vec::new(), &no_controller()))
 }
 
 /// As in Apache Kafka, the error is repeated for each partition.
 fn reject(
     topics: Vec<ReassignableTopic>,
-    rejected: &Refused,
+    rejected: &ResourceError,
 ) -> AlterPartitionReassignmentsResponse {
     let (error_code, error_message) = (rejected.code, Some(rejected.message.clone()));
     let responses = topics.into_iter().map(|topic| {

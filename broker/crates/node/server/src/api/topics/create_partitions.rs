@@ -44,7 +44,7 @@ pub(crate) async fn handle(
     if !wanted.is_empty() {
         let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
         let request = CreatePartitionsRequest { topics: wanted, ..request };
-        match ctx.controller().ask(request).await {
+        match ctx.controller().call(request).await {
             Ok(response) => results.extend(response.results),
             Err(_) => {
                 let rejected = no_controller();
@@ -54,7 +54,7 @@ pub(crate) async fn handle(
         }
     }
     let failed = results.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
-    mutations.give_back(failed.map(|topic| &*topic.name));
+    mutations.refund_topics(failed.map(|topic| &*topic.name));
     CreatePartitionsResponse { throttle_time_ms: mutations.throttle_time_ms(), results }
 }
 

@@ -20,7 +20,7 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: CreateTopicsRequest,
 ) -> CreateTopicsResponse {
-    let all = ctx.shows(Operation::Create, Resource::Cluster);
+    let all = ctx.allows_unaudited(Operation::Create, Resource::Cluster);
     let allowed =
         |topic: &CreatableTopic| all || ctx.allows(Operation::Create, Resource::Topic(&topic.name));
     let (mut wanted, rejected): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
@@ -42,7 +42,7 @@ pub(crate) async fn handle(
     if !wanted.is_empty() {
         let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
         let request = CreateTopicsRequest { topics: wanted, ..request };
-        match ctx.controller().ask(request).await {
+        match ctx.controller().call(request).await {
             Ok(response) => topics.extend(response.topics),
             Err(_) => {
                 let rejected = no_controller();
@@ -52,7 +52,7 @@ pub(crate) async fn handle(
         }
     }
     let failed = topics.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
-    mutations.give_back(failed.map(|topic| &*topic.name));
+    mutations.refund_topics(failed.map(|topic| &*topic.name));
     hide_configs(ctx, &mut topics);
     CreateTopicsResponse { throttle_time_ms: mutations.throttle_time_ms(), topics }
 }
@@ -69,7 +69,7 @@ fn partitions(cluster: &ClusterState, topic: &CreatableTopic) -> usize {
 /// Hides configs and applied defaults from clients without `DescribeConfigs` (KIP-525).
 fn hide_configs(ctx: &RequestContext, topics: &mut [CreatableTopicResult]) {
     for topic in topics.iter_mut().filter(|topic| topic.error_code == ErrorCode::NONE) {
-        if !ctx.shows(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
+        if !ctx.allows_unaudited(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
             topic.configs = Some(Vec::new());
             topic.num_partitions = -1;
             topic.replication_factor = -1;

@@ -9,7 +9,7 @@ use barnabas_wire::{ErrorCode, Uuid};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
-use crate::api::resource_error::{Refused, no_controller};
+use crate::api::resource_error::{ResourceError, no_controller};
 use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
@@ -28,7 +28,7 @@ pub(crate) async fn handle(
         .map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
     let (mut wanted, mut responses) = (Vec::new(), Vec::new());
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
-    let all = ctx.shows(Operation::Delete, Resource::Cluster);
+    let all = ctx.allows_unaudited(Operation::Delete, Resource::Cluster);
     for topic in request.topics.into_iter().chain(names) {
         let checked = if all { Ok(()) } else { check(ctx, &image, &topic) };
         match checked {
@@ -50,7 +50,7 @@ pub(crate) async fn handle(
             topic_names: Vec::new(),
             timeout_ms: request.timeout_ms,
         };
-        match ctx.controller().ask(request).await {
+        match ctx.controller().call(request).await {
             Ok(response) => responses.extend(response.responses),
             Err(_) => {
                 let rejected = no_controller();
@@ -66,7 +66,7 @@ fn charge(
     mutations: &mut Mutations<'_>,
     image: &Image,
     topic: &DeleteTopicState,
-) -> Result<(), Refused> {
+) -> Result<(), ResourceError> {
     let by_name = topic.name.as_ref().and_then(|name| image.topics.by_name(name));
     let found = by_name.or_else(|| image.topics.by_id(topic.topic_id));
     found.map_or(Ok(()), |found| mutations.charge(&found.name, found.partitions.len()))
@@ -78,7 +78,7 @@ fn check(
     ctx: &RequestContext,
     image: &Image,
     topic: &DeleteTopicState,
-) -> Result<(), (Option<String>, Refused)> {
+) -> Result<(), (Option<String>, ResourceError)> {
     let by_id = image.topics.by_id(topic.topic_id);
     let Some(name) = topic.name.as_deref().or(by_id.map(|found| &*found.name)) else {
         if topic.topic_id.is_zero() {
@@ -86,19 +86,22 @@ fn check(
         }
         // Do not forward: the controller may already have the topic, which was not authorized.
         let message = format!("no topic has the id {}", topic.topic_id);
-        return Err((None, Refused::new(ErrorCode::UNKNOWN_TOPIC_ID, message)));
+        return Err((None, ResourceError::new(ErrorCode::UNKNOWN_TOPIC_ID, message)));
     };
     let resource = Resource::Topic(name);
     if ctx.allows(Operation::Delete, resource) {
         return Ok(());
     }
-    let is_visible = ctx.shows(Operation::Describe, resource);
+    let is_visible = ctx.allows_unaudited(Operation::Describe, resource);
     let is_missing = by_id.is_none() && image.topics.by_name(name).is_none();
     let rejected = if is_visible && is_missing {
         let message = format!("topic {name} does not exist");
-        Refused::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
+        ResourceError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
     } else {
-        Refused::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "deleting this topic is not allowed")
+        ResourceError::new(
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+            "deleting this topic is not allowed",
+        )
     };
     let is_known = topic.name.is_some() || is_visible;
     Err((is_known.then(|| name.to_owned()), rejected))

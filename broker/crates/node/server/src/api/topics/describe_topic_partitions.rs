@@ -63,7 +63,7 @@ impl Page<'_> {
     fn add(&mut self, name: &str, from: i32, skip_forbidden: bool) -> bool {
         let resource = Resource::Topic(name);
         let allowed = if skip_forbidden {
-            self.ctx.shows(Operation::Describe, resource)
+            self.ctx.allows_unaudited(Operation::Describe, resource)
         } else {
             self.ctx.allows(Operation::Describe, resource)
         };

@@ -21,7 +21,7 @@ pub(crate) async fn handle(
         );
     }
     let requested = request.topic_partitions.clone().unwrap_or_default();
-    let response = match ctx.controller().ask(request).await {
+    let response = match ctx.controller().call(request).await {
         Ok(response) => response,
         Err(_) => error_response(requested, ErrorCode::NOT_CONTROLLER),
     };

@@ -7,7 +7,7 @@ use barnabas_wire::api::describe_transactions::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
-use crate::api::queries::once;
+use crate::api::queries::distinct;
 use crate::node::{ClusterState, Coordinators};
 
 pub(crate) async fn handle(
@@ -16,7 +16,7 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeTransactionsRequest,
 ) -> DescribeTransactionsResponse {
-    let described = once(request.transactional_ids).map(|transactional_id| {
+    let described = distinct(request.transactional_ids).map(|transactional_id| {
         describe(cluster, coordinators, ctx, &transactional_id).unwrap_or_else(|error_code| {
             TransactionState { error_code, transactional_id, ..TransactionState::default() }
         })
@@ -41,7 +41,7 @@ fn describe(
     let shard = coordinators.transactions.shard_of(&cluster.image.load(), transactional_id)?;
     let described = shard.peek(|core| core.describe(transactional_id))?;
     let mut described = described.ok_or(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND)?;
-    let may_see = |topic: &str| ctx.shows(Operation::Describe, Resource::Topic(topic));
+    let may_see = |topic: &str| ctx.allows_unaudited(Operation::Describe, Resource::Topic(topic));
     described.topics.retain(|topic| may_see(&topic.topic));
     Ok(described)
 }

@@ -1,6 +1,8 @@
 //! EndTxn: a producer commits or aborts its transaction (KIP-98, KIP-890).
 
-use barnabas_transactions::{End, Producer, Successor, TransactionError, TransactionVersion};
+use barnabas_transactions::{
+    EndParams, NextProducer, Producer, TransactionError, TransactionVersion,
+};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::end_txn::{EndTxnRequest, EndTxnResponse};
 
@@ -56,7 +58,7 @@ async fn end(
     let version = if has_epochs { TransactionVersion::V2 } else { TransactionVersion::V1 };
     let mut fresh_id = None;
     loop {
-        let end = End {
+        let end = EndParams {
             transactional_id,
             producer: Producer { id: request.producer_id, epoch: request.producer_epoch },
             is_committed: request.committed,
@@ -67,8 +69,8 @@ async fn end(
             .change(|core, now_ms, records| core.end_transaction(end, now_ms, records))
             .await?;
         match ended.map_err(TransactionError::code)? {
-            Successor::Producer(producer) => return Ok(producer),
-            Successor::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
+            NextProducer::Producer(producer) => return Ok(producer),
+            NextProducer::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),
         }
     }
 }

@@ -35,7 +35,7 @@ pub(crate) async fn handle(
         Err(error_code) => return error_response(error_code),
     };
     // Brokers need the unfiltered list, or they would end transactions that are still open.
-    let is_broker = ctx.shows(Operation::ClusterAction, Resource::Cluster);
+    let is_broker = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     let ListTransactionsResponse { transaction_states, coverage, .. } = listed;
     let transaction_states = visible(ctx, is_broker, pattern.as_ref(), transaction_states).await;
     let mut unknown_state_filters = request.state_filters;
@@ -59,7 +59,7 @@ async fn visible(
     listed: Vec<TransactionState>,
 ) -> Vec<TransactionState> {
     let is_visible = |id: &str| {
-        (is_broker || ctx.shows(Operation::Describe, Resource::TransactionalId(id)))
+        (is_broker || ctx.allows_unaudited(Operation::Describe, Resource::TransactionalId(id)))
             && pattern.is_none_or(|pattern| pattern.matches(id))
     };
     let (mut visible, mut bytes) = (Vec::new(), 0);

@@ -20,7 +20,7 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     mut request: WriteTxnMarkersRequest,
 ) -> WriteTxnMarkersResponse {
-    let is_administrator = ctx.shows(Operation::Alter, Resource::Cluster);
+    let is_administrator = ctx.allows_unaudited(Operation::Alter, Resource::Cluster);
     if !is_administrator && !ctx.allows(Operation::ClusterAction, Resource::Cluster) {
         let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         let markers = request.markers.into_iter().map(|marker| rejected(marker, error_code));
@@ -28,7 +28,7 @@ pub(crate) async fn handle(
     }
     // Only coordinators number their markers. The leader remembers a number even if it rejects the
     // marker, and a high one would block the producer's real markers.
-    let has_cluster_action = ctx.shows(Operation::ClusterAction, Resource::Cluster);
+    let has_cluster_action = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     if !has_cluster_action {
         for marker in &mut request.markers {
             marker.sequence = -1;
@@ -40,7 +40,7 @@ pub(crate) async fn handle(
     // Coordinators end transactions all the time. Administrators only abort them, and may use the
     // inter-broker listener with a super user's credentials.
     let has_broker_id = ctx.client_id.as_deref().is_some_and(|id| id.starts_with(BROKER_CLIENT));
-    if !(ctx.is_among_nodes() && has_cluster_action && has_broker_id) {
+    if !(ctx.is_inter_node() && has_cluster_action && has_broker_id) {
         let markers = response.markers.iter().zip(aborts).filter(|(_, is_abort)| *is_abort);
         for (marker, _) in markers {
             audit_abort(ctx, marker);
@@ -55,7 +55,7 @@ fn audit_abort(ctx: &RequestContext, marker: &WritableTxnMarkerResult) {
         aborted.map(move |it| format!("{}-{}", topic.name, it.partition_index))
     });
     let producer = format!("transaction of producer {}", marker.producer_id);
-    ctx.security().audit.changed_parts(ctx.occasion(), &producer, aborted);
+    ctx.security().audit.changed_parts(ctx.audit_context(), &producer, aborted);
 }
 
 fn rejected(marker: WritableTxnMarker, error_code: ErrorCode) -> WritableTxnMarkerResult {

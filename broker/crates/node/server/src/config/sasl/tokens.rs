@@ -26,7 +26,7 @@ const TRUST_STORE: &str = "ssl.truststore.";
 
 /// OAUTHBEARER token validation settings.
 #[derive(Debug)]
-pub struct Tokens {
+pub struct TokenValidation {
     /// Required claims.
     pub rules: TokenRules,
     /// Signature verification keys.
@@ -43,7 +43,10 @@ pub(super) enum TokenSource {
 }
 
 /// Reads a listener's token validation settings.
-pub(super) fn accepted(settings: &Settings, listener: &str) -> Result<Tokens, SettingsError> {
+pub(super) fn validation(
+    settings: &Settings,
+    listener: &str,
+) -> Result<TokenValidation, SettingsError> {
     let configs = Configs { settings, listener };
     let audiences = match configs.own("sasl.oauthbearer.expected.audience") {
         Some(list) => list.split(',').map(|audience| audience.trim().to_owned()).collect(),
@@ -59,11 +62,11 @@ pub(super) fn accepted(settings: &Settings, listener: &str) -> Result<Tokens, Se
         user_claim: claim("sasl.oauthbearer.sub.claim.name", "sub")?,
         scope_claim: claim("sasl.oauthbearer.scope.claim.name", "scope")?,
     };
-    Ok(Tokens { rules, keys: Arc::new(KnownKeys::new(configs.keys()?)) })
+    Ok(TokenValidation { rules, keys: Arc::new(KnownKeys::new(configs.keys()?)) })
 }
 
 /// The source of the token that this node presents to the listener `to` on other nodes.
-pub(super) fn shown(settings: &Settings, to: &str) -> Result<TokenSource, SettingsError> {
+pub(super) fn token_source(settings: &Settings, to: &str) -> Result<TokenSource, SettingsError> {
     let configs = Configs { settings, listener: to };
     let module = login_module(settings, to, Mechanism::OauthBearer)?;
     let text = configs.text(TOKEN_URL)?.unwrap_or_default();
@@ -285,7 +288,7 @@ mod tests {
         let token = |extra: &str| {
             let text = format!("{TOKEN_URL}={url}\n{extra}");
             let settings = Settings::parse(&text, Path::new("f")).expect("well formed");
-            shown(&settings, "A").map_err(|error| error.to_string())
+            token_source(&settings, "A").map_err(|error| error.to_string())
         };
         assert!(token("").expect_err("not allowed").contains("is not allowed"));
         let allowed = format!("{ALLOWED_URLS}={url}\n");

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_controller::{ByUser, Request, Response};
+use barnabas_controller::{Request, Response, WithPrincipal};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::{
@@ -19,7 +19,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
-use super::{Delivery, Remote, Verdict};
+use super::{AttemptOutcome, ForwardOutcome, RemoteController};
 use crate::access::Principal;
 
 const LIMIT: Duration = Duration::from_secs(5);
@@ -49,10 +49,10 @@ async fn respond(controller: &mut DuplexStream, response: &impl Message) {
 }
 
 /// Forwards an envelope to a controller that supports `served` and returns `response`.
-async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> Delivery {
+async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> ForwardOutcome {
     let (near, mut controller) = tokio::io::duplex(1 << 16);
     let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(Some(near))));
-    let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
+    let remote = RemoteController::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let serve = async {
         let api = ApiVersion { api_key: served as i16, min_version: 0, max_version: 0 };
@@ -68,18 +68,18 @@ async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> Delivery
 
 #[tokio::test(start_paused = true)]
 async fn a_controller_of_an_earlier_release_gets_no_envelope() {
-    assert_eq!(deliver(ApiKey::CreateTopics, None).await, Delivery::Declined);
+    assert_eq!(deliver(ApiKey::CreateTopics, None).await, ForwardOutcome::Declined);
 }
 
 #[tokio::test(start_paused = true)]
 async fn envelope_error_code_determines_retry() {
     let data = SecretBytes(Bytes::from_static(b"response"));
     let cases = [
-        (ErrorCode::NONE, Some(data.clone()), Delivery::Answered(data)),
-        (ErrorCode::NOT_CONTROLLER, None, Delivery::Unknown),
-        (ErrorCode::UNSUPPORTED_VERSION, None, Delivery::Declined),
+        (ErrorCode::NONE, Some(data.clone()), ForwardOutcome::Responded(data)),
+        (ErrorCode::NOT_CONTROLLER, None, ForwardOutcome::Unknown),
+        (ErrorCode::UNSUPPORTED_VERSION, None, ForwardOutcome::Declined),
         // The request may have been applied, and a retry could create a second token.
-        (ErrorCode::UNKNOWN_SERVER_ERROR, None, Delivery::Failed),
+        (ErrorCode::UNKNOWN_SERVER_ERROR, None, ForwardOutcome::Failed),
     ];
     for (error_code, response_data, expected) in cases {
         let response = EnvelopeResponse { response_data, error_code };
@@ -90,28 +90,34 @@ async fn envelope_error_code_determines_retry() {
 #[tokio::test(start_paused = true)]
 async fn a_token_request_gets_not_controller_while_the_controller_changes() {
     let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(None)));
-    let remote = Remote::new(&dialer, 1, Duration::from_secs(2));
+    let remote = RemoteController::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
     let user = || Principal::user("ann");
     let requests = [
-        Request::CreateDelegationToken(ByUser {
+        Request::CreateDelegationToken(WithPrincipal {
             user: user(),
             request: CreateDelegationTokenRequest::default(),
         }),
-        Request::ExpireDelegationToken(ByUser {
+        Request::ExpireDelegationToken(WithPrincipal {
             user: user(),
             request: ExpireDelegationTokenRequest::default(),
         }),
-        Request::RenewDelegationToken(ByUser {
+        Request::RenewDelegationToken(WithPrincipal {
             user: user(),
             request: RenewDelegationTokenRequest::default(),
         }),
     ];
     for request in requests {
-        let code = match remote.ask(&to, request, LIMIT).await {
-            Verdict::Answered(Response::CreateDelegationToken(response)) => response.error_code,
-            Verdict::Answered(Response::ExpireDelegationToken(response)) => response.error_code,
-            Verdict::Answered(Response::RenewDelegationToken(response)) => response.error_code,
+        let code = match remote.send(&to, request, LIMIT).await {
+            AttemptOutcome::Responded(Response::CreateDelegationToken(response)) => {
+                response.error_code
+            }
+            AttemptOutcome::Responded(Response::ExpireDelegationToken(response)) => {
+                response.error_code
+            }
+            AttemptOutcome::Responded(Response::RenewDelegationToken(response)) => {
+                response.error_code
+            }
             _ => panic!("expected a delegation token response"),
         };
         assert_eq!(code, ErrorCode::NOT_CONTROLLER);

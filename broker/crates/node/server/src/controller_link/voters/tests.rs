@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_runtime::network::PeerStream;
-use barnabas_security::sasl::{Login, Mechanism, Secret};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_wire::api::ApiVersionsResponse;
 use barnabas_wire::api::add_raft_voter::Listener;
 use barnabas_wire::api::api_versions::SupportedFeatureKey;
@@ -33,7 +33,7 @@ impl Dialer for OneShotDialer {
 async fn probes_slow_new_voter_without_credentials() {
     let (near, mut far) = tokio::io::duplex(1 << 16);
     let password = Secret::new("pencil");
-    let login = Login { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
+    let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let inner = Arc::new(OneShotDialer(Mutex::new(Some(near))));
     let dialer = SaslDialer::over(inner, Some(&Credentials::Fixed(login)));
     let listener =

@@ -1,6 +1,6 @@
 //! On a full volume, transactions still complete and the controller is notified.
 
-use barnabas_partitions::{Fault, Replica, Source, SpaceReport};
+use barnabas_partitions::{AppendSource, PartitionError, Replica, SpaceReport};
 use barnabas_records::{
     BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
@@ -47,8 +47,13 @@ impl Broker {
         while self.produce(&filler).is_ok() {}
     }
 
-    fn append(&self, replica: &Replica, batch: EncodedBatch, origin: Origin) -> Result<(), Fault> {
-        let source = Source { origin, acks_all: true, leader_epoch: None };
+    fn append(
+        &self,
+        replica: &Replica,
+        batch: EncodedBatch,
+        origin: Origin,
+    ) -> Result<(), PartitionError> {
+        let source = AppendSource { origin, acks_all: true, leader_epoch: None };
         let waiters = &self.node.replicas.partitions.waiters;
         replica.append(&[batch], source, self.node.clock.as_ref(), waiters).map(drop)
     }
@@ -63,7 +68,7 @@ async fn a_leader_appends_a_marker_on_a_full_volume() {
     broker.disk.limit_capacity(400_000);
     broker.append(&replica, data(0), Origin::Replication).unwrap();
     broker.fill().await;
-    assert!(matches!(broker.produce(&replica), Err(Fault::NoSpace)));
+    assert!(matches!(broker.produce(&replica), Err(PartitionError::NoSpace)));
     assert_eq!(replica.last_stable_offset(), 0);
     broker.append(&replica, marker(0), Origin::Coordinator).unwrap();
     assert_eq!(replica.last_stable_offset(), 2);
@@ -85,13 +90,13 @@ async fn a_follower_stores_a_marker_and_the_records_before_it_on_a_full_volume()
         builder.append(0, None, Some(b"plain"));
         builder.build().to_bytes()
     };
-    assert!(matches!(store(&[plain(0)]), Err(Fault::NoSpace)));
+    assert!(matches!(store(&[plain(0)]), Err(PartitionError::NoSpace)));
     store(&[data(0).to_bytes()]).unwrap();
     store(&[plain(1)]).unwrap();
     store(&[plain(2), marker(3).to_bytes()]).unwrap();
     replica.log.set_high_watermark(4);
     assert_eq!((replica.log.end_offset(), replica.log.first_unstable_offset()), (4, None));
-    assert!(matches!(store(&[plain(4)]), Err(Fault::NoSpace)));
+    assert!(matches!(store(&[plain(4)]), Err(PartitionError::NoSpace)));
     broker.stop().await;
 }
 

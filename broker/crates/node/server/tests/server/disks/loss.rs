@@ -75,7 +75,7 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         ..BrokerRegistrationRequest::default()
     };
     assert_eq!(
-        broker.node.cluster.controller.ask(other).await.unwrap().error_code,
+        broker.node.cluster.controller.call(other).await.unwrap().error_code,
         ErrorCode::NONE
     );
     let broker_ids = replicas.to_vec();
@@ -87,7 +87,7 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         configs: Vec::new(),
     }];
     let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
-    broker.node.cluster.controller.ask(request).await.unwrap();
+    broker.node.cluster.controller.call(request).await.unwrap();
     let replica = broker.in_dir("/a");
     for _ in 0..3 {
         replica.log.roll(0).unwrap();
@@ -107,7 +107,7 @@ impl Broker {
             want_fence,
             ..BrokerHeartbeatRequest::default()
         };
-        assert_eq!(self.node.cluster.controller.ask(request).await.unwrap().is_fenced, want_fence);
+        assert_eq!(self.node.cluster.controller.call(request).await.unwrap().is_fenced, want_fence);
     }
 
     fn assert_lost(&self, why: &str) {
@@ -135,7 +135,7 @@ async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader(
             topic_partitions: None,
             ..ElectLeadersRequest::default()
         };
-        broker.node.cluster.controller.ask(unclean).await.unwrap();
+        broker.node.cluster.controller.call(unclean).await.unwrap();
         broker.until(|image| partition(image).directory(1) == Some(id(0))).await;
         assert_eq!(partition(&broker.node.cluster.image.load()).leader, OTHER, "{why}");
         let kept = if end == 3 { 0 } else { end };

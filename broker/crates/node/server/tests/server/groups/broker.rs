@@ -109,7 +109,7 @@ impl Broker {
     }
 
     fn kill(self) -> (SimDisk, Arc<Quorum>) {
-        self.quorum.forget(&self.member);
+        self.quorum.remove(&self.member);
         (self.disk.restart(CrashKind::Kill, 2), self.quorum)
     }
 

@@ -219,11 +219,11 @@ async fn offsets_are_loaded_from_a_compacted_log() {
                 key_bytes: 1 << 20,
                 key_load: 0.9,
                 buffer_bytes: 4096,
-                cuts: None,
+                truncations: None,
                 removal_bound: i64::MAX,
                 revisits: false,
                 now_ms: 0,
-                pace: &|_| Pace::Go,
+                pace: &|_| Pace::Continue,
             };
             for replica in broker.node.replicas.partitions.all() {
                 replica.log.roll(0).unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use barnabas_coordinators::Joining;
+use barnabas_coordinators::TxnOperation;
 use barnabas_metadata::record::{PartitionChangeRecord, RegisterBrokerRecord};
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_transactions::{Producer, TopicPartition};
@@ -238,7 +238,7 @@ async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
         let transaction = ("app", Producer { id: 7, epoch: 0 });
         let partitions = [TopicPartition { topic: TOPIC.into(), partition: 0 }];
         let verify =
-            broker.node.join_transaction(&image, transaction, &partitions, Joining::Verify);
+            broker.node.join_transaction(&image, transaction, &partitions, TxnOperation::Verify);
         // Less than the timeout of requests between brokers.
         let verify = tokio::time::timeout(Duration::from_secs(20), verify);
         let fail = async {

@@ -4,7 +4,7 @@
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_groups::Placement;
 use barnabas_metadata::record::{BrokerFeature, MetadataRecord, RegisterBrokerRecord};
-use barnabas_partitions::Source;
+use barnabas_partitions::AppendSource;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_storage::Origin;
 
@@ -35,7 +35,7 @@ fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, written_m
     let partition = placement.partition_of(GROUP, 4);
     let replica =
         partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, partition).unwrap();
-    let source = Source { origin: Origin::Replication, acks_all: true, leader_epoch: None };
+    let source = AppendSource { origin: Origin::Replication, acks_all: true, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     replica.append(&[builder.build()], source, clock, waiters).unwrap();
 }

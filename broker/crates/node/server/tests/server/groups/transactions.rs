@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_groups::Placement;
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
-use barnabas_partitions::{Replica, Source};
+use barnabas_partitions::{AppendSource, Replica};
 use barnabas_records::{
     BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
@@ -73,7 +73,7 @@ fn append(broker: &Broker, batch: EncodedBatch) {
 }
 
 fn append_to(broker: &Broker, replica: &Replica, batch: EncodedBatch) {
-    let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
+    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
     let partitions = &broker.node.replicas.partitions;
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     replica.append(&[batch], source, clock, waiters).unwrap();
@@ -271,7 +271,7 @@ async fn writes_markers_once_after_min_isr_is_restored() {
 async fn stays_open(broker: &Broker, times_ms: &[i64]) -> bool {
     let (image, mut suspects) = (broker.node.cluster.image.load_full(), Default::default());
     for time_ms in times_ms {
-        broker.node.coordinators.transactions.end_unknown(&image, &mut suspects, *time_ms).await;
+        broker.node.coordinators.transactions.abort_hanging(&image, &mut suspects, *time_ms).await;
     }
     replica(broker).log.producer(PRODUCER).unwrap().txn_first_offset.is_some()
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::LiveConfig;
-use barnabas_partitions::{CleanerSettings, Source, clean_logs};
+use barnabas_partitions::{AppendSource, CleanerSettings, clean_logs};
 use barnabas_records::{
     BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
@@ -52,7 +52,7 @@ fn marker(kind: ControlType) -> EncodedBatch {
 async fn append(cluster: &Cluster, replicas: &[i32], batch: EncodedBatch) -> i64 {
     let (node, leader) = (cluster.node(0), cluster.replica(0));
     let offset = leader.log.end_offset();
-    let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
+    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
     leader
         .append(&[batch], source, node.clock.as_ref(), &node.replicas.partitions.waiters)
         .unwrap();

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use barnabas_metadata::record::PartitionChangeRecord;
-use barnabas_replication::Fit;
+use barnabas_replication::OutOfRangeAction;
 use barnabas_storage::EpochEnd;
 use barnabas_wire::api::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -300,8 +300,8 @@ async fn a_late_truncation_spares_records_that_were_acknowledged_since() {
     cluster.produce(0, -1, batch(b"since")).await;
     cluster.suspend(2).await;
     let (leader_end, clock) = (EpochEnd { epoch: 0, end_offset: 0 }, node.clock.as_ref());
-    assert_eq!(follower.agree_with(position, leader_end, clock).unwrap().offset, 2);
-    for fit in [Fit::Cut(0), Fit::StartAt(1)] {
-        assert_eq!(follower.fit(position, fit, clock).unwrap().offset, 2);
+    assert_eq!(follower.truncate_diverging(position, leader_end, clock).unwrap().offset, 2);
+    for fit in [OutOfRangeAction::Truncate(0), OutOfRangeAction::StartAt(1)] {
+        assert_eq!(follower.handle_out_of_range(position, fit, clock).unwrap().offset, 2);
     }
 }

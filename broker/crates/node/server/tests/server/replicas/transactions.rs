@@ -3,7 +3,7 @@
 use barnabas_metadata::record::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, TopicRecord,
 };
-use barnabas_partitions::{PartitionKey, Source};
+use barnabas_partitions::{AppendSource, PartitionKey};
 use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch, ProducerFields};
 use barnabas_storage::Origin;
 use barnabas_wire::Uuid;
@@ -65,7 +65,7 @@ fn record(base_sequence: i32) -> EncodedBatch {
 
 fn append(cluster: &Cluster, broker: i32, key: &PartitionKey, batch: EncodedBatch) {
     let partitions = &cluster.node(broker).replicas.partitions;
-    let source = Source { origin: Origin::Replication, acks_all: false, leader_epoch: None };
+    let source = AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     partitions.get(key).unwrap().append(&[batch], source, clock, waiters).unwrap();
 }

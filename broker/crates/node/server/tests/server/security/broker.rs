@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_metadata::record::MetadataRecord;
-use barnabas_net::{Answered, ListenerRole, Session};
+use barnabas_net::{CompletedRequest, ListenerRole, Session};
 use barnabas_partitions::LogDir;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_server::access::Principal;
@@ -97,7 +97,7 @@ impl Broker {
         &self,
         role: ListenerRole,
         version: i16,
-    ) -> (Answered, R::Response) {
+    ) -> (CompletedRequest, R::Response) {
         self.send::<R>(role, version, samples::frame(R::KEY, version)).await
     }
 
@@ -107,7 +107,7 @@ impl Broker {
         role: ListenerRole,
         version: i16,
         frame: Frame,
-    ) -> (Answered, R::Response) {
+    ) -> (CompletedRequest, R::Response) {
         let session = self.connect("PLAINTEXT", role);
         let pending = session.start(frame.bytes.slice(4..)).expect("it is served");
         let handled = pending.await.expect("handled");

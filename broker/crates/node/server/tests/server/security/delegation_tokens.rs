@@ -154,7 +154,7 @@ async fn token_apis_reject_token_and_anonymous_principals() {
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
     let describe = DescribeDelegationTokenRequest { owners: None };
     for (principal, expected) in [
-        (Principal::by_token("ann"), ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
+        (Principal::token_owner("ann"), ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
         (Principal::anonymous(), ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED),
         (Principal::user("ann"), ErrorCode::NONE),
     ] {

@@ -13,7 +13,7 @@ use barnabas_quorum::QuorumView;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
 use barnabas_server::controller_link::{
-    ControllerLink, ControllerUnavailable, Delivery, QuorumState, Reach,
+    ControllerLink, ControllerScope, ControllerUnavailable, ForwardOutcome, QuorumState,
 };
 use barnabas_server::{Node, api};
 use barnabas_wire::api::create_topics::CreatableTopic;
@@ -96,30 +96,35 @@ struct MockLink {
 }
 
 impl ControllerLink for MockLink {
-    fn ask(
+    fn send(
         &self,
-        _: Reach,
+        _: ControllerScope,
         _: barnabas_controller::Request,
     ) -> BoxFuture<'_, Result<barnabas_controller::Response, ControllerUnavailable>> {
         panic!("the request was not wrapped in an envelope")
     }
 
-    fn deliver(&self, _: ApiKey, envelope: EnvelopeRequest, _: Instant) -> BoxFuture<'_, Delivery> {
+    fn deliver(
+        &self,
+        _: ApiKey,
+        envelope: EnvelopeRequest,
+        _: Instant,
+    ) -> BoxFuture<'_, ForwardOutcome> {
         Box::pin(async move {
             let node = (ListenerRole::Controller, "broker", IpAddr::from([10, 0, 0, 1]));
             let response = call(&self.controller, node, 0, &envelope).await;
             assert_eq!(response.error_code, ErrorCode::NONE);
             if self.loses_next.swap(false, Ordering::Relaxed) {
-                return Delivery::Unknown;
+                return ForwardOutcome::Unknown;
             }
             self.image.store(self.controller.cluster.image.load_full());
-            Delivery::Answered(response.response_data.expect("a response"))
+            ForwardOutcome::Responded(response.response_data.expect("a response"))
         })
     }
 
     fn describe_quorum(
         &self,
-        _: Reach,
+        _: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>> {
         Box::pin(std::future::ready(Err(ControllerUnavailable)))
     }

@@ -47,7 +47,7 @@ async fn extreme_requests_get_response_or_disconnect() {
 async fn check<R: Request + Arbitrary + Debug>() -> usize {
     let Some(route) = ROUTES.iter().find(|route| route.key() == R::KEY) else { return 0 };
     let mut broker = Broker::start_with(metadata(), |_| {}).await;
-    let mut source = Source::absurd(SEED, VOCABULARY);
+    let mut source = Source::edge_cases(SEED, VOCABULARY);
     let mut responses = 0;
     for role in [ListenerRole::Broker, ListenerRole::Controller] {
         for version in route.versions().iter().filter(|_| route.is_served_on(role)) {

@@ -12,7 +12,9 @@ use barnabas_metadata::record::{MetadataRecord, UserScramCredentialRecord};
 use barnabas_net::{BadRequest, ListenerRole, Session};
 use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_runtime::{Clock, Machine};
-use barnabas_security::sasl::{Login, Mechanism, ScramCredential, ScramMechanism, Secret};
+use barnabas_security::sasl::{
+    Mechanism, SaslCredentials, ScramCredential, ScramMechanism, Secret,
+};
 use barnabas_server::access::{Authorizer, Operation, Requester, Resource, ResourceType};
 use barnabas_server::config::{BrokerConfig, Settings};
 use barnabas_wire::api::{
@@ -157,7 +159,7 @@ impl Client {
     /// Returns the response and whether the broker closes the connection after it.
     async fn send(&self, frame: Bytes) -> Result<(Option<Bytes>, bool), BadRequest> {
         let handled = self.0.start(frame)?.await?;
-        Ok((handled.outgoing.map(|it| it.frame.bytes.slice(4..)), handled.hang_up))
+        Ok((handled.outgoing.map(|it| it.frame.bytes.slice(4..)), handled.close_connection))
     }
 
     pub(super) async fn call<R: Request>(
@@ -190,7 +192,8 @@ impl Client {
         password: &str,
     ) -> Result<(SaslAuthenticateResponse, bool), BadRequest> {
         assert_eq!(self.handshake(mechanism).await?, ErrorCode::NONE);
-        let login = Login { mechanism, user: user.into(), password: Secret::new(password) };
+        let login =
+            SaslCredentials { mechanism, user: user.into(), password: Secret::new(password) };
         let (mut message, mut proof) = login.begin("nonce".to_owned());
         loop {
             let auth_bytes = SecretBytes(message.into());

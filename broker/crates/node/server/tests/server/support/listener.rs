@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use barnabas_net::{Bound, Encryption, ListenerConfig, ListenerRole, bind};
+use barnabas_net::{BoundListener, Encryption, ListenerConfig, ListenerRole, bind};
 use barnabas_runtime::network::{SocketBuffers, TcpNetwork};
 use barnabas_server::{Node, api};
 use tokio::sync::watch;
@@ -22,7 +22,7 @@ pub(crate) fn listen_with_tls(
     serve(node, bound("PLAINTEXT").with_encryption(encryption), stop)
 }
 
-fn bound(name: &str) -> Bound {
+fn bound(name: &str) -> BoundListener {
     let config = ListenerConfig {
         name: name.into(),
         address: "127.0.0.1:0".parse().unwrap(),
@@ -33,7 +33,7 @@ fn bound(name: &str) -> Bound {
     bind(&TcpNetwork, config).unwrap()
 }
 
-fn serve(node: &Arc<Node>, bound: Bound, stop: &watch::Sender<bool>) -> SocketAddr {
+fn serve(node: &Arc<Node>, bound: BoundListener, stop: &watch::Sender<bool>) -> SocketAddr {
     let address = bound.address();
     tokio::spawn(bound.listen().unwrap().run(
         Arc::clone(&node.connections),

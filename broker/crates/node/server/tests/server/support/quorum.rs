@@ -7,12 +7,14 @@ use barnabas_controller::{
 };
 use barnabas_metadata::Image;
 use barnabas_metadata::feature::MetadataVersion;
-use barnabas_metadata::image::{Changes, Delta, Provenance};
+use barnabas_metadata::image::{Delta, ImageChanges, Provenance};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_quorum::QuorumView;
 use barnabas_security::sasl::DelegationKey;
 use barnabas_server::Node;
-use barnabas_server::controller_link::{ControllerLink, ControllerUnavailable, QuorumState, Reach};
+use barnabas_server::controller_link::{
+    ControllerLink, ControllerScope, ControllerUnavailable, QuorumState,
+};
 use futures::future::BoxFuture;
 
 use super::Member;
@@ -64,7 +66,7 @@ impl Quorum {
     }
 
     /// Stops publishing metadata to the member.
-    pub(crate) fn forget(&self, member: &Member) {
+    pub(crate) fn remove(&self, member: &Member) {
         self.nodes.lock().unwrap().retain(|node| !Arc::ptr_eq(node, &member.node));
     }
 
@@ -129,7 +131,7 @@ fn next_offset(image: &Image) -> i64 {
 
 /// Applies the difference between two images to a node.
 async fn apply(node: &Node, before: &Image, image: &Image) {
-    node.apply(&Arc::new(image.clone()), &Changes::between(before, image)).await;
+    node.apply(&Arc::new(image.clone()), &ImageChanges::between(before, image)).await;
 }
 
 /// Connects a node to the mock quorum.
@@ -137,9 +139,9 @@ async fn apply(node: &Node, before: &Image, image: &Image) {
 struct Link(Weak<Quorum>);
 
 impl ControllerLink for Link {
-    fn ask(
+    fn send(
         &self,
-        _: Reach,
+        _: ControllerScope,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>> {
         Box::pin(async move {
@@ -150,7 +152,7 @@ impl ControllerLink for Link {
 
     fn describe_quorum(
         &self,
-        _: Reach,
+        _: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>> {
         Box::pin(std::future::ready(Err(ControllerUnavailable)))
     }

@@ -84,13 +84,13 @@ impl StandaloneBroker {
             ..CreatableTopic::default()
         }];
         let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
-        self.node.cluster.controller.ask(request).await.unwrap().topics[0].error_code
+        self.node.cluster.controller.call(request).await.unwrap().topics[0].error_code
     }
 
     pub(crate) async fn delete(&self, name: &str) {
         let topics = vec![DeleteTopicState { name: Some(name.into()), topic_id: Uuid::ZERO }];
         let request = DeleteTopicsRequest { topics, ..DeleteTopicsRequest::default() };
-        self.node.cluster.controller.ask(request).await.unwrap();
+        self.node.cluster.controller.call(request).await.unwrap();
     }
 
     /// Waits until the metadata image satisfies the condition.

@@ -24,7 +24,7 @@ pub struct DelegationToken {
     /// Credential for verifying the client's proof.
     pub credential: ScramCredential,
     /// Remaining lifetime.
-    pub life_ms: i64,
+    pub lifetime_ms: i64,
 }
 
 impl DelegationKey {

@@ -69,7 +69,7 @@ impl ServerFirst {
         // With this extension, the name is the id of a token and never that of a user.
         let is_token = attributes.rest().any(is_token_extension);
         let token = is_token.then(|| users.delegation_token(mechanism, &user)).flatten();
-        let token_life_ms = token.as_ref().map(|token| token.life_ms);
+        let token_life_ms = token.as_ref().map(|token| token.lifetime_ms);
         let (user, known) = match token {
             Some(DelegationToken { owner, credential, .. }) => (owner, Some(credential)),
             None if is_token => (user, None),

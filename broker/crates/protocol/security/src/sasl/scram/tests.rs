@@ -42,8 +42,8 @@ impl Users for TestUsers {
     /// The token of a user is the password.
     fn token(&self, token: &str) -> Result<BearerToken, InvalidToken> {
         let known = self.passwords.iter().find(|(_, password)| password.is(token));
-        let (user, _) = known.ok_or(InvalidToken::Form)?;
-        Ok(BearerToken { user: user.clone(), life_ms: TOKEN_LIFE_MS })
+        let (user, _) = known.ok_or(InvalidToken::Malformed)?;
+        Ok(BearerToken { user: user.clone(), lifetime_ms: TOKEN_LIFE_MS })
     }
 }
 
@@ -58,7 +58,7 @@ impl ScramUsers for TestUsers {
         (id == TOKEN_ID).then(|| DelegationToken {
             owner: "ann".to_owned(),
             credential: delegation_key().credential(mechanism, id, self.seed()),
-            life_ms: TOKEN_LIFE_MS,
+            lifetime_ms: TOKEN_LIFE_MS,
         })
     }
 

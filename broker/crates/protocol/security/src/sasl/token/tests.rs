@@ -30,9 +30,9 @@ fn token_authenticates_subject_until_expiry() {
     let issuer = Issuer::new();
     let token = issuer.token(&claims());
     let check = |now_s| rules().check(&token, &issuer.keys(), now_s);
-    let expected = BearerToken { user: "app".to_owned(), life_ms: 60_000 };
+    let expected = BearerToken { user: "app".to_owned(), lifetime_ms: 60_000 };
     assert_eq!(check(NOW), Ok(expected));
-    assert_eq!(check(NOW + 89).map(|token| token.life_ms), Ok(1000));
+    assert_eq!(check(NOW + 89).map(|token| token.lifetime_ms), Ok(1000));
     assert_eq!(check(NOW + 90), Err(InvalidToken::Expired));
 }
 
@@ -48,7 +48,7 @@ fn rejects_forged_or_modified_token() {
     let changed = format!("{}.{changed}.{}", parts[0], parts[2]);
     assert_eq!(check(&changed), Err(InvalidToken::Signature));
     for malformed in ["", ".", "..", "a.b.c", parts[1]] {
-        assert_eq!(check(malformed), Err(InvalidToken::Form), "{malformed}");
+        assert_eq!(check(malformed), Err(InvalidToken::Malformed), "{malformed}");
     }
     let long = format!("{}{token}", "a".repeat(LENGTH_MAX));
     assert_eq!(check(&long), Err(InvalidToken::Length));
@@ -73,8 +73,8 @@ fn rejects_algorithm_confusion_and_none() {
     }
     assert_eq!(check(r#"{"alg": "ES256", "kid": "new"}"#), Err(InvalidToken::Key));
     assert_eq!(check(r#"{"alg": "ES256", "kid": "other"}"#), Err(InvalidToken::Signature));
-    assert_eq!(check(r#"{"alg": "none", "alg": "ES256"}"#), Err(InvalidToken::Form));
-    assert_eq!(check(r#"{"alg": "ES256", "typ": "a", "typ": "b"}"#), Err(InvalidToken::Form));
+    assert_eq!(check(r#"{"alg": "none", "alg": "ES256"}"#), Err(InvalidToken::Malformed));
+    assert_eq!(check(r#"{"alg": "ES256", "typ": "a", "typ": "b"}"#), Err(InvalidToken::Malformed));
     let extended = r#"{"alg": "ES256", "crit": ["b64"], "b64": false}"#;
     assert_eq!(check(extended), Err(InvalidToken::Extension));
 }
@@ -104,7 +104,7 @@ fn rejects_unexpected_claims() {
     assert_eq!(with("aud", json!("other")), InvalidToken::Audience);
     assert_eq!(with("aud", json!([])), InvalidToken::Audience);
     assert_eq!(with("aud", Value::Null), InvalidToken::Audience);
-    assert_eq!(with("nbf", json!(NOW + 31)), InvalidToken::Early);
+    assert_eq!(with("nbf", json!(NOW + 31)), InvalidToken::NotYetValid);
     assert_eq!(with("nbf", json!(NOW + 61)), InvalidToken::Times);
     assert_eq!(with("iat", json!(NOW + 61)), InvalidToken::Times);
     let malformed = [
@@ -124,7 +124,7 @@ fn rejects_unexpected_claims() {
     }
     let twice = r#"{"sub": "app", "sub": "admin"}"#;
     let twice = issuer.sign(r#"{"alg": "ES256"}"#, twice);
-    assert_eq!(rules().check(&twice, &issuer.keys(), NOW), Err(InvalidToken::Form));
+    assert_eq!(rules().check(&twice, &issuer.keys(), NOW), Err(InvalidToken::Malformed));
 }
 
 #[test]

@@ -17,12 +17,12 @@ impl Issuer {
         Self(EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).unwrap())
     }
 
-    pub(in crate::sasl) fn keys(&self) -> TokenKeys {
+    pub(in crate::sasl) fn keys(&self) -> Jwks {
         self.keys_with(&json!({}))
     }
 
     /// Returns the JWKS, with `others` merged into the issuer's key.
-    pub(in crate::sasl) fn keys_with(&self, others: &Value) -> TokenKeys {
+    pub(in crate::sasl) fn keys_with(&self, others: &Value) -> Jwks {
         let point = self.0.public_key().as_ref();
         let (x, y) = (part(&point[1..33]), part(&point[33..]));
         let mut key = json!({"kty": "EC", "crv": "P-256", "kid": "k", "x": x, "y": y});
@@ -52,12 +52,12 @@ fn part(bytes: &[u8]) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
-fn set(keys: &[Value]) -> Result<TokenKeys, InvalidKeys> {
-    TokenKeys::parse(json!({"keys": keys}).to_string().as_bytes())
+fn set(keys: &[Value]) -> Result<Jwks, InvalidJwks> {
+    Jwks::parse(json!({"keys": keys}).to_string().as_bytes())
 }
 
 /// Whether any key verifies the signature; `None` if no key supports the algorithm.
-fn verify(keys: &TokenKeys, name: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
+fn verify(keys: &Jwks, name: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
     let algorithm = Algorithm::from_name(name).unwrap();
     let mut candidates = keys.candidates(&algorithm, Some("any")).peekable();
     candidates.peek()?;
@@ -98,18 +98,18 @@ fn ed25519_keys_verify_signatures() {
 
 #[test]
 fn rejects_set_without_usable_keys() {
-    let error = |text: &str| TokenKeys::parse(text.as_bytes()).unwrap_err();
-    assert!(matches!(error("{}"), InvalidKeys::Form(_)));
-    assert!(matches!(error(r#"{"keys": [{"kty": "oct"}]}"#), InvalidKeys::Empty));
+    let error = |text: &str| Jwks::parse(text.as_bytes()).unwrap_err();
+    assert!(matches!(error("{}"), InvalidJwks::Form(_)));
+    assert!(matches!(error(r#"{"keys": [{"kty": "oct"}]}"#), InvalidJwks::Empty));
     let key = |name: &str, value: Value| {
         let mut key = json!({"kty": "RSA", "n": "AQ", "e": "AQ"});
         key[name] = value;
         key
     };
-    assert!(matches!(set(&[key("use", json!("enc"))]), Err(InvalidKeys::Empty)));
-    assert!(matches!(set(&[key("key_ops", json!(["encrypt"]))]), Err(InvalidKeys::Empty)));
+    assert!(matches!(set(&[key("use", json!("enc"))]), Err(InvalidJwks::Empty)));
+    assert!(matches!(set(&[key("key_ops", json!(["encrypt"]))]), Err(InvalidJwks::Empty)));
     assert!(set(&[key("key_ops", json!(["verify"]))]).is_ok());
-    assert!(matches!(set(&vec![key("use", json!("sig")); 501]), Err(InvalidKeys::Size)));
+    assert!(matches!(set(&vec![key("use", json!("sig")); 501]), Err(InvalidJwks::Size)));
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn malformed_key_is_reported_and_skipped() {
     for (named, id) in read.malformed().iter().zip(["number", "type", "half", "text", "", ""]) {
         assert!(named.ends_with(&format!("{id:?}")), "{named}");
     }
-    assert!(matches!(set(&malformed), Err(InvalidKeys::Empty)));
+    assert!(matches!(set(&malformed), Err(InvalidJwks::Empty)));
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn fields_may_be_in_any_form_of_base64() {
         assert_eq!(bytes(Some(text)), Some(raw.to_vec()), "{text}");
     }
     let marked = "\u{feff}{\"keys\": [{\"kty\": \"RSA\", \"n\": \"+//+AQ==\", \"e\": \"AQAB\"}]}";
-    assert!(TokenKeys::parse(marked.as_bytes()).unwrap().malformed().is_empty());
+    assert!(Jwks::parse(marked.as_bytes()).unwrap().malformed().is_empty());
 }
 
 #[test]

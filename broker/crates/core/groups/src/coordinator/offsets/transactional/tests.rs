@@ -26,7 +26,7 @@ fn request(member: &str, generation_id: i32, committed_offset: i64) -> TxnOffset
 
 /// Commits an offset and replays the resulting records.
 fn commit(fixture: &mut Fixture, request: &TxnOffsetCommitRequest) -> ErrorCode {
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let response = fixture.coordinator.transactional_offsets(
         request,
         |_| Uuid::ZERO,
@@ -68,7 +68,7 @@ fn offset_takes_effect_on_transaction_commit() {
 #[test]
 fn state_is_unchanged_until_records_are_replayed() {
     let fixture = Fixture::new();
-    let mut step = Step::default();
+    let mut step = GroupOutput::default();
     let ignored = |_: &str| Uuid::ZERO;
     fixture.coordinator.transactional_offsets(&request("", -1, 9), ignored, 0, &mut step);
     assert_eq!(step.records.len(), 1);
@@ -97,7 +97,7 @@ fn a_member_commits_in_its_own_generation_only() {
 
 #[test]
 fn deleted_pending_offset_stays_deleted_after_commit_and_reload() {
-    let deletions: [fn(&mut Coordinator, &mut Step); 3] = [
+    let deletions: [fn(&mut Coordinator, &mut GroupOutput); 3] = [
         |coordinator, step| {
             let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
             let topics = vec![OffsetDeleteRequestTopic { name: "t".into(), partitions }];
@@ -112,7 +112,7 @@ fn deleted_pending_offset_stays_deleted_after_commit_and_reload() {
         for fixture in [&mut live, &mut reloaded] {
             assert_eq!(commit(fixture, &request("", -1, 42)), ErrorCode::NONE);
         }
-        let mut step = Step::default();
+        let mut step = GroupOutput::default();
         delete(&mut live.coordinator, &mut step);
         for Record { key, value } in step.records {
             reloaded.coordinator.replay(key, value).unwrap();

@@ -67,7 +67,7 @@ pub(super) async fn create_missing(
 /// Whether only a missing `Create` permission prevents automatic creation of the topic.
 pub(super) fn is_forbidden(cluster: &ClusterState, ctx: &RequestContext, name: &str) -> bool {
     is_enabled(cluster)
-        && !ctx.shows(Operation::Create, Resource::Cluster)
+        && !ctx.allows_unaudited(Operation::Create, Resource::Cluster)
         && !ctx.allows(Operation::Create, Resource::Topic(name))
 }
 
@@ -76,9 +76,9 @@ fn is_enabled(cluster: &ClusterState) -> bool {
 }
 
 fn may_create(ctx: &RequestContext, topic: &str) -> bool {
-    ctx.shows(Operation::Describe, Resource::Topic(topic))
-        && (ctx.shows(Operation::Create, Resource::Cluster)
-            || ctx.shows(Operation::Create, Resource::Topic(topic)))
+    ctx.allows_unaudited(Operation::Describe, Resource::Topic(topic))
+        && (ctx.allows_unaudited(Operation::Create, Resource::Cluster)
+            || ctx.allows_unaudited(Operation::Create, Resource::Topic(topic)))
 }
 
 /// Uses this broker's static defaults, falling back to the controller's.

@@ -6,7 +6,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
-use crate::api::resource_error::Refused;
+use crate::api::resource_error::ResourceError;
 
 /// Limit on duplicate resources and on groups and client metrics subscriptions without configs,
 /// which need not exist. Admin UIs describe all groups at once.
@@ -14,18 +14,18 @@ const OTHERS_MAX: usize = 10_000;
 
 /// Tracks the resources that a request has described so far.
 #[derive(Debug, Default)]
-pub(super) struct Allowance {
+pub(super) struct ResourceBudget {
     known: BTreeSet<(i8, String)>,
     others: usize,
 }
 
-impl Allowance {
+impl ResourceBudget {
     /// Accounts for one more resource, or fails if the limit is exceeded.
     pub(super) fn take(
         &mut self,
         image: &Image,
         (resource_type, name): (i8, &str),
-    ) -> Result<(), Refused> {
+    ) -> Result<(), ResourceError> {
         let has_configs = |resource| image.configs.get(&resource).is_some();
         let is_known = match ConfigResourceType::from_value(resource_type) {
             // An unknown topic has no configs to describe.
@@ -53,7 +53,7 @@ impl Allowance {
             "a request may describe at most {OTHERS_MAX} groups without config overrides: send \
              another request for the rest"
         );
-        Err(Refused::new(ErrorCode::INVALID_REQUEST, message))
+        Err(ResourceError::new(ErrorCode::INVALID_REQUEST, message))
     }
 }
 
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn limits_nonexistent_and_duplicate_resources() {
-        let (image, mut allowance) = (image(3), Allowance::default());
+        let (image, mut allowance) = (image(3), ResourceBudget::default());
         let mut described = |resource_type, name: &str| {
             allowance.take(&image, (resource_type, name)).map_err(|rejected| rejected.code)
         };

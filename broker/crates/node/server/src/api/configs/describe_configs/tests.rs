@@ -6,12 +6,12 @@ use barnabas_wire::Uuid;
 
 use super::*;
 
-const EVERYTHING: Shown = Shown { synonyms: true, documentation: true };
+const EVERYTHING: DescribeOptions = DescribeOptions { synonyms: true, documentation: true };
 
 fn describe_resource(
     id: (i8, &str),
     keys: Option<&[&str]>,
-    shown: &Shown,
+    shown: &DescribeOptions,
 ) -> DescribeConfigsResult {
     let config = ConfigRecord {
         resource_type: 2,
@@ -30,7 +30,7 @@ fn describe_resource(
         configuration_keys: keys.map(|keys| keys.iter().map(|&key| key.to_owned()).collect()),
     };
     let described = describe(1, &image, live.layers(), id);
-    let entries = |configs: Vec<Described>| configs.into_iter().map(|it| entry(it, shown));
+    let entries = |configs: Vec<DescribedConfig>| configs.into_iter().map(|it| entry(it, shown));
     result(resource, described.map(|configs| entries(configs).collect()))
 }
 
@@ -51,7 +51,7 @@ fn a_topic_is_described_with_source_type_and_documentation() {
 
 #[test]
 fn omits_unrequested_details() {
-    let shown = Shown { synonyms: false, documentation: false };
+    let shown = DescribeOptions { synonyms: false, documentation: false };
     let all = describe_resource((2, "orders"), None, &shown);
     assert_eq!(all.configs.len(), 33);
     assert!(all.configs.iter().all(|c| c.synonyms.is_empty() && c.documentation.is_none()));

@@ -8,13 +8,13 @@ pub(super) const INLINE_TOTAL_MAX: usize = 1 << 20;
 /// that fetching 10,000 partitions does not need as many open files.
 const FILES_MAX: usize = 64;
 
-pub(super) struct Room {
+pub(super) struct ResponseBudget {
     bytes: usize,
     files: usize,
     memory: usize,
 }
 
-impl Room {
+impl ResponseBudget {
     pub(super) fn new(bytes: usize) -> Self {
         Self { bytes, files: 0, memory: 0 }
     }

@@ -9,7 +9,7 @@ use barnabas_wire::{ErrorCode, Records, Uuid};
 
 use crate::api::RequestContext;
 use crate::api::quorum::quorum_peer::{
-    TOPIC, ask, authorize, leader_endpoint, leader_id, only, replica,
+    TOPIC, authorize, leader_endpoint, leader_id, only, replica, send_to_quorum,
 };
 use crate::node::ClusterState;
 
@@ -58,7 +58,7 @@ pub(super) async fn handle(
         max_bytes: partition.partition_max_bytes.min(request.max_bytes),
         high_watermark: (ctx.version >= WITH_HIGH_WATERMARK).then_some(partition.high_watermark),
     };
-    match ask(cluster, command).await {
+    match send_to_quorum(cluster, command).await {
         Ok(response) => build_response(ctx.version, response),
         Err(code) => error_response(code),
     }

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use barnabas_metrics::TopicCounters;
-use barnabas_partitions::{PartitionKey, Read};
-use barnabas_replication::{Answered, UNKNOWN_OFFSET};
+use barnabas_partitions::{PartitionKey, ReadResult};
+use barnabas_replication::{ReadSummary, UNKNOWN_OFFSET};
 use barnabas_wire::ErrorCode;
 
 /// The result of reading one partition.
 pub(super) struct FetchedPartition {
     /// `None` if the partition is unknown or the client is not authorized.
     pub(super) key: Option<PartitionKey>,
-    pub(super) result: Result<Read, ErrorCode>,
+    pub(super) result: Result<ReadResult, ErrorCode>,
     pub(super) counters: Option<Arc<TopicCounters>>,
     /// Whether the replication throttle withholds the records.
     pub(super) held_back: bool,
@@ -23,7 +23,7 @@ pub(super) struct FetchedPartition {
 impl FetchedPartition {
     /// Loads the records into memory, so that their file need not stay open.
     pub(super) fn load(&mut self) {
-        let Ok(Read { range: Some(range), .. }) = &mut self.result else { return };
+        let Ok(ReadResult { range: Some(range), .. }) = &mut self.result else { return };
         if let Err(error) = range.load() {
             tracing::error!(%error, "failed to read records");
             self.result = Err(ErrorCode::KAFKA_STORAGE_ERROR);
@@ -41,9 +41,9 @@ impl FetchedPartition {
         read.map_or(UNKNOWN_OFFSET, |read| read.removal_bound)
     }
 
-    pub(super) fn answered(&self) -> Answered {
+    pub(super) fn session_result(&self) -> ReadSummary {
         match &self.result {
-            Ok(read) => Answered {
+            Ok(read) => ReadSummary {
                 high_watermark: read.high_watermark,
                 log_start_offset: read.log_start_offset,
                 removal_bound: self.removal_bound(),
@@ -51,7 +51,7 @@ impl FetchedPartition {
                 has_error: false,
                 redirects: read.diverging.is_some() || read.preferred.is_some(),
             },
-            Err(_) => Answered {
+            Err(_) => ReadSummary {
                 high_watermark: -1,
                 log_start_offset: -1,
                 removal_bound: UNKNOWN_OFFSET,

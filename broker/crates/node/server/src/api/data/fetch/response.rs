@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_partitions::PartitionKey;
-use barnabas_replication::SessionAnswer;
+use barnabas_replication::SessionResponse;
 use barnabas_runtime::network::FileSlice;
 use barnabas_storage::FileRange;
 use barnabas_wire::api::fetch::{
@@ -17,7 +17,7 @@ use super::budget::INLINE_TOTAL_MAX;
 use super::outcome::FetchedPartition;
 use crate::api::data::new_leader;
 use crate::api::{Reply, RequestContext};
-use crate::fetch_sessions::{Plan, TopicRef};
+use crate::fetch_sessions::{SessionPlan, TopicRef};
 use crate::node::{ClusterState, ReplicaManager};
 
 /// Ranges up to this size are read and sent with the rest of the response; larger ones are sent
@@ -33,9 +33,9 @@ pub(super) fn build(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
     ctx: &RequestContext,
-    plan: &Plan,
+    plan: &SessionPlan,
     round: Vec<FetchedPartition>,
-    session_response: &SessionAnswer,
+    session_response: &SessionResponse,
 ) -> Reply<FetchResponse> {
     let mut sources = Sources::default();
     let mut responses: Vec<FetchableTopicResponse> = Vec::new();

@@ -4,20 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_partitions::{ImageBrokers, PartitionKey, Read, ReadKind, Replica, Wanted};
+use barnabas_partitions::{ImageBrokers, PartitionKey, ReadKind, ReadParams, ReadResult, Replica};
 use barnabas_replication::{
-    Bound, BrokerEpoch, FetchPartition, FollowerFetch, FollowerFetchError, LinePlace, NodeId,
-    WaitingFetch,
+    BrokerEpoch, FetchBound, FetchPartition, FollowerFetch, FollowerFetchError, NodeId,
+    SessionPosition, WaitingFetch,
 };
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
 
-use super::budget::Room;
+use super::budget::ResponseBudget;
 use super::outcome::FetchedPartition;
 use super::plan;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
-use crate::fetch_sessions::{Plan, SessionKey, TopicRef};
+use crate::fetch_sessions::{SessionKey, SessionPlan, TopicRef};
 use crate::node::Node;
 
 /// From this version on, consumers may fetch from followers (KIP-392).
@@ -108,9 +108,13 @@ impl<'a> Fetch<'a> {
 
     /// Reads partitions in order until the response is full. Reuses results from `before` for
     /// unchanged partitions.
-    pub(super) fn read(&self, plan: &Plan, before: Vec<FetchedPartition>) -> Vec<FetchedPartition> {
+    pub(super) fn read(
+        &self,
+        plan: &SessionPlan,
+        before: Vec<FetchedPartition>,
+    ) -> Vec<FetchedPartition> {
         let image = self.node.cluster.image.load();
-        let mut budget = Room::new(self.max_bytes);
+        let mut budget = ResponseBudget::new(self.max_bytes);
         let mut before = before.into_iter();
         let read = plan.partitions.iter().map(|(key, requested)| {
             before.next().filter(|outcome| self.is_unchanged(outcome)).unwrap_or_else(|| {
@@ -123,11 +127,11 @@ impl<'a> Fetch<'a> {
     /// Watches the `quiet` partitions that were read to the log end, and returns them.
     pub(super) fn watch(
         &self,
-        plan: &Plan,
+        plan: &SessionPlan,
         round: &[FetchedPartition],
-        quiet: &[(usize, LinePlace)],
-    ) -> Vec<LinePlace> {
-        let watch = |(index, place): &(usize, LinePlace)| {
+        quiet: &[(usize, SessionPosition)],
+    ) -> Vec<SessionPosition> {
+        let watch = |(index, place): &(usize, SessionPosition)| {
             let ((_, requested), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
             let offset = requested.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
@@ -143,14 +147,14 @@ impl<'a> Fetch<'a> {
         let Some(replica) = self.node.replicas.partitions.get(key) else { return false };
         read.range.is_none()
             && replica.inspect(|core| {
-                (core.is_leader() || !self.leader_only()) && replica.is_as_read(core, read)
+                (core.is_leader() || !self.leader_only()) && replica.is_unchanged_since(core, read)
             })
     }
 
     /// Returns the partitions to wait on, or `None` if the response is ready.
     pub(super) fn wait_for(
         &self,
-        plan: &Plan,
+        plan: &SessionPlan,
         round: &[FetchedPartition],
     ) -> Option<Vec<WaitingFetch<PartitionKey>>> {
         let bytes: usize = round.iter().map(FetchedPartition::bytes).sum();
@@ -174,9 +178,11 @@ impl<'a> Fetch<'a> {
                 Some(WaitingFetch {
                     partition: outcome.key?,
                     bound: match self.kind {
-                        ReadKind::Replica if outcome.known_high_watermark < i64::MAX => Bound::Both,
-                        ReadKind::Replica => Bound::LogEnd,
-                        ReadKind::Committed | ReadKind::Uncommitted => Bound::HighWatermark,
+                        ReadKind::Replica if outcome.known_high_watermark < i64::MAX => {
+                            FetchBound::Both
+                        }
+                        ReadKind::Replica => FetchBound::LogEnd,
+                        ReadKind::Committed | ReadKind::Uncommitted => FetchBound::HighWatermark,
                     },
                     available: outcome.bytes() as u64,
                     max_bytes: self.max_bytes as u64,
@@ -209,7 +215,7 @@ impl<'a> Fetch<'a> {
             let throttled = self.is_throttled(&replica, requested.fetch_offset);
             held_back = throttled && !self.node.replicas.throttles.may_send();
             let most = if held_back { 0 } else { (requested.max_bytes.max(0) as usize).min(left) };
-            let params = Wanted {
+            let params = ReadParams {
                 offset: requested.fetch_offset,
                 max_bytes: most,
                 min_one: min_one && !held_back,
@@ -229,7 +235,7 @@ impl<'a> Fetch<'a> {
             }
             if throttled {
                 let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
-                self.node.replicas.throttles.sent(bytes as u64);
+                self.node.replicas.throttles.record_sent(bytes as u64);
                 // After a wait the records would be read and counted again.
                 read.is_final |= bytes > 0;
             }
@@ -258,7 +264,7 @@ impl<'a> Fetch<'a> {
         image: &Image,
         replica: &Arc<Replica>,
         requested: &FetchPartition,
-        read: &mut Read,
+        read: &mut ReadResult,
     ) -> Result<(), ErrorCode> {
         let Some((node, broker_epoch)) = self.follower else { return Ok(()) };
         let fetch = FollowerFetch {

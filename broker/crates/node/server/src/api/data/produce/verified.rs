@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use barnabas_coordinators::Joining;
-use barnabas_partitions::{Fault, Replica, VerificationGuard};
+use barnabas_coordinators::TxnOperation;
+use barnabas_partitions::{PartitionError, Replica, VerificationGuard};
 use barnabas_records::{BatchHeader, ProducerFields};
 use barnabas_transactions::{Producer, TopicPartition};
 use barnabas_wire::ErrorCode;
@@ -24,7 +24,7 @@ use crate::node::{Coordinators, Node};
 pub(super) struct Transaction {
     id: String,
     producer: Producer,
-    joining: Joining,
+    joining: TxnOperation,
 }
 
 /// Records that are appended after their transaction was verified.
@@ -55,7 +55,7 @@ impl Transaction {
             return Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
         }
         let producer = Producer { id: first.id, epoch: first.epoch };
-        Ok(Some(Self { id, producer, joining: Joining::of_produce(ctx.version) }))
+        Ok(Some(Self { id, producer, joining: TxnOperation::of_produce(ctx.version) }))
     }
 }
 
@@ -68,14 +68,15 @@ fn transactional(records: &Bytes) -> Option<ProducerFields> {
 
 /// Returns the batch if it must be deferred: its transaction has no records in the partition yet,
 /// or earlier batches are queued.
-pub(super) fn awaited(
+pub(super) fn batch_to_defer(
     round: &Appends<'_>,
     replica: &Replica,
     records: &Bytes,
 ) -> Option<ProducerFields> {
     round.transaction.as_ref()?;
     let batch = transactional(records)?;
-    let is_next = !round.node.coordinators.turns.is_occupied(&(replica.key, batch.id));
+    let is_next =
+        !round.node.coordinators.verification_queues.is_occupied(&(replica.key, batch.id));
     (!is_next || !replica.has_transaction(batch)).then_some(batch)
 }
 
@@ -85,7 +86,7 @@ pub(super) async fn append(round: &mut Appends<'_>, pending: &mut PendingRespons
     let Some(transaction) = round.transaction.take() else { return };
     // Enqueue before the first await, which lets the client's next request start.
     let keys = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
-    let mut ticket = round.node.coordinators.turns.enqueue(keys.collect());
+    let mut ticket = round.node.coordinators.verification_queues.enqueue(keys.collect());
     ticket.ready().await;
     let guards = guards(&round.node.coordinators, &transaction, &deferred);
     let unverified = unverified(round.node, &transaction, &deferred, &guards).await;
@@ -106,8 +107,8 @@ fn guards(
     coordinators: &Coordinators,
     transaction: &Transaction,
     deferred: &[Deferred],
-) -> Vec<Result<Option<VerificationGuard>, Fault>> {
-    let has_epoch_per_transaction = transaction.joining == Joining::Add;
+) -> Vec<Result<Option<VerificationGuard>, PartitionError>> {
+    let has_epoch_per_transaction = transaction.joining == TxnOperation::Add;
     let verifies = coordinators.transactions.verifies(transaction.joining);
     let guard = |deferred: &Deferred| {
         if verifies {
@@ -123,7 +124,7 @@ async fn unverified(
     node: &Node,
     transaction: &Transaction,
     deferred: &[Deferred],
-    guards: &[Result<Option<VerificationGuard>, Fault>],
+    guards: &[Result<Option<VerificationGuard>, PartitionError>],
 ) -> BTreeMap<TopicPartition, ErrorCode> {
     let requested = deferred.iter().zip(guards).filter(|(_, guard)| needs_verification(guard));
     let requested: Vec<TopicPartition> =
@@ -136,7 +137,7 @@ async fn unverified(
     node.join_transaction(&image, (id.as_str(), *producer), &requested, *joining).await
 }
 
-fn needs_verification(guard: &Result<Option<VerificationGuard>, Fault>) -> bool {
+fn needs_verification(guard: &Result<Option<VerificationGuard>, PartitionError>) -> bool {
     matches!(guard, Ok(Some(guard)) if *guard != VerificationGuard::OFF)
 }
 
@@ -145,7 +146,7 @@ fn partition(replica: &Replica) -> TopicPartition {
 }
 
 /// The response to a client whose transaction could not be verified (`ReplicaManager`).
-fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProduceResponse {
+fn not_verified(index: i32, error: ErrorCode, joining: TxnOperation) -> PartitionProduceResponse {
     // Old clients do not retry on coordinator errors. They retry on NOT_ENOUGH_REPLICAS, without
     // refreshing metadata.
     let is_coordinator_error = [
@@ -155,7 +156,7 @@ fn not_verified(index: i32, error: ErrorCode, joining: Joining) -> PartitionProd
         ErrorCode::NOT_COORDINATOR,
     ]
     .contains(&error);
-    let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && joining != Joining::Add;
+    let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && joining != TxnOperation::Add;
     let code =
         if is_coordinator_error || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
     let message =
