@@ -62,7 +62,7 @@ pub(crate) fn changes(
                 actions.extend(stateful_set(cluster, rendered, set, live, observed));
             }
             _ if differs(rendered, live, observed) => {
-                actions.push(KubeAction::Apply(rendered.clone()))
+                actions.push(KubeAction::Apply(rendered.clone()));
             }
             _ => {}
         }

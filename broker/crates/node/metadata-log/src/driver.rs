@@ -549,7 +549,7 @@ fn load_snapshot(
 fn load_batch(loader: &mut Loader, batch: &DecodedBatch) -> Result<(), MetadataError> {
     match &batch.content {
         BatchContent::Control(_) => {
-            loader.advance(batch.last_offset, batch.epoch, batch.timestamp_ms)
+            loader.advance(batch.last_offset, batch.epoch, batch.timestamp_ms);
         }
         BatchContent::Metadata(records) => {
             loader.load(batch.base_offset, batch.epoch, batch.timestamp_ms, records)?;

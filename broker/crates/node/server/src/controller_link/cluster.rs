@@ -188,11 +188,11 @@ impl ClusterController {
         };
         match &delivery {
             ForwardOutcome::Responded(_) if changes_metadata(api) => {
-                self.catch_up(&to, limit).await
+                self.catch_up(&to, limit).await;
             }
             ForwardOutcome::Responded(_) | ForwardOutcome::Declined | ForwardOutcome::Failed => {}
             ForwardOutcome::Unreachable | ForwardOutcome::Unknown => {
-                pause(&mut leadership, deadline).await
+                pause(&mut leadership, deadline).await;
             }
         }
         delivery

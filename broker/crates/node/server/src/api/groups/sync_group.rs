@@ -40,7 +40,7 @@ async fn sync(
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
     let reply = shard
         .change_deferred(|core, number, now_ms, step| {
-            core.sync(request, Ticket(number), now_ms, step)
+            core.sync(request, Ticket(number), now_ms, step);
         })
         .await?;
     match reply {
