@@ -275,9 +275,8 @@ async fn delete(
         timeout_ms: OPERATION_TIMEOUT_MS,
         ..DeleteTopicsRequest::default()
     };
-    let controller = cluster.controller().await?;
     // Later versions replace `topic_names` with `topics`.
-    for topic in cluster.send_in(&controller, 1, 5, request).await?.responses {
+    for topic in cluster.admin_in(1, 5, request).await?.responses {
         let name = topic.name.unwrap_or_default();
         let deleted = Rejection::check(&name, topic.error_code, topic.error_message);
         changes.note(&name, deleted.map_err(Error::from));

@@ -78,13 +78,11 @@ impl Cluster {
         unread.retain(|(topic, index), _| metadata.leader(topic, *index).is_ok());
         let requested = unread.keys().map(|partition| (partition.clone(), EARLIEST)).collect();
         let starts = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
-        let mut leaders: BTreeMap<PeerAddress, PartitionValues> = BTreeMap::new();
-        for (partition, from) in unread {
-            let leader = metadata.leader(&partition.0, partition.1)?.clone();
-            let from = starts.get(&partition).map_or(from, |start| from.max(*start));
-            leaders.entry(leader).or_default().insert(partition, from);
+        for (partition, from) in &mut unread {
+            *from = starts.get(partition).map_or(*from, |start| *start.max(from));
         }
-        Ok(leaders)
+        let leaders = metadata.group_by_leader(&unread)?;
+        Ok(leaders.into_iter().map(|(leader, offsets)| (leader.clone(), offsets)).collect())
     }
 
     /// Fetches from a leader until all ages are known or a response makes no progress. Also returns

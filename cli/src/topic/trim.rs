@@ -105,16 +105,21 @@ fn requests<'a>(
     topic: &str,
     ranges: &BTreeMap<Partition, OffsetRange>,
 ) -> Result<Vec<(&'a PeerAddress, DeleteRecordsRequest)>> {
-    let mut leaders: BTreeMap<&PeerAddress, Vec<DeleteRecordsPartition>> = BTreeMap::new();
-    for ((_, index), range) in ranges {
-        let partition = DeleteRecordsPartition { partition_index: *index, offset: range.at };
-        leaders.entry(metadata.leader(topic, *index)?).or_default().push(partition);
-    }
-    let request = |partitions| DeleteRecordsRequest {
-        topics: vec![DeleteRecordsTopic { name: topic.to_owned(), partitions }],
-        timeout_ms: OPERATION_TIMEOUT_MS,
+    let request = |ranges: BTreeMap<Partition, OffsetRange>| {
+        let partitions = ranges
+            .into_iter()
+            .map(|((_, partition_index), range)| DeleteRecordsPartition {
+                partition_index,
+                offset: range.at,
+            })
+            .collect();
+        DeleteRecordsRequest {
+            topics: vec![DeleteRecordsTopic { name: topic.to_owned(), partitions }],
+            timeout_ms: OPERATION_TIMEOUT_MS,
+        }
     };
-    Ok(leaders.into_iter().map(|(leader, partitions)| (leader, request(partitions))).collect())
+    let leaders = metadata.group_by_leader(ranges)?;
+    Ok(leaders.into_iter().map(|(leader, ranges)| (leader, request(ranges))).collect())
 }
 
 #[cfg(test)]

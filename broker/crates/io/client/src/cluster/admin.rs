@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
-use barnabas_wire::{Request, api};
+use barnabas_wire::{Request, VersionRange, api};
 use futures::future::join_all;
 use tokio::time::timeout;
 
@@ -90,9 +90,20 @@ pub fn config_operation(name: &str, value: Option<&str>) -> AlterableConfig {
 impl Client {
     /// Routes and sends an admin request. The caller checks the error codes in the response.
     pub async fn admin<R: AdminRequest>(&self, request: R) -> Result<R::Response> {
+        let VersionRange { min, max } = stable_versions(R::KEY);
+        self.admin_in(min, max, request).await
+    }
+
+    /// Like [`Client::admin`], using a version from `min` to `max`.
+    pub async fn admin_in<R: AdminRequest>(
+        &self,
+        min: i16,
+        max: i16,
+        request: R,
+    ) -> Result<R::Response> {
         match Box::pin(self.resolve(request.route())).await? {
-            Some(broker) => self.send(&broker, request).await,
-            None => self.send_to_any(stable_versions(R::KEY), request).await,
+            Some(broker) => self.send_in(&broker, min, max, request).await,
+            None => self.send_to_any(VersionRange { min, max }, request).await,
         }
     }
 

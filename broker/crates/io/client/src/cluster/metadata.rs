@@ -72,6 +72,19 @@ impl Metadata {
         leader.ok_or_else(|| ClientError::no_leader(topic, partition))
     }
 
+    /// Splits per-partition values by leader. Fails if any partition has no leader.
+    pub fn group_by_leader<T: Clone>(
+        &self,
+        values: &BTreeMap<Partition, T>,
+    ) -> Result<BTreeMap<&PeerAddress, BTreeMap<Partition, T>>> {
+        let mut leaders: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for (partition, value) in values {
+            let leader = self.leader(&partition.0, partition.1)?;
+            leaders.entry(leader).or_default().insert(partition.clone(), value.clone());
+        }
+        Ok(leaders)
+    }
+
     /// Returns a live broker.
     pub fn broker(&self, id: i32) -> Result<&PeerAddress> {
         let known = || self.brokers.keys().map(i32::to_string).collect::<Vec<_>>().join(", ");

@@ -90,27 +90,24 @@ fn requests<'a>(
     isolation: Isolation,
     timeout_ms: i32,
 ) -> Result<Vec<(&'a PeerAddress, ListOffsetsRequest)>> {
-    let mut leaders: BTreeMap<&PeerAddress, BTreeMap<&str, Vec<ListOffsetsPartition>>> =
-        BTreeMap::new();
-    for ((topic, index), timestamp) in timestamps {
-        let partition = ListOffsetsPartition {
-            partition_index: *index,
-            timestamp: *timestamp,
-            ..ListOffsetsPartition::default()
-        };
-        let topics = leaders.entry(metadata.leader(topic, *index)?).or_default();
-        topics.entry(topic.as_str()).or_default().push(partition);
-    }
-    let request = |topics: BTreeMap<&str, Vec<ListOffsetsPartition>>| ListOffsetsRequest {
-        replica_id: -1,
-        isolation_level: isolation.code(),
-        topics: topics
-            .into_iter()
-            .map(|(name, partitions)| ListOffsetsTopic { name: name.to_owned(), partitions })
-            .collect(),
-        timeout_ms,
+    let request = |timestamps: BTreeMap<Partition, i64>| {
+        let mut topics: BTreeMap<String, Vec<ListOffsetsPartition>> = BTreeMap::new();
+        for ((topic, partition_index), timestamp) in timestamps {
+            let partition =
+                ListOffsetsPartition { partition_index, timestamp, ..Default::default() };
+            topics.entry(topic).or_default().push(partition);
+        }
+        let topics =
+            topics.into_iter().map(|(name, partitions)| ListOffsetsTopic { name, partitions });
+        ListOffsetsRequest {
+            replica_id: -1,
+            isolation_level: isolation.code(),
+            topics: topics.collect(),
+            timeout_ms,
+        }
     };
-    Ok(leaders.into_iter().map(|(leader, topics)| (leader, request(topics))).collect())
+    let leaders = metadata.group_by_leader(timestamps)?;
+    Ok(leaders.into_iter().map(|(leader, timestamps)| (leader, request(timestamps))).collect())
 }
 
 #[cfg(test)]
