@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-/// A set of (deadline, id) pairs. The shell sleeps until [`Deadlines::next`] and nothing polls.
+/// A set of (deadline, id) pairs. The caller sleeps until [`Deadlines::next`] and nothing polls.
 #[derive(Debug)]
 pub struct Deadlines<I> {
     queue: BTreeSet<(i64, I)>,

@@ -35,7 +35,7 @@ pub struct UnplacedPartition {
     pub is_old: bool,
     /// Some log directories are offline and their contents unknown.
     pub has_offline_dirs: bool,
-    /// As far as is known, no other broker has all records.
+    /// No other broker is known to have all records.
     pub is_only_copy: bool,
 }
 
@@ -64,33 +64,36 @@ pub fn choose_directory(
     partition: &UnplacedPartition,
     candidates: &[DirectoryCandidate],
 ) -> DirectoryChoice {
-    let named = match partition.assigned {
+    let assigned_index = match partition.assigned {
         AssignedDirectory::Online(index) => Some(index),
         AssignedDirectory::None | AssignedDirectory::Unavailable => None,
     };
-    if let Some(index) = named.filter(|index| candidates[*index].has_partition) {
+    if let Some(index) = assigned_index.filter(|index| candidates[*index].has_partition) {
         return DirectoryChoice::Found(index);
     }
     if let Some(index) = candidates.iter().position(|dir| dir.has_partition) {
         return DirectoryChoice::Found(index);
     }
-    if let Some(index) = named.filter(|index| candidates[*index].has_copy) {
+    if let Some(index) = assigned_index.filter(|index| candidates[*index].has_copy) {
         return DirectoryChoice::Copy(index);
     }
-    let elsewhere = partition.assigned == AssignedDirectory::Unavailable;
+    let is_unavailable = partition.assigned == AssignedDirectory::Unavailable;
     let unreported = partition.assigned == AssignedDirectory::None && partition.is_old;
-    if partition.has_offline_dirs && (elsewhere || unreported) {
+    if partition.has_offline_dirs && (is_unavailable || unreported) {
         return DirectoryChoice::Unknown;
     }
-    if elsewhere && partition.is_only_copy && partition.preferred.is_none() {
+    if is_unavailable && partition.is_only_copy && partition.preferred.is_none() {
         return DirectoryChoice::DirectoryRemoved;
     }
-    let emptiest = || {
+    let least_loaded = || {
         let all = candidates.iter().enumerate();
         all.min_by_key(|(_, dir)| (dir.is_cordoned, dir.load)).map(|(index, _)| index)
     };
     let chosen = partition.preferred.filter(|index| *index < candidates.len());
-    chosen.or(named).or_else(emptiest).map_or(DirectoryChoice::Unknown, DirectoryChoice::New)
+    chosen
+        .or(assigned_index)
+        .or_else(least_loaded)
+        .map_or(DirectoryChoice::Unknown, DirectoryChoice::New)
 }
 
 #[cfg(test)]
@@ -120,14 +123,14 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_stays_where_it_is() {
+    fn keeps_existing_partition_in_its_directory() {
         let mut dirs = dirs([0, 5, 9]);
         dirs[2].has_partition = true;
         assert_eq!(choose_directory(&PARTITION, &dirs), DirectoryChoice::Found(2));
         assert_eq!(
             choose_directory(&assigned(Online(0)), &dirs),
             DirectoryChoice::Found(2),
-            "the metadata follows"
+            "an existing log overrides the assignment"
         );
         dirs[1].has_partition = true;
         assert_eq!(choose_directory(&assigned(Online(2)), &dirs), DirectoryChoice::Found(2));
@@ -169,7 +172,7 @@ mod tests {
         assert_eq!(
             choose_directory(&PARTITION, &dirs),
             DirectoryChoice::New(1),
-            "there is no other"
+            "falls back to a cordoned directory"
         );
         assert_eq!(choose_directory(&PARTITION, &[]), DirectoryChoice::Unknown);
     }
@@ -189,7 +192,7 @@ mod tests {
         assert_eq!(
             choose_directory(&only(AssignedDirectory::None), &dirs),
             DirectoryChoice::New(0),
-            "it is new"
+            "a new partition should be created"
         );
     }
 

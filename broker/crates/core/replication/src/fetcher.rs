@@ -1,7 +1,7 @@
 //! Follower fetch state for one source broker (`kafka.server.ReplicaFetcherThread`,
 //! `org.apache.kafka.clients.FetchSessionHandler`).
 //!
-//! The shell sends the [requests](Fetcher::request) of a [`Fetcher`] one at a time, runs the task
+//! The caller sends the [requests](Fetcher::request) of a [`Fetcher`] one at a time, runs the task
 //! that [`Fetcher::on_partition_response`] returns for each partition, and reports the new
 //! position. The response is ignored for partitions that were added, removed or changed leader
 //! epoch while the request was in flight.
@@ -68,8 +68,9 @@ impl<K: Copy + Ord> Fetcher<K> {
 
     /// Starts fetching a partition, or restarts in a new leader epoch. No-op for the same epoch.
     pub fn follow(&mut self, key: K, position: FetchPosition) {
-        let known = self.partitions.get(&key);
-        if known.is_some_and(|known| known.position.leader_epoch >= position.leader_epoch) {
+        let existing = self.partitions.get(&key);
+        if existing.is_some_and(|existing| existing.position.leader_epoch >= position.leader_epoch)
+        {
             return;
         }
         self.set(key, FollowedPartition::new(position));
@@ -78,7 +79,7 @@ impl<K: Copy + Ord> Fetcher<K> {
     /// Stops fetching a partition.
     pub fn unfollow(&mut self, key: &K) {
         if let Some(followed) = self.partitions.remove(key) {
-            self.leave(*key, &followed);
+            self.untrack(*key, &followed);
             self.dirty.insert(*key);
         }
     }
@@ -225,7 +226,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// The follower throttle is exceeded: the partition is not fetched until it is released.
+    /// Pauses fetching a partition because the follower throttle is exceeded.
     pub fn hold(&mut self, key: K, leader_epoch: LeaderEpoch) {
         if let Some(mut followed) = self.current(&key, leader_epoch)
             && followed.is_ready()
@@ -236,12 +237,12 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
-    /// The partitions that are held, the longest waiting first.
+    /// The throttled partitions, oldest first.
     pub fn held(&self) -> impl Iterator<Item = K> + '_ {
         self.held.values().copied()
     }
 
-    /// Fetches the partition again, if it is held.
+    /// Resumes fetching a throttled partition.
     pub fn release(&mut self, key: K) {
         if let Some(followed) = self.partitions.get(&key).copied()
             && matches!(followed.state, FetchState::Held { .. })
@@ -301,7 +302,7 @@ impl<K: Copy + Ord> Fetcher<K> {
 
     fn set(&mut self, key: K, followed: FollowedPartition) {
         if let Some(before) = self.partitions.insert(key, followed) {
-            self.leave(key, &before);
+            self.untrack(key, &before);
         }
         match followed.state {
             FetchState::Fetching => self.ready += 1,
@@ -312,7 +313,7 @@ impl<K: Copy + Ord> Fetcher<K> {
         self.dirty.insert(key);
     }
 
-    fn leave(&mut self, key: K, before: &FollowedPartition) {
+    fn untrack(&mut self, key: K, before: &FollowedPartition) {
         match before.state {
             FetchState::Fetching => self.ready -= 1,
             FetchState::Delayed { until_ms } => {

@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn paused_broker_restarts_silence_window() {
         let mut checks = FollowerChecks::new(30_000, 1_200, 0);
-        assert_eq!(checks.begin(150 + LATE_MS).awake_since_ms, 0, "a little late");
+        assert_eq!(checks.begin(150 + LATE_MS).awake_since_ms, 0, "a short delay is not a pause");
         let now_ms = checks.deadline() + LATE_MS + 1;
         assert_eq!(checks.begin(now_ms).awake_since_ms, now_ms);
         assert_eq!(checks.begin(checks.deadline()).awake_since_ms, now_ms);

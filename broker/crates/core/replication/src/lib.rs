@@ -1,7 +1,7 @@
 //! A partition replica's state: log end, high watermark, ISR, delayed requests, fetch sessions.
 //!
-//! This crate does no I/O and reads no clock. The shell owns one [`Partition`] per log and reports
-//! events to it (appends, fetches, metadata, controller responses, ticks). The shell also keeps a
+//! This crate does no I/O and reads no clock. The caller owns one [`Partition`] per log and reports
+//! events to it (appends, fetches, metadata, controller responses, ticks). The caller also keeps a
 //! [`ProducePurgatory`] and a [`FetchPurgatory`] for delayed requests and a [`SessionCache`] for
 //! incremental fetches. Times are milliseconds on a monotonic clock.
 

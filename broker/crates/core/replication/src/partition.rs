@@ -25,7 +25,8 @@ use crate::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch};
 use leader::{Leader, ShrinkCriteria};
 use tail::Tail;
 
-/// A cleaned offset or removal bound that is not known. No record lies below it.
+/// Sentinel for an unknown cleaned offset or [removal bound](Partition::removal_bound). Lower than
+/// any valid offset.
 pub const UNKNOWN_OFFSET: i64 = -1;
 
 /// Static broker settings.
@@ -35,8 +36,8 @@ pub struct Config {
     pub node: NodeId,
     /// `replica.lag.time.max.ms`.
     pub replica_lag_time_max_ms: i64,
-    /// Time without a fetch, ms, after which a follower that delays appends leaves the ISR, ahead
-    /// of `replica.lag.time.max.ms`. See [`Partition::tick`].
+    /// A follower that blocks the high watermark is removed from the ISR after this long without a
+    /// fetch, even before `replica.lag.time.max.ms`. See [`Partition::tick`].
     pub replica_silence_max_ms: i64,
 }
 
@@ -56,7 +57,7 @@ pub struct LogBounds {
 pub enum RecoveryState {
     /// Elected cleanly, or recovered since.
     Recovered,
-    /// The log of an uncleanly elected leader that has not been acknowledged yet.
+    /// The leader was elected uncleanly and has not completed recovery.
     Recovering,
 }
 
@@ -107,7 +108,7 @@ pub struct FollowerFetch {
     pub leader_end_offset: i64,
 }
 
-/// State changes that the shell must act on.
+/// State changes that the caller must act on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionEffects {
     /// The high watermark moved: notify both purgatories.
@@ -136,13 +137,13 @@ pub enum RoleChange {
     Stale,
     /// The same leader; membership or ISR may have changed.
     Unchanged,
-    /// This replica leads in a new epoch, which starts at the log's end. Waiting requests of the
-    /// previous epoch must be interrupted, and the epoch be written to the epoch cache.
+    /// Became leader. The caller must fail delayed requests and add the new epoch, starting at the
+    /// log end offset, to the leader epoch cache.
     Leader,
     /// This replica remains leader in the next epoch. Like `Leader`, but pending acknowledgements
     /// are not interrupted.
     StillLeader,
-    /// This replica follows (or the partition has no leader): waiting requests must be interrupted.
+    /// Became follower, or the partition has no leader. The caller must fail delayed requests.
     Follower,
 }
 
@@ -248,9 +249,10 @@ impl Partition {
         (self.leader, self.leading) = (None, None);
     }
 
-    /// The log has grown to `end_offset` by `bytes`. Returns whether the high watermark moved.
+    /// Records an append of `bytes` up to `end_offset`. Returns whether the high watermark moved.
     ///
-    /// With this replica alone in the ISR it moves at once and nothing is allocated.
+    /// If the leader is the only ISR member, the high watermark advances immediately, without
+    /// allocating.
     pub fn appended(&mut self, end_offset: i64, bytes: u64, now_ms: i64) -> bool {
         self.tail.append(end_offset, bytes);
         self.raise_high_watermark(now_ms)
@@ -259,9 +261,9 @@ impl Partition {
     /// Sets whether the high watermark is limited to synced records, so that records a power
     /// failure could lose are neither read nor acknowledged with acks=all. Assumes that the log is
     /// currently synced. Returns whether the high watermark moved.
-    pub fn count_synced_only(&mut self, only: bool, now_ms: i64) -> bool {
+    pub fn count_synced_only(&mut self, required: bool, now_ms: i64) -> bool {
         let end_offset = self.tail.end_offset();
-        self.synced = only.then(|| self.synced.unwrap_or(end_offset));
+        self.synced = required.then(|| self.synced.unwrap_or(end_offset));
         self.raise_high_watermark(now_ms)
     }
 
@@ -302,14 +304,14 @@ impl Partition {
         })
     }
 
-    /// Brokers registered, were fenced or unfenced. Returns whether the high watermark moved.
+    /// Handles broker registration and fencing changes. Returns whether the high watermark moved.
     pub fn brokers_changed(&mut self, brokers: &dyn Brokers, now_ms: i64) -> bool {
         let Some(leading) = &mut self.leading else { return false };
         leading.refresh_eligibility(brokers);
         self.raise_high_watermark(now_ms)
     }
 
-    /// The leader sent the high watermark to this follower. Returns whether it moved.
+    /// Applies the leader's high watermark on a follower. Returns whether it moved.
     pub fn leader_high_watermark(&mut self, offset: i64) -> bool {
         self.leading.is_none() && self.tail.raise(offset)
     }

@@ -1,7 +1,7 @@
 //! Delayed requests: produce with acks=all, and fetch with too few bytes.
 //!
 //! A request is checked only when one of its partitions changes or its deadline passes. `K` is the
-//! partition key. `T` is the shell's completion token, returned exactly once.
+//! partition key. `T` is the caller's completion token, returned exactly once.
 
 mod fetch;
 mod produce;

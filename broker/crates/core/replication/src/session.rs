@@ -4,7 +4,7 @@
 //! responses carry only changes.
 //!
 //! A fetch reads only the *active* partitions of its session. A partition that was read to its end
-//! and stays unchanged becomes *idle*: the shell [watches](SessionWatch) it, and it costs nothing
+//! and stays unchanged becomes *idle*: the caller [watches](SessionWatch) it, and it costs nothing
 //! until it changes or a request lists it.
 
 mod shard;
@@ -36,7 +36,7 @@ pub trait SessionWatch: Default {
 /// Maximum partitions per session. Larger fetches fall back to full requests.
 pub(crate) const SESSION_PARTITIONS_MAX: usize = 100_000;
 
-/// Minimum age or idle time, ms, before a session of equal priority can evict a session
+/// Minimum age or idle time before a session can be evicted by another of equal priority
 /// (`FetchSessionCache`'s MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
 const EVICTION_MS: i64 = 120_000;
 
@@ -53,7 +53,7 @@ pub struct SessionRequest<K> {
     pub follower: bool,
     /// Whether partitions are named by topic id (Fetch v13 and later).
     pub uses_topic_ids: bool,
-    /// The partitions named, in order.
+    /// The requested partitions, in order.
     pub partitions: Vec<(K, FetchPartition)>,
     /// `forgotten_topics_data`.
     pub forgotten: Vec<K>,
@@ -66,7 +66,7 @@ pub struct FetchPlan<K, W> {
     pub partitions: Vec<(K, FetchPartition)>,
     /// The watch of the session; none unless the request is incremental.
     pub watch: Option<Arc<W>>,
-    /// Whether the session has further partitions, which are idle.
+    /// Whether the session also has idle partitions.
     pub has_idle: bool,
     kind: FetchKind,
 }
@@ -205,8 +205,8 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
                 let (mut included, mut quiet) = (Vec::with_capacity(results.len()), Vec::new());
                 for ((key, _), result) in plan.partitions.iter().zip(results) {
                     let inclusion = session.record_result(key, result);
-                    if let Inclusion::Quiet(place) = inclusion {
-                        quiet.push((included.len(), place));
+                    if let Inclusion::Quiet(position) = inclusion {
+                        quiet.push((included.len(), position));
                     }
                     included.push(inclusion == Inclusion::Included);
                 }
@@ -221,7 +221,7 @@ impl<K: Clone + Ord, W: SessionWatch> SessionCache<K, W> {
         if let FetchKind::Incremental { id, next_epoch } = plan.kind
             && let Ok(session) = self.session_at(id, next_epoch)
         {
-            watched.iter().for_each(|place| session.set_idle(*place));
+            watched.iter().for_each(|position| session.set_idle(*position));
         }
     }
 

@@ -1,5 +1,4 @@
-//! A limit on the bytes that replicas outside of the ISR may take (KIP-73,
-//! `kafka.server.ReplicationQuotaManager`).
+//! Byte rate limit for out-of-sync replicas (KIP-73, `kafka.server.ReplicationQuotaManager`).
 
 /// A token bucket with a burst of one second.
 #[derive(Debug)]
@@ -80,7 +79,7 @@ mod tests {
         throttle.record(400, 0);
         assert_eq!(throttle.wait_ms(0), 0);
         throttle.record(2600, 0);
-        assert_eq!(throttle.wait_ms(0), 2002, "2000 too many");
+        assert_eq!(throttle.wait_ms(0), 2002, "2000 bytes over the limit");
         assert_eq!(throttle.wait_ms(1000), 1002);
         assert_eq!(throttle.wait_ms(2002), 0);
         throttle.set_rate(1000, 2002);

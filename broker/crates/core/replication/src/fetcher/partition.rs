@@ -41,7 +41,7 @@ pub enum FetchFailure {
     Retriable,
 }
 
-/// The action that the shell must take for a partition.
+/// The action that the caller must take for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchTask {
     /// Append the records, update the high watermark and log start offset, then call
@@ -68,11 +68,11 @@ pub(super) enum FetchState {
     Delayed {
         until_ms: i64,
     },
-    /// Waits for the follower throttle, at this place in the queue.
+    /// Throttled. `ticket` is the position in the wait queue.
     Held {
         ticket: u64,
     },
-    /// The shell is truncating or resetting the log.
+    /// The caller is truncating or resetting the log.
     Busy,
     Failed,
 }

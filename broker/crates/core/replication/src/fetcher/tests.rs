@@ -30,7 +30,7 @@ fn in_session() -> Fetcher<u8> {
 }
 
 #[test]
-fn a_session_carries_only_changes() {
+fn incremental_request_has_only_changes() {
     let mut fetcher = in_session();
     let idle = fetcher.request(1).unwrap();
     assert_eq!((idle.session_id, idle.session_epoch), (7, 1));
@@ -87,22 +87,25 @@ fn backs_off_from_unreachable_broker() {
 #[test]
 fn failing_partition_does_not_block_others() {
     let mut fetcher = in_session();
-    let later = PartitionFetchOutcome::Failed(FetchFailure::Retriable);
-    assert_eq!(fetcher.on_partition_response(1, later, 0), Some((at(5, 10), FetchTask::Nothing)));
+    let retriable = PartitionFetchOutcome::Failed(FetchFailure::Retriable);
+    assert_eq!(
+        fetcher.on_partition_response(1, retriable, 0),
+        Some((at(5, 10), FetchTask::Nothing))
+    );
     let next = fetcher.request(1).unwrap();
     assert_eq!((next.partitions, next.forgotten), (vec![], vec![1]));
     fetcher.on_session_response(7);
-    let again = fetcher.request(20).unwrap();
-    assert_eq!(again.partitions, [(1, at(5, 10))]);
+    let retry = fetcher.request(20).unwrap();
+    assert_eq!(retry.partitions, [(1, at(5, 10))]);
     fetcher.on_session_response(7);
-    fetcher.on_partition_response(1, later, 20);
+    fetcher.on_partition_response(1, retriable, 20);
     assert!(fetcher.request(59).unwrap().partitions.is_empty());
     fetcher.on_session_response(7);
-    assert_eq!(fetcher.request(60).unwrap().partitions.len(), 1, "twice the pause");
+    assert_eq!(fetcher.request(60).unwrap().partitions.len(), 1, "backoff should double");
 }
 
 #[test]
-fn truncation_and_reset_take_the_partition_out_until_they_are_done() {
+fn pauses_partition_during_truncation_or_reset() {
     let mut fetcher = in_session();
     let diverging = PartitionFetchOutcome::Diverging(LeaderEpoch(3), 4);
     let task = FetchTask::Truncate(LeaderEpoch(3), 4);
@@ -138,12 +141,12 @@ fn suspended_partition_leaves_session_temporarily() {
 }
 
 #[test]
-fn a_fenced_partition_waits_for_the_next_epoch() {
+fn fenced_partition_waits_for_next_epoch() {
     let mut fetcher = in_session();
     fetcher.on_partition_response(1, PartitionFetchOutcome::Failed(FetchFailure::Fenced), 0);
     assert_eq!(fetcher.counts(), (2, 1));
     fetcher.follow(1, at(5, 10));
-    assert_eq!(fetcher.counts(), (2, 1), "nothing new");
+    assert_eq!(fetcher.counts(), (2, 1), "the same epoch should not resume fetching");
     fetcher.follow(1, at(6, 10));
     assert_eq!(fetcher.request(1).unwrap().partitions, [(1, at(6, 10))]);
 }
@@ -186,7 +189,7 @@ fn follower_truncates_to_divergence_point() {
 
     impl LogEpochs for Log {
         fn end_of(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, i64)> {
-            let above = self.0.partition_point(|(known, _)| *known <= epoch.0);
+            let above = self.0.partition_point(|(entry_epoch, _)| *entry_epoch <= epoch.0);
             let floor = self.0[..above].last()?;
             let end = self.0.get(above).map_or(self.1, |(_, start)| *start);
             Some((LeaderEpoch(floor.0), end))
@@ -205,7 +208,7 @@ fn follower_truncates_to_divergence_point() {
     assert_eq!(
         truncate_at(4, 18),
         20,
-        "an epoch unknown here: to the end of the one below, then again"
+        "an unknown epoch truncates to the end of the previous epoch"
     );
     assert_eq!(truncate_at(0, 7), 7, "no epoch that old: uses the leader's offset");
 }
@@ -219,7 +222,7 @@ fn out_of_range_follower_resets_to_leader_bounds() {
 }
 
 #[test]
-fn held_partitions_wait_in_order_until_they_are_released() {
+fn queues_throttled_partitions_in_order() {
     let mut fetcher = in_session();
     fetcher.hold(2, LeaderEpoch(5));
     fetcher.hold(1, LeaderEpoch(5));
@@ -235,7 +238,7 @@ fn held_partitions_wait_in_order_until_they_are_released() {
 }
 
 #[test]
-fn a_rejected_full_request_is_not_repeated_at_once() {
+fn backs_off_after_rejected_full_request() {
     let mut fetcher = fetcher();
     fetcher.follow(1, at(5, 10));
     fetcher.request(0).unwrap();

@@ -1,18 +1,17 @@
-//! How long a follower waits for a silent leader.
+//! The follower's fetch timeout.
 
 use barnabas_bugs::{Bug, is_seeded};
 
 /// The default initial timeout, ms. Short, because a dead host does not reset its connections and
 /// followers must reach the process that takes over its address.
-const FIRST_MS: i64 = 5_000;
+const INITIAL_MS: i64 = 5_000;
 /// Maximum adaptive timeout, ms.
-const LONGEST_MS: i64 = 320_000;
+const MAX_MS: i64 = 320_000;
 
-/// The time without a byte from the leader, beyond `replica.fetch.wait.max.ms`, after which a
-/// fetch fails.
+/// Read timeout of a fetch, in addition to `replica.fetch.wait.max.ms`.
 ///
-/// A configured `replica.socket.timeout.ms` applies as it is. Otherwise the timeout starts short
-/// and doubles whenever it expires, so that a leader with a slow disk is waited for eventually.
+/// An explicit `replica.socket.timeout.ms` is fixed. Otherwise the timeout starts short and doubles
+/// on each expiry, so that fetches from a slow leader eventually succeed.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchTimeout {
     configured_ms: Option<i64>,
@@ -23,27 +22,27 @@ impl FetchTimeout {
     /// `configured_ms` is `replica.socket.timeout.ms`, if it is set explicitly.
     #[must_use]
     pub fn new(configured_ms: Option<i64>) -> Self {
-        Self { configured_ms, adaptive_ms: FIRST_MS }
+        Self { configured_ms, adaptive_ms: INITIAL_MS }
     }
 
     /// The timeout for the next fetch, ms.
     #[must_use]
     pub fn ms(&self) -> i64 {
         if is_seeded(Bug::LimitWholeFetch) {
-            return self.configured_ms.map_or(FIRST_MS, |ms| ms.min(FIRST_MS));
+            return self.configured_ms.map_or(INITIAL_MS, |ms| ms.min(INITIAL_MS));
         }
         self.configured_ms.unwrap_or(self.adaptive_ms)
     }
 
     /// A fetch timed out on an established connection.
     pub fn expired(&mut self) {
-        self.adaptive_ms = (self.adaptive_ms * 2).min(LONGEST_MS);
+        self.adaptive_ms = (self.adaptive_ms * 2).min(MAX_MS);
     }
 
-    /// A fetch succeeded after `took_ms` beyond its wait. The timeout stays up while fetches are
-    /// slow.
+    /// Records a successful fetch that took `took_ms` longer than its maximum wait. The timeout
+    /// stays high while fetches are slow.
     pub fn succeeded(&mut self, took_ms: i64) {
-        self.adaptive_ms = took_ms.saturating_mul(2).clamp(FIRST_MS, self.adaptive_ms);
+        self.adaptive_ms = took_ms.saturating_mul(2).clamp(INITIAL_MS, self.adaptive_ms);
     }
 }
 
@@ -52,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_default_grows_for_a_slow_leader_and_shrinks_when_it_recovers() {
+    fn default_timeout_adapts_to_leader_latency() {
         let mut timeout = FetchTimeout::new(None);
         for expected_ms in [5_000, 10_000, 20_000, 40_000] {
             assert_eq!(timeout.ms(), expected_ms);
@@ -61,13 +60,13 @@ mod tests {
         timeout.succeeded(45_000);
         assert_eq!(timeout.ms(), 80_000);
         (0..100).for_each(|_| timeout.expired());
-        assert_eq!(timeout.ms(), LONGEST_MS);
+        assert_eq!(timeout.ms(), MAX_MS);
         timeout.succeeded(-400);
-        assert_eq!(timeout.ms(), FIRST_MS);
+        assert_eq!(timeout.ms(), INITIAL_MS);
     }
 
     #[test]
-    fn a_configured_timeout_applies_as_it_is() {
+    fn configured_timeout_is_fixed() {
         for configured_ms in [100, 60_000] {
             let mut timeout = FetchTimeout::new(Some(configured_ms));
             assert_eq!(timeout.ms(), configured_ms);

@@ -35,9 +35,9 @@ impl Follower {
         fetch: &FollowerFetch,
         now_ms: i64,
     ) -> Result<(), FollowerFetchError> {
-        if let Some(known) = self.broker_epoch
+        if let Some(current_epoch) = self.broker_epoch
             && fetch.broker_epoch.0 >= 0
-            && fetch.broker_epoch < known
+            && fetch.broker_epoch < current_epoch
         {
             return Err(FollowerFetchError::StaleBrokerEpoch);
         }
@@ -105,7 +105,7 @@ impl Follower {
         self.end_offset.map(|_| self.log_start_offset)
     }
 
-    /// How far the follower has compacted its log, by its last fetch.
+    /// The cleaned offset reported in the follower's last fetch.
     pub(super) fn cleaned_offset(&self) -> i64 {
         self.cleaned_offset.unwrap_or(UNKNOWN_OFFSET)
     }

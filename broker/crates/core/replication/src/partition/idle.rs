@@ -4,15 +4,15 @@ use super::Partition;
 use crate::ids::{BrokerEpoch, NodeId};
 
 impl Partition {
-    /// Whether a fetch from this offset finds nothing and changes nothing, however often it is
-    /// repeated. `follower` is the replica that fetches; none for a consumer.
+    /// Whether a fetch at `offset` returns no records and has no side effects. `follower` is `None`
+    /// for a consumer.
     #[must_use]
     pub fn is_idle_for(&self, follower: Option<(NodeId, BrokerEpoch)>, offset: i64) -> bool {
-        let is_settled =
-            |follower| self.leading.as_ref().is_some_and(|it| it.is_settled(follower, offset));
+        let is_in_sync_at =
+            |follower| self.leading.as_ref().is_some_and(|it| it.is_in_sync_at(follower, offset));
         self.leader.is_some()
             && (self.high_watermark(), self.end_offset()) == (offset, offset)
-            && follower.is_none_or(is_settled)
+            && follower.is_none_or(is_in_sync_at)
     }
 
     /// Records a follower's last fetch of an idle partition. Call before appending, or the follower

@@ -133,7 +133,7 @@ impl Leader {
     }
 
     /// Whether a follower is in sync at this offset, and no change of the ISR is in progress.
-    pub(super) fn is_settled(&self, (node, epoch): (NodeId, BrokerEpoch), offset: i64) -> bool {
+    pub(super) fn is_in_sync_at(&self, (node, epoch): (NodeId, BrokerEpoch), offset: i64) -> bool {
         self.pending.is_none()
             && self.committed.contains(&node)
             && self.followers.get(&node).is_some_and(|follower| follower.is_at(offset, epoch))
@@ -182,7 +182,7 @@ impl Leader {
         reached
     }
 
-    /// Whether appends wait for this follower, or will when it has fetched from this offset.
+    /// Whether the follower is in the ISR or is nearly caught up at `fetch_offset`.
     pub(super) fn is_awaited(&self, node: NodeId, fetch_offset: i64, end_offset: i64) -> bool {
         let follower = self.followers.get(&node);
         self.committed.contains(&node)
@@ -292,7 +292,7 @@ impl Leader {
         self.followers.iter().map(|(node, follower)| (*node, follower.cleaned_offset()))
     }
 
-    /// In-sync followers that have the offset: log end and when they were last caught up, ms.
+    /// The in-sync followers that have `offset`, with their log end offset and last caught-up time.
     pub(super) fn readable_at(
         &self,
         offset: i64,

@@ -16,12 +16,12 @@ impl Partition {
         rack_of: impl Fn(NodeId) -> Option<&'a str>,
     ) -> Option<NodeId> {
         let leading = self.leading.as_ref()?;
-        let is_near = |node: NodeId| rack_of(node) == Some(rack);
-        if is_near(self.config.node) {
+        let is_in_rack = |node: NodeId| rack_of(node) == Some(rack);
+        if is_in_rack(self.config.node) {
             return None;
         }
-        let near = leading.readable_at(offset).filter(|(node, _)| is_near(*node));
-        near.max_by_key(|(node, caught_up)| (*caught_up, *node)).map(|(node, _)| node)
+        let candidates = leading.readable_at(offset).filter(|(node, _)| is_in_rack(*node));
+        candidates.max_by_key(|(node, caught_up)| (*caught_up, *node)).map(|(node, _)| node)
     }
 
     /// The lowest log start offset of the leader and the followers selected by `include`.

@@ -99,8 +99,9 @@ impl Tail {
     pub(super) fn truncate(&mut self, end_offset: i64) {
         self.end_offset = self.end_offset.min(end_offset);
         self.high_watermark = self.high_watermark.min(self.end_offset);
-        let kept = self.unreplicated.partition_point(|append| append.end_offset <= end_offset);
-        self.unreplicated.truncate(kept);
+        let retained_len =
+            self.unreplicated.partition_point(|append| append.end_offset <= end_offset);
+        self.unreplicated.truncate(retained_len);
         let tracked = self.unreplicated.back().map_or(self.high_watermark, |last| last.end_offset);
         if tracked < self.end_offset {
             let (end_offset, log_end_bytes) = (self.end_offset, self.progress.log_end_bytes);

@@ -116,7 +116,7 @@ fn truncation_lowers_synced_offset() {
 }
 
 #[test]
-fn a_single_replica_is_its_own_quorum() {
+fn single_replica_commits_immediately() {
     let mut alone = partition(1, 7);
     let mut metadata = metadata(&[1], 1);
     metadata.replicas = vec![NodeId(1)];
@@ -131,7 +131,7 @@ fn a_single_replica_is_its_own_quorum() {
 }
 
 #[test]
-fn min_isr_is_never_more_than_the_replicas() {
+fn caps_min_isr_at_replica_count() {
     let mut alone = partition(2, 0);
     let mut metadata = metadata(&[1], 1);
     metadata.replicas = vec![NodeId(1)];
@@ -143,9 +143,9 @@ fn min_isr_is_never_more_than_the_replicas() {
 #[test]
 fn adding_replicas_count_towards_min_isr_once_added() {
     let mut leader = partition(2, 0);
-    let grows =
+    let reassigning =
         |isr, epoch| Metadata { adding: vec![NodeId(2), NodeId(3)], ..metadata(isr, epoch) };
-    leader.apply_metadata(&grows(&[1], 1), 0);
+    leader.apply_metadata(&reassigning(&[1], 1), 0);
     assert!(leader.check_min_isr().is_ok());
     assert!(leader.appended(10, 500, 1));
     respond(&mut leader, committed(&[1, 2], 2), 2);
@@ -153,12 +153,12 @@ fn adding_replicas_count_towards_min_isr_once_added() {
     respond(&mut leader, committed(&[1, 2, 3], 3), 3);
     respond(&mut leader, committed(&[1], 4), 4);
     assert!(leader.check_min_isr().is_err(), "even before metadata confirms the reassignment");
-    leader.apply_metadata(&grows(&[1], 2), 5);
+    leader.apply_metadata(&reassigning(&[1], 2), 5);
     assert!(leader.check_min_isr().is_err(), "stale metadata");
 }
 
 #[test]
-fn the_high_watermark_waits_for_all_of_the_isr() {
+fn high_watermark_waits_for_whole_isr() {
     let mut leader = leader(&[1, 2, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     assert!(!leader.appended(10, 500, 1));
@@ -175,7 +175,7 @@ fn the_high_watermark_waits_for_all_of_the_isr() {
 }
 
 #[test]
-fn below_min_isr_nothing_becomes_visible_whatever_the_acks() {
+fn high_watermark_stalls_below_min_isr() {
     let mut leader = leader(&[1], 2);
     assert_eq!(leader.check_min_isr(), Err(NotEnoughReplicas { in_sync: 1, min: 2 }));
     assert!(!leader.appended(10, 500, 1));
@@ -185,15 +185,15 @@ fn below_min_isr_nothing_becomes_visible_whatever_the_acks() {
 }
 
 #[test]
-fn a_follower_that_caught_up_is_added_once() {
+fn expands_isr_once_for_caught_up_follower() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2, 3]);
     let effects = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 1).unwrap();
     let alter = effects.alter_partition.unwrap();
     assert_eq!(isr_of(&alter), [1, 2, 3]);
     assert_eq!(alter.new_isr[2].1, BrokerEpoch(100));
-    let again = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 2).unwrap();
-    assert_eq!(again.alter_partition, None);
+    let second_attempt = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 2).unwrap();
+    assert_eq!(second_attempt.alter_partition, None);
     assert_eq!(leader.isr().len(), 2, "not committed yet");
     respond(&mut leader, committed(&[1, 2, 3], 2), 3);
     assert_eq!(leader.isr().len(), 3);
@@ -201,7 +201,7 @@ fn a_follower_that_caught_up_is_added_once() {
 }
 
 #[test]
-fn a_replica_being_added_holds_the_high_watermark_already() {
+fn pending_isr_expansion_limits_high_watermark() {
     let mut leader = leader(&[1], 1);
     let brokers = brokers(&[1, 2, 3]);
     let effects = leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
@@ -228,14 +228,14 @@ fn ineligible_followers_do_not_join_isr() {
     assert_eq!(other.alter_partition, None, "another registration");
     let unknown = FollowerFetch { broker_epoch: BrokerEpoch(-1), ..fetch(3, 10, 10) };
     let unknown = leader.follower_fetched(&unknown, &brokers(&[1, 3]), 4).unwrap();
-    assert!(unknown.alter_partition.is_some(), "-1 passes");
+    assert!(unknown.alter_partition.is_some(), "broker epoch -1 skips the check");
 }
 
 #[test]
-fn a_follower_below_the_start_of_the_epoch_cannot_join() {
+fn follower_below_epoch_start_cannot_join_isr() {
     let mut leader = partition(2, 20);
     leader.apply_metadata(&metadata(&[1], 1), 0);
-    assert_eq!(leader.high_watermark(), 0, "min ISR holds it back");
+    assert_eq!(leader.high_watermark(), 0, "the ISR is below the minimum");
     assert!(!leader.is_caught_up_with_epoch());
     let early = leader.follower_fetched(&fetch(2, 19, 20), &brokers(&[1, 2]), 1).unwrap();
     assert_eq!(early.alter_partition, None);
@@ -277,7 +277,7 @@ fn high_watermark_advances_after_silent_follower_leaves() {
 }
 
 #[test]
-fn a_follower_at_the_end_is_in_sync_however_long_ago_it_fetched() {
+fn idle_follower_at_log_end_stays_in_sync() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2]);
     leader.follower_fetched(&fetch(2, 0, 0), &brokers, 1).unwrap();
@@ -285,7 +285,7 @@ fn a_follower_at_the_end_is_in_sync_however_long_ago_it_fetched() {
 }
 
 #[test]
-fn a_follower_that_reaches_each_previous_end_stays_in_sync() {
+fn follower_one_fetch_behind_stays_in_sync() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2]);
     for round in 1..10 {
@@ -309,15 +309,15 @@ fn losing_leadership_fails_pending_appends() {
     moved.leader_epoch = LeaderEpoch(epoch.0 + 1);
     former.apply_metadata(&moved, 2);
     assert_eq!(former.ack(epoch, 10), Ack::NotLeader);
-    let mut again = metadata(&[1, 2], 3);
-    again.leader_epoch = LeaderEpoch(epoch.0 + 2);
-    former.apply_metadata(&again, 3);
+    let mut second_attempt = metadata(&[1, 2], 3);
+    second_attempt.leader_epoch = LeaderEpoch(epoch.0 + 2);
+    former.apply_metadata(&second_attempt, 3);
     former.follower_fetched(&fetch(2, 10, 10), &brokers, 4).ok();
-    assert_eq!(former.ack(epoch, 10), Ack::NotLeader, "its end may be another append now");
+    assert_eq!(former.ack(epoch, 10), Ack::NotLeader, "the append may have been truncated");
 }
 
 #[test]
-fn shrunk_below_min_isr_an_append_is_not_acknowledged() {
+fn fails_append_after_isr_shrinks_below_min() {
     let mut leader = leader(&[1, 2], 2);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
@@ -333,8 +333,8 @@ fn ignores_stale_alter_responses_and_retries_errors() {
     let mut leader = leader(&[1, 2], 1);
     let brokers = brokers(&[1, 2, 3]);
     let first = leader.follower_fetched(&fetch(3, 0, 0), &brokers, 1).unwrap().alter_partition;
-    let again = respond(&mut leader, AlterPartitionOutcome::Retry, 2);
-    assert_eq!(again.alter_partition, first);
+    let second_attempt = respond(&mut leader, AlterPartitionOutcome::Retry, 2);
+    assert_eq!(second_attempt.alter_partition, first);
     respond(&mut leader, committed(&[1], 0), 3);
     assert_eq!(leader.isr().len(), 2, "an older partition epoch");
     let superseded = sent(&leader);
@@ -344,7 +344,7 @@ fn ignores_stale_alter_responses_and_retries_errors() {
 }
 
 #[test]
-fn epochs_of_clients_are_checked() {
+fn validates_client_leader_epoch() {
     let leader = leader(&[1], 1);
     assert_eq!(leader.check_epoch(LeaderEpoch(-1)), Ok(()));
     assert_eq!(leader.check_epoch(LeaderEpoch(5)), Ok(()));
@@ -353,7 +353,7 @@ fn epochs_of_clients_are_checked() {
 }
 
 #[test]
-fn metadata_moves_the_role_forward_only() {
+fn applies_role_changes_and_ignores_stale_metadata() {
     let mut replica = leader(&[1, 2], 1);
     let mut moved = metadata(&[1, 2], 2);
     moved.leader = Some(NodeId(2));
@@ -367,7 +367,7 @@ fn metadata_moves_the_role_forward_only() {
     assert!(replica.leader_high_watermark(3));
     assert_eq!(replica.high_watermark(), 3);
     assert!(replica.leader_high_watermark(100));
-    assert_eq!(replica.high_watermark(), 5, "never above the own log end");
+    assert_eq!(replica.high_watermark(), 5, "capped at the local log end offset");
 }
 
 #[test]
@@ -382,12 +382,12 @@ fn truncation_lowers_high_watermark() {
 }
 
 #[test]
-fn a_leader_elected_again_starts_a_new_epoch() {
+fn reelected_leader_starts_new_epoch() {
     let mut leader = leader(&[1, 2], 1);
     leader.appended(10, 100, 1);
-    let mut again = metadata(&[1, 2], 2);
-    again.leader_epoch = LeaderEpoch(6);
-    assert_eq!(leader.apply_metadata(&again, 2), RoleChange::StillLeader);
+    let mut second_attempt = metadata(&[1, 2], 2);
+    second_attempt.leader_epoch = LeaderEpoch(6);
+    assert_eq!(leader.apply_metadata(&second_attempt, 2), RoleChange::StillLeader);
     assert!(!leader.is_caught_up_with_epoch());
     let brokers = brokers(&[1, 2]);
     let read_before = leader.follower_fetched(&fetch(2, 10, 10), &brokers, 3);
@@ -398,16 +398,16 @@ fn a_leader_elected_again_starts_a_new_epoch() {
 }
 
 #[test]
-fn an_append_is_acknowledged_in_a_later_epoch_unless_another_led_in_between() {
+fn acks_across_epochs_only_with_continuous_leadership() {
     for (epoch, change, ack) in
         [(6, RoleChange::StillLeader, Ack::Done), (7, RoleChange::Leader, Ack::NotLeader)]
     {
         let mut leader = leader(&[1, 2], 2);
         leader.appended(1, 100, 1);
         assert_eq!(leader.ack(LeaderEpoch(5), 1), Ack::Pending);
-        let mut again = metadata(&[1, 2], 2);
-        again.leader_epoch = LeaderEpoch(epoch);
-        assert_eq!(leader.apply_metadata(&again, 2), change);
+        let mut second_attempt = metadata(&[1, 2], 2);
+        second_attempt.leader_epoch = LeaderEpoch(epoch);
+        assert_eq!(leader.apply_metadata(&second_attempt, 2), change);
         let read = FollowerFetch { leader_epoch: LeaderEpoch(epoch), ..fetch(2, 1, 1) };
         leader.follower_fetched(&read, &brokers(&[1, 2]), 3).unwrap();
         assert_eq!(leader.ack(LeaderEpoch(5), 1), ack);
@@ -417,16 +417,16 @@ fn an_append_is_acknowledged_in_a_later_epoch_unless_another_led_in_between() {
 }
 
 #[test]
-fn a_follower_that_catches_up_under_load_is_not_outrun() {
+fn follower_joins_isr_under_load() {
     let mut leader = leader(&[1], 1);
     let brokers = brokers(&[1, 2]);
     let now = 2 * LAG;
     leader.appended(10, 100, now);
     leader.follower_fetched(&fetch(2, 0, 10), &brokers, now).unwrap();
-    assert!(leader.appended(20, 100, now + 1), "it is far behind");
+    assert!(leader.appended(20, 100, now + 1), "a lagging follower should not block");
     // From here on, every fetch finds that the log has grown since the one before.
     leader.follower_fetched(&fetch(2, 10, 20), &brokers, now + 2).unwrap();
-    assert!(!leader.appended(30, 100, now + 3), "the high watermark waits for it");
+    assert!(!leader.appended(30, 100, now + 3), "a joining follower should block");
     let effects = leader.follower_fetched(&fetch(2, 20, 30), &brokers, now + 4).unwrap();
     assert!(effects.alter_partition.is_some());
 }
@@ -441,15 +441,15 @@ fn appends_wait_for_restarted_follower_only_when_nearly_caught_up() {
     leader.brokers_changed(&self::brokers(&[1]), 2);
     assert!(leader.appended(1_000, 100_000, 3));
     leader.follower_fetched(&fetch(2, 0, 1_000), &brokers, 4).unwrap();
-    assert!(!leader.appended(1_001, 100, 5), "it was at the end when it fetched last");
+    assert!(!leader.appended(1_001, 100, 5), "the follower was caught up at its previous fetch");
     leader.follower_fetched(&fetch(2, 500, 1_001), &brokers, 6).unwrap();
-    assert!(leader.appended(1_002, 100, 7), "it has five hundred to fetch");
+    assert!(leader.appended(1_002, 100, 7), "a lagging follower should not block");
     leader.follower_fetched(&fetch(2, 1_001, 1_002), &brokers, 8).unwrap();
-    assert!(!leader.appended(1_003, 100, 9), "it has all but one");
+    assert!(!leader.appended(1_003, 100, 9), "a nearly caught-up follower should block");
 }
 
 #[test]
-fn a_follower_that_appends_wait_for_is_not_to_be_throttled() {
+fn exempts_in_sync_and_joining_followers_from_throttle() {
     let mut leader = leader(&[1, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
@@ -464,12 +464,16 @@ fn a_follower_that_appends_wait_for_is_not_to_be_throttled() {
 }
 
 #[test]
-fn a_stopped_follower_leaves_early() {
+fn removes_stopped_follower_from_isr_early() {
     let mut leader = leader(&[1, 2, 3], 2);
     let brokers = brokers(&[1, 2, 3]);
     leader.follower_fetched(&fetch(2, 0, 0), &brokers, 0).unwrap();
     leader.follower_fetched(&fetch(3, 0, 0), &brokers, 0).unwrap();
-    assert_eq!(leader.tick(&brokers, 10 * SILENCE, 0).alter_partition, None, "holds nothing back");
+    assert_eq!(
+        leader.tick(&brokers, 10 * SILENCE, 0).alter_partition,
+        None,
+        "no append is blocked"
+    );
     leader.appended(10, 100, 10 * SILENCE);
     leader.follower_fetched(&fetch(2, 10, 10), &brokers, 10 * SILENCE).unwrap();
     let now = 10 * SILENCE + 1;
@@ -489,36 +493,51 @@ fn early_removal_keeps_min_isr_and_half_of_replicas() {
     assert_eq!(below_min.tick(&brokers, 2 * SILENCE, 0).alter_partition, None);
     let mut alone = leader(&[1, 2, 3], 1);
     alone.appended(10, 100, 1);
-    assert_eq!(alone.tick(&brokers, 2 * SILENCE, 0).alter_partition, None, "one copy of three");
-    assert!(alone.tick(&brokers, LAG + 2, 0).alter_partition.is_some(), "as Kafka");
+    assert_eq!(
+        alone.tick(&brokers, 2 * SILENCE, 0).alter_partition,
+        None,
+        "half of the replicas must remain"
+    );
+    assert!(
+        alone.tick(&brokers, LAG + 2, 0).alter_partition.is_some(),
+        "the lag timeout still applies"
+    );
 }
 
 #[test]
-fn a_consumer_is_sent_to_the_most_caught_up_replica_of_its_rack() {
+fn prefers_most_caught_up_replica_in_client_rack() {
     let mut leader = leader(&[1, 2, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
     leader.follower_fetched(&fetch(2, 10, 10), &brokers, 2).unwrap();
     let third = FollowerFetch { log_start_offset: 4, ..fetch(3, 8, 10) };
     leader.follower_fetched(&third, &brokers, 3).unwrap();
-    let far = |node: NodeId| Some(if node.0 == 1 { "a" } else { "b" });
-    assert_eq!(leader.preferred_read_replica(5, "b", far), Some(NodeId(2)));
-    assert_eq!(leader.preferred_read_replica(5, "a", far), None, "the leader is near");
-    assert_eq!(leader.preferred_read_replica(5, "c", far), None);
+    let rack_of = |node: NodeId| Some(if node.0 == 1 { "a" } else { "b" });
+    assert_eq!(leader.preferred_read_replica(5, "b", rack_of), Some(NodeId(2)));
+    assert_eq!(leader.preferred_read_replica(5, "a", rack_of), None, "the leader is in the rack");
+    assert_eq!(leader.preferred_read_replica(5, "c", rack_of), None);
     let third_only = |node: NodeId| (node.0 == 3).then_some("b");
     assert_eq!(leader.preferred_read_replica(5, "b", third_only), Some(NodeId(3)));
-    assert_eq!(leader.preferred_read_replica(3, "b", third_only), None, "deleted there");
-    assert_eq!(leader.preferred_read_replica(9, "b", third_only), None, "not there yet");
+    assert_eq!(
+        leader.preferred_read_replica(3, "b", third_only),
+        None,
+        "below the follower's log start"
+    );
+    assert_eq!(
+        leader.preferred_read_replica(9, "b", third_only),
+        None,
+        "beyond the follower's log end"
+    );
 }
 
 #[test]
-fn records_are_deleted_where_every_live_replica_has_deleted_them() {
+fn low_watermark_is_min_log_start_of_live_replicas() {
     let mut leader = leader(&[1, 2, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
     let second = FollowerFetch { log_start_offset: 4, ..fetch(2, 8, 10) };
     leader.follower_fetched(&second, &brokers, 3).unwrap();
-    assert_eq!(leader.low_watermark(5, |_| true), None, "the third has not reported");
+    assert_eq!(leader.low_watermark(5, |_| true), None, "replica 3 has not reported");
     assert_eq!(leader.low_watermark(5, |node| node.0 == 2), Some(4));
     assert_eq!(leader.low_watermark(3, |node| node.0 == 2), Some(3));
 }
@@ -551,7 +570,7 @@ mod properties {
         /// Whatever happens under one leader: the high watermark never goes back, never passes the
         /// log end of a committed member, and no two AlterPartition requests are in flight.
         #[test]
-        fn the_high_watermark_is_safe(events in prop::collection::vec(event(), 1..200)) {
+        fn high_watermark_invariants_hold(events in prop::collection::vec(event(), 1..200)) {
             let mut leader = leader(&[1, 2, 3], 2);
             let brokers = brokers(&[1, 2, 3]);
             let mut ends = BTreeMap::from([(2, 0_i64), (3, 0)]);
@@ -607,15 +626,15 @@ mod properties {
 }
 
 #[test]
-fn a_partition_is_idle_only_for_followers_that_are_in_sync_at_its_end() {
+fn partition_is_idle_only_for_caught_up_isr_members() {
     let (mut leader, all) = (leader(&[1, 2], 1), brokers(&[1, 2]));
     let [two, three] = [2, 3].map(|node| Some((NodeId(node), BrokerEpoch(100))));
     assert!(leader.is_idle_for(None, 0));
-    assert!(!leader.is_idle_for(two, 0), "it has not fetched yet");
+    assert!(!leader.is_idle_for(two, 0), "replica 2 has not fetched yet");
     leader.follower_fetched(&fetch(2, 0, 0), &all, 0).unwrap();
     leader.follower_fetched(&fetch(3, 0, 0), &all, 0).unwrap();
     assert!(leader.is_idle_for(two, 0));
-    assert!(!leader.is_idle_for(three, 0), "it joins with a fetch, once it is unfenced");
+    assert!(!leader.is_idle_for(three, 0), "replica 3 must keep fetching to join the ISR");
     leader.appended(1, 100, 0);
     assert!(!leader.is_idle_for(two, 0));
     assert!(!leader.is_idle_for(None, 0), "the high watermark is about to move");
@@ -642,7 +661,7 @@ fn report_cleaned(leader: &mut Partition, replica: i32, cleaned_offset: i64) {
 }
 
 #[test]
-fn the_removal_bound_waits_for_every_assigned_replica() {
+fn removal_bound_waits_for_all_replicas() {
     let mut leader = leader(&[1, 2], 1);
     leader.appended(100, 1_000, 0);
     leader.set_cleaned_offset(80);
@@ -671,7 +690,7 @@ fn the_removal_bound_waits_for_every_assigned_replica() {
 }
 
 #[test]
-fn a_follower_uses_the_removal_bound_of_its_current_leader_only() {
+fn follower_resets_removal_bound_on_new_epoch() {
     let mut follower = partition(1, 100);
     let led = Metadata { leader: Some(NodeId(2)), ..metadata(&[1, 2, 3], 1) };
     follower.apply_metadata(&led, 0);

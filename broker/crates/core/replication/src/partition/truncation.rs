@@ -20,8 +20,8 @@ pub fn truncation(leader: (LeaderEpoch, i64), log: &dyn LogEpochs) -> i64 {
     let (leader_epoch, leader_end) = leader;
     let end = log.end_offset();
     match log.end_of(leader_epoch) {
-        Some((epoch, own_end)) if epoch == leader_epoch => own_end.min(leader_end).min(end),
-        Some((_, own_end)) => own_end.min(end),
+        Some((epoch, local_end)) if epoch == leader_epoch => local_end.min(leader_end).min(end),
+        Some((_, local_end)) => local_end.min(end),
         None => leader_end.min(end),
     }
     .max(0)
@@ -41,10 +41,10 @@ pub enum OutOfRangeAction {
 impl OutOfRangeAction {
     /// Compares the follower's log end with the leader's log bounds.
     #[must_use]
-    pub fn new(own_end: i64, leader_start: i64, leader_end: i64) -> Self {
-        if leader_end < own_end {
+    pub fn new(local_end: i64, leader_start: i64, leader_end: i64) -> Self {
+        if leader_end < local_end {
             Self::Truncate(leader_end)
-        } else if leader_start > own_end {
+        } else if leader_start > local_end {
             Self::StartAt(leader_start)
         } else {
             Self::Continue

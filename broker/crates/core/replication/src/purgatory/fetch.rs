@@ -40,7 +40,7 @@ pub enum FetchBound {
     LogEnd,
     /// A consumer: to the high watermark.
     HighWatermark,
-    /// A follower that consumers read from: to the log's end, and the wait is over when the high
+    /// A follower that serves consumers: reads to the log end, and also completes when the high
     /// watermark moves.
     Both,
 }

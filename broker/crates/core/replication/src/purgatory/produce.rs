@@ -83,17 +83,19 @@ impl<K: Clone + Ord, T> ProducePurgatory<K, T> {
         partition: &K,
         ack: impl Fn(LeaderEpoch, i64) -> Ack,
     ) -> Vec<Finished<K, T>> {
-        self.settle(partition, |waiting| match ack(waiting.leader_epoch, waiting.required_offset) {
-            Ack::Done => Some(AckOutcome::Acknowledged),
-            Ack::NotEnoughReplicas => Some(AckOutcome::NotEnoughReplicas),
-            Ack::NotLeader => Some(AckOutcome::LeadershipLost),
-            Ack::Pending => None,
+        self.complete(partition, |waiting| {
+            match ack(waiting.leader_epoch, waiting.required_offset) {
+                Ack::Done => Some(AckOutcome::Acknowledged),
+                Ack::NotEnoughReplicas => Some(AckOutcome::NotEnoughReplicas),
+                Ack::NotLeader => Some(AckOutcome::LeadershipLost),
+                Ack::Pending => None,
+            }
         })
     }
 
     /// This broker stopped leading the partition, or it is gone.
     pub fn leadership_lost(&mut self, partition: &K) -> Vec<Finished<K, T>> {
-        self.settle(partition, |_| Some(AckOutcome::LeadershipLost))
+        self.complete(partition, |_| Some(AckOutcome::LeadershipLost))
     }
 
     /// Completes the expired requests.
@@ -118,16 +120,16 @@ impl<K: Clone + Ord, T> ProducePurgatory<K, T> {
         self.waits.len()
     }
 
-    fn settle(
+    fn complete(
         &mut self,
         partition: &K,
         outcome: impl Fn(&WaitingProduce<K>) -> Option<AckOutcome>,
     ) -> Vec<Finished<K, T>> {
         let finished = self.waits.take_if(partition, |wait| {
-            for (waiting, settled) in &mut wait.partitions {
-                if waiting.partition == *partition && settled.is_none() {
-                    *settled = outcome(waiting);
-                    wait.open -= usize::from(settled.is_some());
+            for (waiting, result) in &mut wait.partitions {
+                if waiting.partition == *partition && result.is_none() {
+                    *result = outcome(waiting);
+                    wait.open -= usize::from(result.is_some());
                 }
             }
             wait.open == 0
@@ -141,7 +143,7 @@ impl<K, T> Wait<K, T> {
         let outcomes = self
             .partitions
             .into_iter()
-            .map(|(waiting, settled)| (waiting.partition, settled.unwrap_or(AckOutcome::TimedOut)));
+            .map(|(waiting, result)| (waiting.partition, result.unwrap_or(AckOutcome::TimedOut)));
         (self.token, outcomes.collect())
     }
 }

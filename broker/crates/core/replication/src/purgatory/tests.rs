@@ -25,7 +25,7 @@ fn fetch(
 }
 
 #[test]
-fn a_fetch_ends_when_the_bytes_of_all_partitions_suffice() {
+fn completes_fetch_at_min_bytes() {
     let mut purgatory = FetchPurgatory::default();
     purgatory.wait(fetch(&["a", "b"], 150, 500));
     assert!(purgatory.progressed(&"a", bytes(90)).is_empty());
@@ -37,7 +37,7 @@ fn a_fetch_ends_when_the_bytes_of_all_partitions_suffice() {
 }
 
 #[test]
-fn a_partition_counts_no_more_than_its_limit() {
+fn caps_available_bytes_per_partition() {
     let mut purgatory = FetchPurgatory::default();
     purgatory.wait(fetch(&["a", "b"], 150, 500));
     assert!(purgatory.progressed(&"a", bytes(10_000)).is_empty());
@@ -55,7 +55,7 @@ fn progress_reported_out_of_order_is_not_counted_twice() {
 }
 
 #[test]
-fn a_follower_with_readers_wakes_when_the_high_watermark_moves() {
+fn wakes_read_replica_on_high_watermark_change() {
     for (bound, woken) in [(FetchBound::LogEnd, 0), (FetchBound::Both, 1)] {
         let mut purgatory = FetchPurgatory::default();
         let mut wait = fetch(&["a"], 1, 500);
@@ -79,7 +79,7 @@ fn consumer_does_not_wake_for_unreplicated_bytes() {
 }
 
 #[test]
-fn a_fetch_ends_at_its_deadline_or_when_interrupted() {
+fn completes_fetch_on_deadline_or_interrupt() {
     let mut purgatory = FetchPurgatory::default();
     purgatory.wait(fetch(&["a"], 1, 500));
     purgatory.wait(fetch(&["b"], 1, 600));
@@ -92,7 +92,7 @@ fn a_fetch_ends_at_its_deadline_or_when_interrupted() {
 }
 
 #[test]
-fn a_cancelled_fetch_is_gone() {
+fn removes_cancelled_fetch() {
     let mut purgatory = FetchPurgatory::default();
     let id = purgatory.wait(fetch(&["a"], 1, 500));
     assert_eq!(purgatory.cancel(id), Some(7));
@@ -118,7 +118,7 @@ fn at(high_watermark: i64) -> impl Fn(LeaderEpoch, i64) -> Ack {
 }
 
 #[test]
-fn a_produce_ends_when_every_partition_is_settled() {
+fn completes_produce_when_all_partitions_complete() {
     let mut purgatory = ProducePurgatory::default();
     purgatory.wait(produce(&[("a", 10), ("b", 20)]));
     assert!(purgatory.changed(&"a", at(10)).is_empty());
@@ -143,7 +143,7 @@ fn detects_leadership_lost_before_wait() {
 }
 
 #[test]
-fn a_settled_partition_keeps_its_outcome() {
+fn completed_partition_keeps_outcome() {
     let mut purgatory = ProducePurgatory::default();
     purgatory.wait(produce(&[("a", 10), ("b", 20)]));
     purgatory.changed(&"a", at(10));
@@ -165,7 +165,7 @@ fn produce_times_out_only_pending_partitions() {
 }
 
 #[test]
-fn one_partition_twice_in_a_request_needs_both_offsets() {
+fn duplicate_partition_waits_for_both_offsets() {
     let mut purgatory = ProducePurgatory::default();
     purgatory.wait(produce(&[("a", 10), ("a", 20)]));
     assert!(purgatory.changed(&"a", at(10)).is_empty());

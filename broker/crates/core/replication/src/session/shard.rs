@@ -47,7 +47,8 @@ impl<K: Clone + Ord, W: SessionWatch> Shard<K, W> {
         if self.sessions.len() < self.slots {
             return true;
         }
-        let Some(victim) = self.idle(now_ms).or_else(|| self.smaller(follower, size, now_ms))
+        let Some(victim) =
+            self.stale_session(now_ms).or_else(|| self.smallest_evictable(follower, size, now_ms))
         else {
             return false;
         };
@@ -55,21 +56,21 @@ impl<K: Clone + Ord, W: SessionWatch> Shard<K, W> {
         true
     }
 
-    fn idle(&self, now_ms: i64) -> Option<SessionId> {
+    fn stale_session(&self, now_ms: i64) -> Option<SessionId> {
         let (id, session) =
             self.sessions.iter().min_by_key(|(id, session)| (session.last_used_ms, **id))?;
         (now_ms - session.last_used_ms > EVICTION_MS).then_some(*id)
     }
 
-    fn smaller(&self, follower: bool, size: usize, now_ms: i64) -> Option<SessionId> {
-        let displaceable = |session: &Session<K, W>| {
+    fn smallest_evictable(&self, follower: bool, size: usize, now_ms: i64) -> Option<SessionId> {
+        let is_evictable = |session: &Session<K, W>| {
             let old = now_ms - session.created_ms > EVICTION_MS;
             if follower { !session.follower || old } else { !session.follower && old }
         };
         let (id, session) = self
             .sessions
             .iter()
-            .filter(|(_, session)| displaceable(session))
+            .filter(|(_, session)| is_evictable(session))
             .min_by_key(|(id, session)| (session.follower, session.len(), **id))?;
         ((follower, size) >= (session.follower, session.len())).then_some(*id)
     }

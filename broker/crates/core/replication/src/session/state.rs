@@ -223,8 +223,8 @@ impl<K: Clone + Ord, W: SessionWatch> Session<K, W> {
         let Some(cached) = self.order.remove(&position) else { return };
         self.active.remove(&position);
         let last = self.push_position();
-        if let Some(known) = self.positions.get_mut(&cached.key) {
-            *known = last;
+        if let Some(stored) = self.positions.get_mut(&cached.key) {
+            *stored = last;
         }
         self.order.insert(last, cached);
     }

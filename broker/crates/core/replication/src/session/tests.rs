@@ -103,7 +103,7 @@ fn partition_with_records_is_read_last() {
 }
 
 #[test]
-fn a_session_takes_additions_updates_and_removals() {
+fn adds_updates_and_removes_partitions() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1, 2], false, 0);
     let update = SessionRequest {
@@ -117,7 +117,7 @@ fn a_session_takes_additions_updates_and_removals() {
 }
 
 #[test]
-fn a_session_without_partitions_is_closed() {
+fn closes_empty_session() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 1, &[]) }, 0).unwrap();
@@ -138,7 +138,7 @@ fn rejects_invalid_sessions() {
 }
 
 #[test]
-fn a_final_epoch_closes_the_session() {
+fn final_epoch_closes_session() {
     let mut cache = Cache::new(1000, 0);
     let id = open(&mut cache, &[1], false, 0);
     let plan = cache.plan(request(id, -1, &[1]), 0).unwrap();
@@ -154,7 +154,7 @@ fn epochs_wrap_to_one() {
 }
 
 #[test]
-fn a_full_cache_keeps_young_sessions_and_drops_idle_ones() {
+fn full_cache_evicts_only_stale_sessions() {
     let mut cache = Cache::new(1, 0);
     let first = open(&mut cache, &[1], false, 0);
     assert_eq!(open(&mut cache, &[1, 2], false, MINUTES), SessionId(0));
@@ -173,7 +173,7 @@ fn busy_old_session_is_evicted_by_equal_or_larger() {
 }
 
 #[test]
-fn a_follower_displaces_a_young_consumer_but_not_the_other_way() {
+fn follower_evicts_consumer_but_not_vice_versa() {
     let mut cache = Cache::new(1, 0);
     open(&mut cache, &[1, 2, 3], false, 0);
     let follower = open(&mut cache, &[1], true, 1);
@@ -183,71 +183,76 @@ fn a_follower_displaces_a_young_consumer_but_not_the_other_way() {
     assert_ne!(open(&mut cache, &[1], true, 3 * MINUTES), SessionId(0));
 }
 
-/// A session whose partitions 1, 2 and 3 are idle; its next epoch is 4. Returns their places.
+/// Creates a session with idle partitions 1, 2 and 3 and next epoch 4. Returns its id and their
+/// positions.
 fn idle_session(cache: &mut Cache, follower: bool) -> (SessionId, Vec<SessionPosition>) {
     let id = open(cache, &[1, 2, 3], follower, 0);
-    let mut places = Vec::new();
+    let mut positions = Vec::new();
     for epoch in 1..=3 {
-        assert_eq!(places, [], "too early");
+        assert_eq!(positions, [], "no partition should be idle yet");
         let plan = cache.plan(request(id, epoch, &[]), 0).unwrap();
         let quiet = cache.respond(&plan, &[quiet(); 3], 0).unwrap().quiet;
-        places = quiet.into_iter().map(|(_, place)| place).collect();
-        cache.set_idle(&plan, &places);
+        positions = quiet.into_iter().map(|(_, position)| position).collect();
+        cache.set_idle(&plan, &positions);
     }
     assert_eq!(cache.idle_partitions(), 3);
-    (id, places)
+    (id, positions)
 }
 
 fn keys(plan: &FetchPlan<u32, Changes>) -> Vec<u32> {
     plan.partitions.iter().map(|(key, _)| *key).collect()
 }
 
-fn report(plan: &FetchPlan<u32, Changes>, place: SessionPosition) {
-    plan.watch.as_ref().unwrap().0.borrow_mut().push(place);
+fn report(plan: &FetchPlan<u32, Changes>, position: SessionPosition) {
+    plan.watch.as_ref().unwrap().0.borrow_mut().push(position);
 }
 
 #[test]
-fn an_idle_partition_is_read_again_when_it_changes_or_is_named() {
+fn rereads_idle_partition_when_changed_or_requested() {
     let mut cache = Cache::new(1000, 0);
-    let (id, places) = idle_session(&mut cache, false);
+    let (id, positions) = idle_session(&mut cache, false);
     let mut plan = cache.plan(request(id, 4, &[2]), 0).unwrap();
     assert_eq!((keys(&plan), plan.has_idle), (vec![2], true));
-    report(&plan, places[2]);
-    report(&plan, places[1]);
+    report(&plan, positions[2]);
+    report(&plan, positions[1]);
     cache.extend(&mut plan).unwrap();
     assert_eq!(keys(&plan), [2, 3]);
-    report(&plan, places[0]);
+    report(&plan, positions[0]);
     let plan = cache.plan(request(id, 5, &[]), 0).unwrap();
-    assert_eq!((keys(&plan), plan.has_idle), (vec![1, 2, 3], false), "each at its place");
+    assert_eq!(
+        (keys(&plan), plan.has_idle),
+        (vec![1, 2, 3], false),
+        "partition order is preserved"
+    );
 }
 
 #[test]
-fn a_request_that_was_overtaken_hides_no_change_from_its_successor() {
+fn superseded_request_does_not_consume_changes() {
     let mut cache = Cache::new(1000, 0);
-    let (id, places) = idle_session(&mut cache, false);
+    let (id, positions) = idle_session(&mut cache, false);
     let mut first = cache.plan(request(id, 4, &[2]), 0).unwrap();
     let mut second = cache.plan(request(id, 5, &[]), 0).unwrap();
-    report(&first, places[0]);
+    report(&first, positions[0]);
     assert_eq!(cache.extend(&mut first), Err(SessionError::InvalidEpoch));
-    cache.set_idle(&first, &[places[1]]);
+    cache.set_idle(&first, &[positions[1]]);
     cache.extend(&mut second).unwrap();
     assert_eq!(keys(&second), [2, 1]);
     assert_eq!(cache.idle_partitions(), 1);
 }
 
 #[test]
-fn a_change_of_a_forgotten_partition_does_not_bring_it_back() {
+fn ignores_changes_to_forgotten_partition() {
     let mut cache = Cache::new(1000, 0);
-    let (id, places) = idle_session(&mut cache, false);
+    let (id, positions) = idle_session(&mut cache, false);
     let forget = SessionRequest { forgotten: vec![1], ..request(id, 4, &[]) };
     let mut plan = cache.plan(forget, 0).unwrap();
-    report(&plan, places[0]);
+    report(&plan, positions[0]);
     cache.extend(&mut plan).unwrap();
     assert_eq!((keys(&plan), cache.idle_partitions()), (vec![], 2));
 }
 
 #[test]
-fn the_last_fetch_of_a_session_that_grew_too_large_reads_the_idle_partitions() {
+fn oversized_session_falls_back_to_full_fetch() {
     let mut cache = Cache::new(1000, 0);
     let (id, _) = idle_session(&mut cache, false);
     let many: Vec<u32> = (4..).take(SESSION_PARTITIONS_MAX).collect();
@@ -260,20 +265,20 @@ fn forgetting_idle_partition_replaces_follower_watch() {
     let mut cache = Cache::new(1000, 0);
     let (id, _) = idle_session(&mut cache, true);
     // Listing a partition in a request does not end its watch.
-    let known = cache.plan(request(id, 4, &[1]), 0).unwrap().watch.unwrap();
+    let old_watch = cache.plan(request(id, 4, &[1]), 0).unwrap().watch.unwrap();
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 5, &[]) }, 0).unwrap();
-    assert_eq!(keys(&plan), [2, 3], "they hold only the old watch");
-    assert!(!Arc::ptr_eq(&known, &plan.watch.unwrap()));
+    assert_eq!(keys(&plan), [2, 3], "idle partitions must be reread to register the new watch");
+    assert!(!Arc::ptr_eq(&old_watch, &plan.watch.unwrap()));
 }
 
 #[test]
 fn late_change_report_does_not_prevent_watch_replacement() {
     let mut cache = Cache::new(1000, 0);
-    let (id, places) = idle_session(&mut cache, true);
-    let named = cache.plan(request(id, 4, &[1]), 0).unwrap();
-    report(&named, places[0]);
-    cache.set_idle(&named, &places[..1]);
+    let (id, positions) = idle_session(&mut cache, true);
+    let old_plan = cache.plan(request(id, 4, &[1]), 0).unwrap();
+    report(&old_plan, positions[0]);
+    cache.set_idle(&old_plan, &positions[..1]);
     cache.plan(request(id, 5, &[]), 0).unwrap();
     let plan = cache.plan(SessionRequest { forgotten: vec![1], ..request(id, 6, &[]) }, 0).unwrap();
-    assert!(!Arc::ptr_eq(&named.watch.unwrap(), &plan.watch.unwrap()));
+    assert!(!Arc::ptr_eq(&old_plan.watch.unwrap(), &plan.watch.unwrap()));
 }
