@@ -1,4 +1,4 @@
-//! Builds batches: for coordinators, the metadata log, and produced ones that must be rewritten.
+//! Builds record batches for coordinators, the metadata log and rewrites.
 
 use bytes::Bytes;
 

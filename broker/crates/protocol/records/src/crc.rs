@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_equal_the_whole() {
+    fn incremental_matches_one_shot() {
         let bytes: Vec<u8> = (0..=255).cycle().take(1000).collect();
         for split in [0, 1, 40, 999, 1000] {
             let (a, b) = bytes.split_at(split);

@@ -145,13 +145,13 @@ pub fn validate(
     let records = bytes.slice(HEADER_LEN..);
     check_crc(bytes, &header)?;
     check_shape(&header)?;
-    let found = check_records(&header, &records, rules, now_ms)?;
+    let checked = check_records(&header, &records, rules, now_ms)?;
     let mut stored = header;
     let mut log_append_time = -1;
     match rules.timestamp_type {
         TimestampType::CreateTime => {
             stored.attributes &= !TIMESTAMP_TYPE_BIT;
-            stored.max_timestamp = found.max_timestamp;
+            stored.max_timestamp = checked.max_timestamp;
         }
         TimestampType::LogAppendTime => {
             stored.attributes |= TIMESTAMP_TYPE_BIT;
@@ -160,9 +160,9 @@ pub fn validate(
         }
     }
     let target = rules.codec.unwrap_or(codec);
-    let rewritten = target != codec || !found.deltas_in_order;
+    let rewritten = target != codec || !checked.deltas_in_order;
     let batch = if rewritten {
-        rewrite::rewrite(&header, stored, &records, target, rules, found.deltas_in_order)?
+        rewrite::rewrite(&header, stored, &records, target, rules, checked.deltas_in_order)?
     } else if stored == header {
         EncodedBatch::verbatim(&stored, records)
     } else {
@@ -213,7 +213,7 @@ fn check_crc(bytes: &[u8], header: &BatchHeader) -> Result<(), ValidationError> 
 }
 
 fn check_shape(header: &BatchHeader) -> Result<(), ValidationError> {
-    let fault = if header.base_offset != 0 {
+    let error = if header.base_offset != 0 {
         "The base offset of a produced batch must be 0"
     } else if header.last_offset_delta < 0 {
         "The batch has an invalid offset range"
@@ -228,7 +228,7 @@ fn check_shape(header: &BatchHeader) -> Result<(), ValidationError> {
     } else {
         return Ok(());
     };
-    Err(ValidationError::InvalidBatch(fault))
+    Err(ValidationError::InvalidBatch(error))
 }
 
 struct CheckedRecords {
@@ -243,20 +243,20 @@ fn check_records(
     rules: &ValidationRules,
     now_ms: i64,
 ) -> Result<CheckedRecords, ValidationError> {
-    let mut found = CheckedRecords { max_timestamp: -1, deltas_in_order: true };
-    let mut faults = Vec::new();
+    let mut checked = CheckedRecords { max_timestamp: -1, deltas_in_order: true };
+    let mut errors = Vec::new();
     let mut index = 0;
     let bytes = scan(header, records, |record| {
         let timestamp = header.record_timestamp(record.timestamp_delta);
-        // As stored in a CreateTime topic, also if the batch was copied from a LogAppendTime one.
+        // Use the create time even if the batch was copied from a LogAppendTime topic.
         let created = header.base_timestamp.wrapping_add(record.timestamp_delta);
-        found.max_timestamp = found.max_timestamp.max(created);
-        found.deltas_in_order &= record.offset_delta == index;
-        if let Some(fault) = fault_of(header, record, timestamp, rules, now_ms) {
-            faults.push((index, fault));
+        checked.max_timestamp = checked.max_timestamp.max(created);
+        checked.deltas_in_order &= record.offset_delta == index;
+        if let Some(error) = check_record(header, record, timestamp, rules, now_ms) {
+            errors.push((index, error));
         }
         index += 1;
-        if faults.len() < MAX_RECORD_ERRORS {
+        if errors.len() < MAX_RECORD_ERRORS {
             ControlFlow::Continue(())
         } else {
             ControlFlow::Break(())
@@ -266,11 +266,11 @@ fn check_records(
     if rules.compacted && bytes > MAX_COMPACTED_BYTES as u64 {
         return Err(ValidationError::InvalidRecords(BatchError::TooLarge));
     }
-    if faults.is_empty() { Ok(found) } else { Err(ValidationError::Records(faults)) }
+    if errors.is_empty() { Ok(checked) } else { Err(ValidationError::Records(errors)) }
 }
 
 #[inline]
-fn fault_of(
+fn check_record(
     header: &BatchHeader,
     record: RecordMeta,
     timestamp: i64,

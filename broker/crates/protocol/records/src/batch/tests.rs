@@ -24,14 +24,14 @@ fn iteration_stops_at_partial_batch() {
 }
 
 #[test]
-fn garbage_is_an_error_once() {
+fn iteration_stops_after_error() {
     let mut batches = Batches::new(Bytes::from(vec![9; 100]));
     assert_eq!(batches.next(), Some(Err(BatchError::BadMagic(9))));
     assert_eq!(batches.next(), None);
 }
 
 #[test]
-fn any_flipped_bit_after_the_checksum_is_found() {
+fn checksum_detects_bit_flips() {
     let bytes = batch(5, &["some value"]).to_bytes();
     RecordBatch::parse(&bytes).unwrap().verify().unwrap();
     for at in CRC_COVERED_FROM..bytes.len() {

@@ -3,7 +3,7 @@ use crate::batch::RecordBatch;
 use crate::control::{ControlType, EndTxnMarker};
 
 #[test]
-fn control_batch_of_a_transaction() {
+fn builds_transaction_marker() {
     let mut builder = BatchBuilder::new(BatchOptions {
         producer: ProducerFields { id: 9, epoch: 2, base_sequence: -1 },
         transactional: true,

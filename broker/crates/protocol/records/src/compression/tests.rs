@@ -60,7 +60,10 @@ fn applies_compression_levels() {
     assert!(zstd(19) < zstd(1));
     let lz4 = |lz4| size(Codec::Lz4, Levels { lz4, ..Levels::default() });
     assert!(lz4(17) < lz4(1));
-    assert!(lz4(1) < lz4(Levels::default().lz4), "the default is the fast one");
+    assert!(
+        lz4(1) < lz4(Levels::default().lz4),
+        "the default level should use the fast compressor"
+    );
 }
 
 #[test]
@@ -87,7 +90,7 @@ fn rejects_implausible_snappy_length_without_allocating() {
 }
 
 #[test]
-fn a_bomb_stops_at_the_limit() {
+fn rejects_decompression_bomb() {
     let zeros = vec![0; 50 << 20];
     for codec in CODECS {
         let bomb = compress(codec, &zeros);
@@ -96,7 +99,7 @@ fn a_bomb_stops_at_the_limit() {
 }
 
 #[test]
-fn names_are_those_of_the_topic_config() {
+fn parses_codec_names_and_attributes() {
     assert_eq!(Codec::from_name("uncompressed"), Some(Codec::None));
     assert_eq!(Codec::from_name("zstd"), Some(Codec::Zstd));
     assert_eq!(Codec::from_name("producer"), None);

@@ -18,7 +18,7 @@ fn batch(codec: Codec) -> RecordBatch {
     RecordBatch::parse(&builder.build().to_bytes()).unwrap()
 }
 
-fn kept(batch: &RecordBatch, horizon: DeleteHorizon, keep: &[i64]) -> Filtered {
+fn retain(batch: &RecordBatch, horizon: DeleteHorizon, keep: &[i64]) -> Filtered {
     let plain = batch.decompress(1 << 20).unwrap();
     filter(&batch.header, &plain, horizon, |record| keep.contains(&record.offset)).unwrap()
 }
@@ -45,7 +45,7 @@ fn records(batch: &RecordBatch) -> Vec<(i64, i64, String, bool)> {
 fn preserves_offsets_and_sequences() {
     for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         let before = batch(codec);
-        let after = rewritten(kept(&before, HORIZON, &[101, 102]));
+        let after = rewritten(retain(&before, HORIZON, &[101, 102]));
         assert_eq!(
             records(&after),
             [(101, 1_001, "k1".to_owned(), true), (102, 1_002, "k2".to_owned(), true)]
@@ -59,31 +59,31 @@ fn preserves_offsets_and_sequences() {
 }
 
 #[test]
-fn a_tombstone_gives_its_batch_a_horizon_once() {
+fn sets_delete_horizon_once() {
     let all = [100, 101, 102, 103, 104];
     let before = batch(Codec::Lz4);
-    let first = rewritten(kept(&before, HORIZON, &all));
+    let first = rewritten(retain(&before, HORIZON, &all));
     assert_eq!(first.header.delete_horizon_ms(), Some(90_000));
     assert_eq!(records(&first), records(&before), "timestamps are the same");
     let later = DeleteHorizon { at_ms: 120_000, always: false };
-    assert_eq!(kept(&first, later, &all), Filtered::Unchanged);
-    let fewer = rewritten(kept(&first, later, &[103, 104]));
+    assert_eq!(retain(&first, later, &all), Filtered::Unchanged);
+    let fewer = rewritten(retain(&first, later, &[103, 104]));
     assert_eq!(fewer.header.delete_horizon_ms(), Some(90_000));
     assert_eq!(records(&fewer), records(&before)[3..]);
 }
 
 #[test]
 fn sets_horizon_without_tombstones_only_if_forced() {
-    let before = rewritten(kept(&batch(Codec::None), HORIZON, &[100, 104]));
-    assert_eq!(kept(&before, HORIZON, &[100, 104]), Filtered::Unchanged);
+    let before = rewritten(retain(&batch(Codec::None), HORIZON, &[100, 104]));
+    assert_eq!(retain(&before, HORIZON, &[100, 104]), Filtered::Unchanged);
     let always = DeleteHorizon { always: true, ..HORIZON };
-    let marked = rewritten(kept(&before, always, &[100, 104]));
+    let marked = rewritten(retain(&before, always, &[100, 104]));
     assert_eq!(marked.header.delete_horizon_ms(), Some(90_000));
-    assert_eq!(kept(&before, always, &[]), Filtered::Nothing);
+    assert_eq!(retain(&before, always, &[]), Filtered::Nothing);
 }
 
 #[test]
-fn an_emptied_batch_keeps_offsets_and_sequences_only() {
+fn empty_batch_keeps_offsets_and_sequences() {
     let before = batch(Codec::Zstd);
     let after = RecordBatch::parse(&emptied(&before.header).to_bytes()).unwrap();
     after.verify().unwrap();
@@ -92,5 +92,5 @@ fn an_emptied_batch_keeps_offsets_and_sequences_only() {
     assert_eq!((header.next_offset(), header.last_sequence()), (105, 44));
     assert_eq!((header.base_timestamp, header.max_timestamp), (-1, 1_004));
     assert_eq!(header.codec(), Ok(Codec::None));
-    assert_eq!(emptied(&header), EncodedBatch::from(&after), "a second time changes nothing");
+    assert_eq!(emptied(&header), EncodedBatch::from(&after), "should be idempotent");
 }

@@ -82,7 +82,7 @@ fn convert(mut rest: Bytes) -> Result<Vec<EncodedBatch>, BatchError> {
 }
 
 #[test]
-fn messages_become_one_batch_with_their_codec() {
+fn converts_messages_to_batch_with_same_codec() {
     for (magic, codec, vector) in VECTORS {
         let batches = convert(bytes(vector)).unwrap();
         assert_eq!(batches.len(), 1, "{magic} {codec:?}");

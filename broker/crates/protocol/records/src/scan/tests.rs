@@ -16,7 +16,7 @@ fn metas(header: &BatchHeader, payload: &[u8]) -> Result<Vec<RecordMeta>, BatchE
 
 proptest! {
     #[test]
-    fn sees_what_the_iterator_sees(
+    fn scan_matches_written_records(
         records in proptest::collection::vec(
             (0..1000i64, proptest::option::of(0..60_000usize), 0..60_000usize), 1..12),
     ) {
@@ -39,7 +39,7 @@ proptest! {
     }
 
     #[test]
-    fn agrees_with_the_iterator_about_garbage(
+    fn scan_is_at_least_as_strict_as_iterator(
         payload in proptest::collection::vec(0..12u8, 0..60), count in 1..4i32,
     ) {
         let mut header = BatchBuilder::new(BatchOptions::default()).build().header();

@@ -10,7 +10,7 @@ use crate::compression::{Codec, compress_into, decompress, decompressor};
 use crate::header::{BatchError, BatchHeader};
 use crate::record::Records;
 
-/// Most bytes of decompressed records held when offset deltas must be renumbered.
+/// Maximum decompressed size when renumbering offset deltas.
 const MAX_RENUMBERED: usize = 64 << 20;
 
 /// Re-encodes a batch with the `target` codec. Timestamp, sequence and transaction fields are taken

@@ -68,7 +68,7 @@ fn log_append_time_is_set_in_place() {
 }
 
 #[test]
-fn exactly_one_batch_of_magic_two() {
+fn requires_single_v2_batch() {
     let one = bytes();
     let mut two = one.to_vec();
     two.extend_from_slice(&one);
@@ -122,7 +122,7 @@ fn size_is_checked_before_and_after_recompression() {
 }
 
 #[test]
-fn zstd_needs_a_new_enough_request() {
+fn rejects_zstd_in_old_produce_versions() {
     let packed = builder(BatchOptions { codec: Codec::Zstd, ..Default::default() }).build();
     let rules = ValidationRules { allow_zstd: false, ..Default::default() };
     let error = validate(&packed.to_bytes(), &rules, NOW).unwrap_err();
@@ -155,7 +155,7 @@ fn timestamps_are_bounded_on_both_sides() {
 }
 
 #[test]
-fn producers_may_not_claim_log_append_time_without_a_time_or_in_such_a_topic() {
+fn rejects_invalid_use_of_log_append_time() {
     let claimed = |max_timestamp| {
         changed(|header| {
             header.attributes |= TIMESTAMP_TYPE_BIT;
@@ -166,9 +166,9 @@ fn producers_may_not_claim_log_append_time_without_a_time_or_in_such_a_topic() {
         ValidationRules { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
     for (bytes, rules) in [(claimed(-1), ValidationRules::default()), (claimed(NOW), append_time)] {
         match validate(&bytes, &rules, NOW).unwrap_err() {
-            ValidationError::Records(faults) => {
-                assert_eq!(faults.len(), 10);
-                assert_eq!(faults[0], (0, RecordFault::TimestampType));
+            ValidationError::Records(errors) => {
+                assert_eq!(errors.len(), 10);
+                assert_eq!(errors[0], (0, RecordFault::TimestampType));
             }
             other => panic!("{other:?}"),
         }
@@ -176,7 +176,7 @@ fn producers_may_not_claim_log_append_time_without_a_time_or_in_such_a_topic() {
 }
 
 #[test]
-fn batch_copied_from_a_log_append_time_topic_gets_its_create_times_back() {
+fn restores_create_time_of_copied_batch() {
     for codec in [Codec::None, Codec::Gzip, Codec::Lz4, Codec::Snappy, Codec::Zstd] {
         let produced = builder(BatchOptions { codec, ..Default::default() }).build().to_bytes();
         let topic =
@@ -189,7 +189,7 @@ fn batch_copied_from_a_log_append_time_topic_gets_its_create_times_back() {
 }
 
 #[test]
-fn holes_in_the_deltas_are_closed() {
+fn renumbers_sparse_offset_deltas() {
     let mut sparse = Vec::new();
     for delta in [3u8, 9] {
         // length 7: attributes, timestamp delta, offset delta, null key, 1-byte value, no headers
@@ -231,7 +231,7 @@ proptest! {
     }
 
     #[test]
-    fn random_records_under_a_right_header_never_panic(
+    fn random_records_never_panic(
         records in proptest::collection::vec(any::<u8>(), 0..100),
         count in 1..5i32,
         codec in 0..5i16,
