@@ -115,12 +115,12 @@ pub struct Capacity {
 /// An exclusive lock; dropping it releases it.
 #[derive(Debug)]
 pub struct Lock {
-    _held: Box<dyn LockGuard>,
+    _guard: Box<dyn LockGuard>,
 }
 
 impl Lock {
-    pub(crate) fn new(held: impl LockGuard + 'static) -> Self {
-        Self { _held: Box::new(held) }
+    pub(crate) fn new(guard: impl LockGuard + 'static) -> Self {
+        Self { _guard: Box::new(guard) }
     }
 }
 

@@ -22,15 +22,15 @@ const REPORTING: [u64; 5] = [0xEF53, 0x5846_5342, 0x9123_683E, 0xF2F5_2010, 0x01
 /// are reported only to descriptors that were open when they occurred.
 pub(super) fn volume(path: &Path) -> Arc<Volume> {
     static VOLUMES: LazyLock<Mutex<BTreeMap<u64, Arc<Volume>>>> = LazyLock::new(Mutex::default);
-    let Ok(found) = fs::metadata(path) else { return Arc::default() };
+    let Ok(stat) = fs::metadata(path) else { return Arc::default() };
     let mut volumes = VOLUMES.lock().unpoisoned();
-    let volume = volumes.entry(found.dev()).or_insert_with(|| Arc::new(open(path, found.dev())));
+    let volume = volumes.entry(stat.dev()).or_insert_with(|| Arc::new(open(path, stat.dev())));
     Arc::clone(volume)
 }
 
 fn open(path: &Path, device: u64) -> Volume {
     // Use the topmost directory on the device, because a partition directory may be deleted.
-    let is_on_device = |dir: &&Path| fs::metadata(dir).is_ok_and(|found| found.dev() == device);
+    let is_on_device = |dir: &&Path| fs::metadata(dir).is_ok_and(|stat| stat.dev() == device);
     let top = path.ancestors().take_while(is_on_device).last().unwrap_or(path).to_path_buf();
     match File::open(&top) {
         Ok(dir) if is_reporting(&dir) => Volume::new(move || {
@@ -42,7 +42,7 @@ fn open(path: &Path, device: u64) -> Volume {
 
 fn is_reporting(dir: &File) -> bool {
     let kernel = fs::read_to_string(KERNEL).ok().and_then(|release| version(&release));
-    let kind = rustix::fs::fstatfs(dir).map(|found| found.f_type.cast_unsigned());
+    let kind = rustix::fs::fstatfs(dir).map(|stat| stat.f_type.cast_unsigned());
     kernel >= Some(KERNEL_MIN) && kind.is_ok_and(|kind| REPORTING.contains(&kind))
 }
 
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_of_the_kernel_are_compared_by_number() {
+    fn compares_kernel_versions_numerically() {
         assert_eq!(version("5.15.0-91-generic"), Some((5, 15)));
         assert!(version("4.18.0-553.el8") < Some(KERNEL_MIN));
         assert!(version("6.1-rc3") >= Some(KERNEL_MIN));

@@ -33,7 +33,7 @@ impl Disk for RealDisk {
             let entry = entry.map_err(failed)?;
             let Ok(name) = entry.file_name().into_string() else { continue };
             match entry.path().metadata() {
-                Ok(found) => entries.push(Entry { name, metadata: describe(&found) }),
+                Ok(stat) => entries.push(Entry { name, metadata: describe(&stat) }),
                 // Removed since it was listed.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => return Err(failed(error)),
@@ -45,7 +45,7 @@ impl Disk for RealDisk {
 
     fn metadata(&self, path: &Path) -> Result<Option<Metadata>, DiskError> {
         match fs::metadata(path) {
-            Ok(found) => Ok(Some(describe(&found))),
+            Ok(stat) => Ok(Some(describe(&stat))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(DiskError::new("stat", path, error)),
         }
@@ -72,7 +72,7 @@ impl Disk for RealDisk {
     fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
         match fs::remove_dir_all(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            done => done.map_err(|error| DiskError::new("remove", path, error)),
+            result => result.map_err(|error| DiskError::new("remove", path, error)),
         }
     }
 
@@ -99,11 +99,11 @@ impl Disk for RealDisk {
     }
 
     fn capacity(&self, path: &Path) -> Result<Capacity, DiskError> {
-        let found = rustix::fs::statvfs(path)
+        let stat = rustix::fs::statvfs(path)
             .map_err(|error| DiskError::new("measure", path, error.into()))?;
         Ok(Capacity {
-            total: found.f_blocks.saturating_mul(found.f_frsize),
-            usable: found.f_bavail.saturating_mul(found.f_frsize),
+            total: stat.f_blocks.saturating_mul(stat.f_frsize),
+            usable: stat.f_bavail.saturating_mul(stat.f_frsize),
         })
     }
 
@@ -120,18 +120,18 @@ fn open_with_retry<T>(open: impl Fn() -> io::Result<T>) -> io::Result<T> {
             OpenFiles::global().shrink();
             open()
         }
-        done => done,
+        result => result,
     }
 }
 
-fn describe(found: &fs::Metadata) -> Metadata {
-    let modified_ms = found
+fn describe(stat: &fs::Metadata) -> Metadata {
+    let modified_ms = stat
         .modified()
         .ok()
         .and_then(|time| time.duration_since(UNIX_EPOCH).ok())
         .map_or(0, |age| i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
-    let size = if found.is_dir() { 0 } else { found.len() };
-    Metadata { is_dir: found.is_dir(), size, modified_ms }
+    let size = if stat.is_dir() { 0 } else { stat.len() };
+    Metadata { is_dir: stat.is_dir(), size, modified_ms }
 }
 
 #[derive(Debug)]
@@ -155,7 +155,7 @@ impl DiskFile for RealFile {
         loop {
             match self.file.read_at(buffer, position) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                done => return done.map_err(|error| self.failed("read", error)),
+                result => return result.map_err(|error| self.failed("read", error)),
             }
         }
     }
@@ -171,8 +171,8 @@ impl DiskFile for RealFile {
         let mut left = slices.as_mut_slice();
         IoSlice::advance_slices(&mut left, 0);
         while !left.is_empty() {
-            let some = &left[..left.len().min(SLICES_MAX)];
-            match rustix::io::pwritev(&*self.file, some, position) {
+            let chunk = &left[..left.len().min(SLICES_MAX)];
+            match rustix::io::pwritev(&*self.file, chunk, position) {
                 Ok(0) => return Err(self.failed("write", io::ErrorKind::WriteZero)),
                 Ok(written) => {
                     position += written as u64;
@@ -186,7 +186,7 @@ impl DiskFile for RealFile {
     }
 
     fn size(&self) -> Result<u64, DiskError> {
-        self.file.metadata().map(|found| found.len()).map_err(|error| self.failed("stat", error))
+        self.file.metadata().map(|stat| stat.len()).map_err(|error| self.failed("stat", error))
     }
 
     fn truncate(&self, size: u64) -> Result<(), DiskError> {

@@ -17,9 +17,9 @@ pub(super) fn survivors(tree: &Tree, kind: CrashKind, random: &mut Random) -> Tr
         CrashKind::Kill => tree.live.clone(),
         CrashKind::Power => {
             let mut names = tree.durable.clone();
-            let kept = random.up_to(tree.pending.len() as u64);
-            let kept = usize::try_from(kept).unwrap_or(usize::MAX);
-            for change in tree.pending.iter().take(kept) {
+            let durable_count = random.up_to(tree.pending.len() as u64);
+            let durable_count = usize::try_from(durable_count).unwrap_or(usize::MAX);
+            for change in tree.pending.iter().take(durable_count) {
                 apply(&mut names, change);
             }
             names

@@ -56,7 +56,7 @@ struct SimState {
     /// Operations that failed because of a fault or a limit.
     failures: u64,
     capacity: u64,
-    /// By the directory of the volume.
+    /// Limits by volume path.
     limits: BTreeMap<PathBuf, VolumeLimit>,
     locks: BTreeSet<PathBuf>,
 }
@@ -92,19 +92,19 @@ impl SimDisk {
             locks: BTreeSet::new(),
         };
         let open_files = OPEN_FILES[(seed % OPEN_FILES.len() as u64) as usize];
-        Self::of_process(Arc::new(Mutex::new(state)), open_files)
+        Self::from_state(Arc::new(Mutex::new(state)), open_files)
     }
 
     /// Wraps `state` with new per-process caches.
-    fn of_process(state: Arc<Mutex<SimState>>, open_files: usize) -> Self {
+    fn from_state(state: Arc<Mutex<SimState>>, open_files: usize) -> Self {
         let files = Arc::new(OpenFiles::new(open_files));
         Self { state, volumes: Arc::default(), files, open_files }
     }
 
-    /// The same disk for a process that starts after another one has ended.
+    /// Returns the same disk with fresh per-process caches.
     #[must_use]
     pub fn for_next_process(&self) -> Self {
-        Self::of_process(Arc::clone(&self.state), self.open_files)
+        Self::from_state(Arc::clone(&self.state), self.open_files)
     }
 
     /// Mutating operations so far.
