@@ -31,7 +31,7 @@ pub struct LogConfig {
     pub min_compaction_lag_ms: i64,
     /// `max.compaction.lag.ms`; `i64::MAX` no limit.
     pub max_compaction_lag_ms: i64,
-    /// `delete.retention.ms`: of tombstones in a compacted log.
+    /// `delete.retention.ms`: tombstone retention in a compacted log.
     pub delete_retention_ms: i64,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_id_expiration_ms: i64,

@@ -29,7 +29,7 @@ static TIME: LazyLock<i64> = LazyLock::new(|| {
 /// batches.
 #[test]
 #[ignore = "needs Java and the jars of Apache Kafka"]
-fn the_same_appends_leave_the_same_files() {
+fn writes_same_files_as_kafka() {
     let work = tempfile::tempdir().unwrap();
     let batches = batches();
     let input = work.path().join("batches");
@@ -80,7 +80,7 @@ fn kafka_opens_our_logs() {
 
 #[test]
 #[ignore = "needs Java and the jars of Apache Kafka"]
-fn we_open_logs_of_kafka() {
+fn opens_kafka_logs() {
     let work = tempfile::tempdir().unwrap();
     let input = work.path().join("batches");
     fs::write(&input, concat(&batches())).unwrap();

@@ -19,7 +19,7 @@ const SEGMENT: &str = "00000000000000000000.log";
 /// Barnabas and Apache Kafka both read the original records after the conversion.
 #[test]
 #[ignore = "needs Java and the jars of Apache Kafka"]
-fn old_records_stay_what_they_were() {
+fn conversion_preserves_legacy_records() {
     let work = tempfile::tempdir().unwrap();
     let dir = work.path().join("topic-0");
     fs::create_dir(&dir).unwrap();
@@ -37,7 +37,10 @@ fn old_records_stay_what_they_were() {
     assert_eq!(print(&log), written);
     log.close().unwrap();
     assert_eq!(oracle("read", &segment), written);
-    assert!(fs::metadata(&segment).unwrap().len() < size + size / 10, "hardly larger");
+    assert!(
+        fs::metadata(&segment).unwrap().len() < size + size / 10,
+        "size should grow by less than 10%"
+    );
     assert_eq!(print(&open(false)), written, "after a recovery");
 }
 

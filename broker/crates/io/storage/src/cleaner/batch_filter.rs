@@ -125,7 +125,8 @@ impl BatchFilter {
             // Records without a key are discarded.
             let Some(key) = record.key else { return false };
             let is_newest = self.newest.get(key).is_none_or(|newest| record.offset >= newest);
-            is_newest && (record.value.is_some() || !horizon_passed || self.hold(record.offset))
+            is_newest
+                && (record.value.is_some() || !horizon_passed || self.defer_removal(record.offset))
         })
     }
 
@@ -143,7 +144,7 @@ impl BatchFilter {
             header.delete_horizon_ms().is_some_and(|horizon| self.now_ms >= horizon);
         let is_expired =
             is_empty_txn && horizon_passed && !self.producer_batches.has_marker(header);
-        if is_expired && !self.hold(header.base_offset) {
+        if is_expired && !self.defer_removal(header.base_offset) {
             return Ok((Filtered::Nothing, None));
         }
         let filtered = filter(header, &plain, self.horizon(is_empty_txn), |_| true)?;
@@ -152,12 +153,12 @@ impl BatchFilter {
     }
 
     /// Whether an expired tombstone or marker must stay. Records the first that does.
-    fn hold(&mut self, offset: i64) -> bool {
-        let is_held = offset >= self.removal_bound;
-        if is_held {
+    fn defer_removal(&mut self, offset: i64) -> bool {
+        let is_deferred = offset >= self.removal_bound;
+        if is_deferred {
             self.held.get_or_insert(offset);
         }
-        is_held
+        is_deferred
     }
 
     fn horizon(&self, always: bool) -> DeleteHorizon {

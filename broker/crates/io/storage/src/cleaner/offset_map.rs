@@ -22,8 +22,8 @@ impl OffsetMap {
     /// key.
     pub(crate) fn new(keys: u64, bytes: u64, load: f64) -> Self {
         let load = if load.is_nan() { 0.5 } else { load.clamp(0.01, 0.99) };
-        let wanted = (keys as f64 / load) as u64;
-        let slots = wanted.min(bytes.min(BYTES_MAX) / SLOT).max(1) as usize + 1;
+        let needed_slots = (keys as f64 / load) as u64;
+        let slots = needed_slots.min(bytes.min(BYTES_MAX) / SLOT).max(1) as usize + 1;
         let keys_max = ((slots as f64 * load) as usize).clamp(1, slots - 1);
         let hashers = [RandomState::new(), RandomState::new()];
         Self { slots: vec![[0; 3]; slots], len: 0, keys_max, hashers }

@@ -59,10 +59,10 @@ impl Cleanable {
 /// Computes the cleanable range from a log's closed segments, given in order.
 pub(crate) fn cleanable(segments: &[ClosedSegment], bounds: &CleaningBounds) -> Cleanable {
     let CleaningBounds { from, stable, min_lag_ms, max_lag_ms, now_ms } = *bounds;
-    let mut found = Cleanable { from, upto: from, ..Cleanable::default() };
+    let mut range = Cleanable { from, upto: from, ..Cleanable::default() };
     for segment in segments {
         if segment.end <= from {
-            found.clean_bytes += segment.size;
+            range.clean_bytes += segment.size;
             continue;
         }
         let age_ms = |at: i64| now_ms.saturating_sub(at);
@@ -71,11 +71,11 @@ pub(crate) fn cleanable(segments: &[ClosedSegment], bounds: &CleaningBounds) -> 
         if segment.end > stable || is_young {
             break;
         }
-        found.upto = segment.end;
-        found.dirty_bytes += segment.size;
-        found.is_overdue |= segment.first_ms.is_some_and(|first| age_ms(first) > max_lag_ms);
+        range.upto = segment.end;
+        range.dirty_bytes += segment.size;
+        range.is_overdue |= segment.first_ms.is_some_and(|first| age_ms(first) > max_lag_ms);
     }
-    found
+    range
 }
 
 #[cfg(test)]
@@ -99,20 +99,20 @@ mod tests {
         CleaningBounds { from, stable: i64::MAX, min_lag_ms: 0, max_lag_ms: i64::MAX, now_ms: NOW }
     }
 
-    fn found(bounds: &CleaningBounds) -> (i64, u64, u64) {
-        let found = cleanable(&segments(5), bounds);
-        (found.upto, found.clean_bytes, found.dirty_bytes)
+    fn range(bounds: &CleaningBounds) -> (i64, u64, u64) {
+        let range = cleanable(&segments(5), bounds);
+        (range.upto, range.clean_bytes, range.dirty_bytes)
     }
 
     #[test]
     fn cleans_only_whole_stable_segments() {
-        assert_eq!(found(&bounds(0)), (50, 0, 500));
-        assert_eq!(found(&bounds(20)), (50, 200, 300));
-        assert_eq!(found(&bounds(25)), (50, 200, 300), "the offset map was full");
-        assert_eq!(found(&bounds(50)), (50, 500, 0));
-        assert_eq!(found(&CleaningBounds { stable: 39, ..bounds(0) }), (30, 0, 300));
-        assert_eq!(found(&CleaningBounds { stable: 40, ..bounds(0) }), (40, 0, 400));
-        assert_eq!(found(&CleaningBounds { stable: 5, ..bounds(0) }), (0, 0, 0));
+        assert_eq!(range(&bounds(0)), (50, 0, 500));
+        assert_eq!(range(&bounds(20)), (50, 200, 300));
+        assert_eq!(range(&bounds(25)), (50, 200, 300), "the offset map was full");
+        assert_eq!(range(&bounds(50)), (50, 500, 0));
+        assert_eq!(range(&CleaningBounds { stable: 39, ..bounds(0) }), (30, 0, 300));
+        assert_eq!(range(&CleaningBounds { stable: 40, ..bounds(0) }), (40, 0, 400));
+        assert_eq!(range(&CleaningBounds { stable: 5, ..bounds(0) }), (0, 0, 0));
     }
 
     #[test]
@@ -123,7 +123,7 @@ mod tests {
         assert_eq!(lagging(2_000, i64::MAX).upto, 30);
         assert_eq!(lagging(i64::MAX, i64::MAX).upto, 20);
         assert!(lagging(0, 2_999).is_overdue && !lagging(0, 3_000).is_overdue);
-        assert!(!lagging(i64::MAX, 1).is_overdue, "nothing of it may be cleaned");
+        assert!(!lagging(i64::MAX, 1).is_overdue, "an uncleanable log is not overdue");
     }
 
     #[test]

@@ -42,7 +42,7 @@ fn directory_names_parse_from_the_last_dash() {
 }
 
 #[test]
-fn names_of_deleted_directories_fit_the_file_system() {
+fn deleted_directory_names_fit_name_max() {
     let long = TopicPartition::new(&"x".repeat(249), 2_147_483_647);
     for name in [long.deleted_directory(u128::MAX), long.stray_directory(0)] {
         assert!(name.len() <= 255, "{name}");
@@ -56,7 +56,7 @@ fn names_of_deleted_directories_fit_the_file_system() {
 }
 
 #[test]
-fn offset_checkpoints_are_written_as_kafka_writes_them() {
+fn offset_checkpoint_matches_kafka_format() {
     let disk = disk_with("other", b"");
     let offsets =
         Offsets::from([(TopicPartition::new("a.b-c", 3), 12), (TopicPartition::new("z", 0), 0)]);
@@ -67,7 +67,7 @@ fn offset_checkpoints_are_written_as_kafka_writes_them() {
 }
 
 #[test]
-fn an_empty_offset_checkpoint_is_not_malformed() {
+fn accepts_empty_offset_checkpoint() {
     assert_eq!(super::offsets::parse(b""), Ok(Offsets::new()));
 }
 
@@ -87,7 +87,7 @@ fn malformed_offset_checkpoints_count_as_empty() {
 }
 
 #[test]
-fn partition_metadata_is_as_kafka_writes_it() {
+fn partition_metadata_matches_kafka_format() {
     let disk = disk_with("other", b"");
     let metadata = PartitionMetadata { topic_id: ID.parse().unwrap() };
     metadata.store(&disk, Path::new("/d")).unwrap();
@@ -99,7 +99,7 @@ fn partition_metadata_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn clean_shutdown_is_as_kafka_writes_it() {
+fn clean_shutdown_marker_matches_kafka_format() {
     let disk = disk_with("other", b"");
     let dir = Path::new("/d");
     assert_eq!(CleanShutdown::load(&disk, dir).unwrap(), None);
@@ -120,7 +120,7 @@ fn accepts_empty_clean_shutdown_marker() {
 }
 
 #[test]
-fn meta_properties_of_kafka_are_read() {
+fn reads_kafka_meta_properties() {
     let content = format!(
         "#\n#Sat Nov 21 12:08:06 UTC 2026\nnode.id=5\ndirectory.id={ID}\nversion=1\n\
          cluster.id=J8qXRwI-Qyi2G0guFTiuYw\n"
@@ -179,15 +179,15 @@ fn rejects_directories_of_another_cluster_or_node() {
 }
 
 #[test]
-fn a_log_directory_is_locked_once() {
+fn log_directory_lock_is_exclusive() {
     let dir = tempfile::tempdir().unwrap();
     let real = crate::disk::RealDisk;
     let sim = disk_with("other", b"");
     let disks: [(&dyn Disk, &Path); 2] = [(&real, dir.path()), (&sim, Path::new("/d"))];
     for (disk, dir) in disks {
-        let held = lock_directory(disk, dir).unwrap();
+        let guard = lock_directory(disk, dir).unwrap();
         assert!(matches!(lock_directory(disk, dir), Err(LockError::InUse { .. })));
-        drop(held);
+        drop(guard);
         lock_directory(disk, dir).unwrap();
     }
 }

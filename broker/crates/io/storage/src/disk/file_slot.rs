@@ -9,7 +9,7 @@ use super::{DiskError, FileLease, OpenMode, PartitionDir};
 /// A file of a [`PartitionDir`], opened on demand.
 #[derive(Debug, Default)]
 pub(crate) struct FileSlot {
-    held: OnceLock<Arc<CachedFile>>,
+    cached: OnceLock<Arc<CachedFile>>,
 }
 
 impl FileSlot {
@@ -19,7 +19,7 @@ impl FileSlot {
         name: impl FnOnce() -> String,
         mode: OpenMode,
     ) -> Result<FileLease, DiskError> {
-        self.held.get_or_init(Arc::default).open(
+        self.cached.get_or_init(Arc::default).open(
             partition_dir.files(),
             partition_dir.volume(),
             || partition_dir.path(&name()),
@@ -29,8 +29,8 @@ impl FileSlot {
 
     /// Drops the handle; readers that hold a clone keep the file open until they are done.
     pub(crate) fn close(&self) {
-        if let Some(held) = self.held.get() {
-            held.close();
+        if let Some(cached) = self.cached.get() {
+            cached.close();
         }
     }
 }

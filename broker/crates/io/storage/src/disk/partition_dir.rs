@@ -21,16 +21,16 @@ pub(crate) struct PartitionDir {
     changes: Arc<EntryChanges>,
     files: Arc<OpenFiles>,
     /// Suffix appended to every file name.
-    ending: &'static str,
+    suffix: &'static str,
 }
 
 /// Times of the last unsynced directory entry changes, by [`Volume::now`]; 0 for none.
 #[derive(Debug)]
 struct EntryChanges {
     /// Last change to entries inside the directory.
-    inside: AtomicU64,
+    entries_changed_at: AtomicU64,
     /// Last change to the directory's own name or its `partition.metadata`.
-    own: AtomicU64,
+    identity_changed_at: AtomicU64,
     /// Held during a sync, so that a concurrent caller does not return before it completes.
     syncing: Mutex<()>,
     volume: Arc<Volume>,
@@ -39,25 +39,31 @@ struct EntryChanges {
 impl PartitionDir {
     pub(crate) fn new(disk: Arc<dyn Disk>, dir: PathBuf) -> Self {
         let volume = disk.volume(&dir);
-        let (inside, own) = (AtomicU64::new(volume.now()), AtomicU64::new(volume.now()));
-        let changes = Arc::new(EntryChanges { inside, own, syncing: Mutex::default(), volume });
+        let (entries_changed_at, identity_changed_at) =
+            (AtomicU64::new(volume.now()), AtomicU64::new(volume.now()));
+        let changes = Arc::new(EntryChanges {
+            entries_changed_at,
+            identity_changed_at,
+            syncing: Mutex::default(),
+            volume,
+        });
         Self {
             files: disk.open_files(),
             disk: Arc::new(TrackingDisk { disk, changes: Arc::clone(&changes) }),
             dir: Arc::new(Mutex::new(dir)),
             changes,
-            ending: "",
+            suffix: "",
         }
     }
 
     /// A view of the same directory for staged replacement files.
-    pub(crate) fn staged(&self, ending: &'static str) -> Self {
+    pub(crate) fn staged(&self, suffix: &'static str) -> Self {
         Self {
             disk: Arc::clone(&self.disk),
             dir: Arc::clone(&self.dir),
             changes: Arc::clone(&self.changes),
             files: Arc::clone(&self.files),
-            ending,
+            suffix,
         }
     }
 
@@ -79,7 +85,7 @@ impl PartitionDir {
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         let mut path = self.dir.lock().unpoisoned().join(name).into_os_string();
-        path.push(self.ending);
+        path.push(self.suffix);
         path.into()
     }
 
@@ -87,7 +93,7 @@ impl PartitionDir {
         let mut dir = self.dir.lock().unpoisoned();
         self.disk.disk.rename(&dir, to)?;
         *dir = to.to_path_buf();
-        self.changes.own.store(self.volume().now(), Ordering::Release);
+        self.changes.identity_changed_at.store(self.volume().now(), Ordering::Release);
         Ok(())
     }
 
@@ -95,8 +101,10 @@ impl PartitionDir {
     /// the file system's whole journal.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
         let _syncing = self.changes.syncing.lock().unpoisoned();
-        self.changes.sync_if_changed(&self.changes.inside, || self.disk.sync_dir(&self.dir()))?;
-        self.changes.sync_if_changed(&self.changes.own, || {
+        self.changes.sync_if_changed(&self.changes.entries_changed_at, || {
+            self.disk.sync_dir(&self.dir())
+        })?;
+        self.changes.sync_if_changed(&self.changes.identity_changed_at, || {
             let dir = self.dir();
             match self.disk.open(&dir.join(PARTITION_METADATA_FILE), OpenMode::Write) {
                 Ok(file) => file.sync()?,
@@ -136,7 +144,7 @@ impl TrackingDisk {
     /// Records a change, even a failed and possibly partial one. Must follow the operation, or a
     /// concurrent sync could miss it.
     fn track<T>(&self, result: Result<T, DiskError>) -> Result<T, DiskError> {
-        self.changes.inside.store(self.changes.volume.now(), Ordering::Release);
+        self.changes.entries_changed_at.store(self.changes.volume.now(), Ordering::Release);
         result
     }
 }

@@ -240,15 +240,15 @@ mod tests {
         append(&reserve, 5_000).unwrap();
         assert!(!reserve.is_held());
         append(&reserve, 4_000).unwrap();
-        assert!(append(&reserve, 4_000).unwrap_err().is_full(), "it is used up");
+        assert!(append(&reserve, 4_000).unwrap_err().is_full(), "the reserve should be exhausted");
         sim.limit_capacity(3_200_000);
         append(&reserve, 4_000).unwrap();
         assert!(reserve.is_held(), "the reserve is recreated");
         // The reserve survives a restart.
-        let again = ReserveDisk::new(Arc::new(sim.clone()), Path::new(DIR));
+        let reopened = ReserveDisk::new(Arc::new(sim.clone()), Path::new(DIR));
         sim.limit_capacity(0);
-        append(&again, 1).unwrap_err();
-        assert!(!again.is_held());
+        append(&reopened, 1).unwrap_err();
+        assert!(!reopened.is_held());
     }
 
     #[test]

@@ -14,7 +14,7 @@ fn entries(cache: &EpochCache) -> Vec<(i32, i64)> {
 }
 
 #[test]
-fn file_is_as_kafka_writes_it() {
+fn checkpoint_matches_kafka_format() {
     let cache = cache(&[(0, 0), (7, 1234)]);
     assert_eq!(render(&cache), "0\n2\n0 0\n7 1234\n");
     assert_eq!(parse(render(&cache).as_bytes()).unwrap(), cache);
@@ -35,30 +35,33 @@ fn assign_drops_conflicting_entries() {
 }
 
 #[test]
-fn ends_of_epochs_are_those_of_kafka() {
+fn epoch_end_offsets_match_kafka() {
     let cache = cache(&[(2, 10), (4, 20), (7, 30)]);
     let end = |epoch| {
-        let found = cache.end_for(epoch, 50);
-        (found.epoch, found.end_offset)
+        let epoch_end = cache.end_for(epoch, 50);
+        (epoch_end.epoch, epoch_end.end_offset)
     };
-    assert_eq!(end(7), (7, 50), "the latest ends with the log");
-    assert_eq!(end(8), (-1, -1), "unknown and above");
+    assert_eq!(end(7), (7, 50), "the latest epoch ends at the log end");
+    assert_eq!(end(8), (-1, -1), "future epoch");
     assert_eq!(end(-1), (-1, -1));
-    assert_eq!(end(1), (1, 10), "below the first");
+    assert_eq!(end(1), (1, 10), "before the first epoch");
     assert_eq!(end(4), (4, 30));
-    assert_eq!(end(5), (4, 30), "between two");
+    assert_eq!(end(5), (4, 30), "gap between epochs");
     assert_eq!(EpochCache::default().end_for(0, 50), EpochEnd::UNDEFINED);
 }
 
 #[test]
 fn epochs_of_offsets() {
     let cache = cache(&[(2, 10), (4, 20)]);
-    let of = |offset| cache.epoch_of(offset);
-    assert_eq!([of(9), of(10), of(19), of(20), of(99)], [None, Some(2), Some(2), Some(4), Some(4)]);
+    let epoch_at = |offset| cache.epoch_of(offset);
+    assert_eq!(
+        [epoch_at(9), epoch_at(10), epoch_at(19), epoch_at(20), epoch_at(99)],
+        [None, Some(2), Some(2), Some(4), Some(4)]
+    );
 }
 
 #[test]
-fn truncation_follows_the_log() {
+fn truncates_head_and_tail() {
     let mut cache = cache(&[(2, 10), (4, 20), (7, 30)]);
     assert!(cache.truncate_tail(30));
     assert_eq!(entries(&cache), [(2, 10), (4, 20)]);

@@ -108,7 +108,7 @@ impl<const N: usize> Entries<N> {
         let FileLease { file, handle } = self.open(partition_dir)?;
         let (bytes, end) = (self.pending.as_flattened(), self.written * N as u64);
         let written = file.write_at(&[IoSlice::new(bytes)], end);
-        // A short write must not stay: `truncate` drops pending entries in memory only.
+        // Undo a short write, because `truncate` drops pending entries only in memory.
         let written = written.or_else(|error| file.truncate(end).and(Err(error)));
         self.unsynced.record(partition_dir, handle);
         written?;

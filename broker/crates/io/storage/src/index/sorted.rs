@@ -59,7 +59,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         self.entries.last().map(|entry| E::decode(self.base, entry))
     }
 
-    /// Adds an entry unless it does not follow the last one.
+    /// Appends an entry. Ignores out-of-order entries.
     pub(crate) fn push(
         &mut self,
         partition_dir: &PartitionDir,
@@ -91,8 +91,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         self.entries.truncate(partition_dir, found.map_or(0, |(number, _)| number + 1))
     }
 
-    /// After an unclean shutdown: drops entries that end at or above `offset`, and everything from
-    /// the first entry on that does not follow its predecessor.
+    /// Truncates at the first entry that is out of order or at or above `offset`. Used in recovery.
     pub(crate) fn keep_below(
         &mut self,
         partition_dir: &PartitionDir,

@@ -1,4 +1,4 @@
-//! Bytes as Apache Kafka's own index classes write them.
+//! Index tests. The expected bytes were written by Apache Kafka.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -29,7 +29,7 @@ fn unhex(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn offset_index_is_as_kafka_writes_it() {
+fn offset_index_matches_kafka_format() {
     let partition_dir = partition_dir();
     let mut index = OffsetIndex::new(1000, "x.index".into());
     for (offset, position) in [(1004, 0), (1019, 4711)] {
@@ -40,7 +40,7 @@ fn offset_index_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn time_index_is_as_kafka_writes_it() {
+fn time_index_matches_kafka_format() {
     let partition_dir = partition_dir();
     let mut index = TimeIndex::new(1000, "x.timeindex".into());
     for (timestamp, offset) in [(1_700_000_000_000, 1004), (1_700_000_000_500, 1019)] {
@@ -55,7 +55,7 @@ fn time_index_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn txn_index_is_as_kafka_writes_it() {
+fn txn_index_matches_kafka_format() {
     let partition_dir = partition_dir();
     let mut index = TxnIndex::new("x.txnindex".into());
     let txn = |producer_id, first_offset, last_offset, last_stable_offset| AbortedTxn {
@@ -73,7 +73,7 @@ fn txn_index_is_as_kafka_writes_it() {
 }
 
 #[test]
-fn a_last_stable_offset_that_is_too_high_hides_no_aborted_transaction() {
+fn finds_aborted_txns_despite_inflated_last_stable_offset() {
     let partition_dir = partition_dir();
     let mut index = TxnIndex::new("x.txnindex".into());
     let written = [0, 2].map(|first_offset| AbortedTxn {
@@ -85,9 +85,9 @@ fn a_last_stable_offset_that_is_too_high_hides_no_aborted_transaction() {
     for txn in written {
         index.push(&partition_dir, txn).unwrap();
     }
-    let mut found = Vec::new();
-    assert!(index.collect(&partition_dir, 0, 4, &mut found).unwrap());
-    assert_eq!(found, written);
+    let mut aborted = Vec::new();
+    assert!(index.collect(&partition_dir, 0, 4, &mut aborted).unwrap());
+    assert_eq!(aborted, written);
 }
 
 #[test]
@@ -111,9 +111,9 @@ fn lookups_find_the_floor_in_file_and_memory() {
     index.truncate_to(&partition_dir, 5_060).unwrap();
     assert_eq!(index.last(), Some(OffsetEntry { offset: 5_050, position: 50_000 }));
     index.entries.release(&partition_dir).unwrap();
-    let mut again = OffsetIndex::new(50, "x.index".into());
-    again.load(&partition_dir).unwrap();
-    assert_eq!(again.last(), Some(OffsetEntry { offset: 5_050, position: 50_000 }));
+    let mut reloaded = OffsetIndex::new(50, "x.index".into());
+    reloaded.load(&partition_dir).unwrap();
+    assert_eq!(reloaded.last(), Some(OffsetEntry { offset: 5_050, position: 50_000 }));
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn torn_index_keeps_valid_prefix() {
 }
 
 #[test]
-fn a_short_write_leaves_no_entry_behind() {
+fn rolls_back_short_write() {
     let disk = SimDisk::new(0);
     disk.create_dir(Path::new(DIR)).unwrap();
     let partition_dir = PartitionDir::new(Arc::new(disk.clone()), PathBuf::from(DIR));

@@ -22,7 +22,7 @@ pub struct AbortedTxn {
 
 impl AbortedTxn {
     /// A loss of power can leave zeros, which read as a transaction of producer 0 without records.
-    fn is_possible(&self) -> bool {
+    fn is_valid(&self) -> bool {
         self.first_offset < self.last_offset
     }
 }
@@ -43,7 +43,7 @@ impl TxnIndex {
         !size.is_multiple_of(ENTRY as u64)
     }
 
-    /// Adds an entry unless its marker is not above the last one's.
+    /// Appends an entry. Ignores out-of-order markers.
     pub(crate) fn push(
         &mut self,
         partition_dir: &PartitionDir,
@@ -63,14 +63,14 @@ impl TxnIndex {
         self.entries.push(partition_dir, bytes)
     }
 
-    /// Adds those transactions to `found` that have records in `fetch_offset..upper`. Returns
-    /// whether later segments cannot have any more of them.
+    /// Adds the transactions that overlap `fetch_offset..upper` to `aborted`. Returns whether the
+    /// search is complete.
     pub(crate) fn collect(
         &mut self,
         partition_dir: &PartitionDir,
         fetch_offset: i64,
         upper: i64,
-        found: &mut Vec<AbortedTxn>,
+        aborted: &mut Vec<AbortedTxn>,
     ) -> Result<bool, IndexError> {
         let mut number = 0;
         loop {
@@ -80,9 +80,8 @@ impl TxnIndex {
             }
             number += page.len() as u64;
             for txn in page.iter().map(decode) {
-                if txn.is_possible() && txn.last_offset >= fetch_offset && txn.first_offset < upper
-                {
-                    found.push(txn);
+                if txn.is_valid() && txn.last_offset >= fetch_offset && txn.first_offset < upper {
+                    aborted.push(txn);
                 }
                 // Followers of Apache Kafka and of Barnabas 0.1.0 may have written a last stable
                 // offset beyond the first records of later transactions.
@@ -93,8 +92,8 @@ impl TxnIndex {
         }
     }
 
-    /// After an unclean shutdown: drops transactions whose marker is at or above `offset`, and
-    /// everything from the first entry on that is not above its predecessor.
+    /// Truncates at the first entry that is out of order or has its marker at or above `offset`.
+    /// Used in recovery.
     pub(crate) fn keep_below(
         &mut self,
         partition_dir: &PartitionDir,
@@ -103,7 +102,7 @@ impl TxnIndex {
         let mut last = i64::MIN;
         self.entries.keep_while(partition_dir, |entry| {
             let txn = decode(entry);
-            let grows = txn.last_offset > last && txn.is_possible();
+            let grows = txn.last_offset > last && txn.is_valid();
             last = txn.last_offset;
             grows && txn.last_offset < offset
         })
@@ -115,9 +114,9 @@ impl TxnIndex {
         partition_dir: &PartitionDir,
         offset: i64,
     ) -> Result<(), IndexError> {
-        let found =
+        let aborted =
             self.entries.floor(partition_dir, |entry| decode(entry).last_offset < offset)?;
-        self.entries.truncate(partition_dir, found.map_or(0, |(number, _)| number + 1))
+        self.entries.truncate(partition_dir, aborted.map_or(0, |(number, _)| number + 1))
     }
 }
 

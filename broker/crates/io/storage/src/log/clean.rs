@@ -35,8 +35,8 @@ pub struct CleanOptions<'a> {
     /// Tombstones and transaction markers at and above this offset stay, even after their delete
     /// horizon: another replica may still need them.
     pub removal_bound: i64,
-    /// Whether to clean a log without dirty segments too, to remove what [`Cleaned::held`]
-    /// reported.
+    /// Whether to clean even without dirty segments, to remove tombstones and markers that the
+    /// removal bound previously retained.
     pub revisits: bool,
     /// Throttling callback. Receives the bytes read and written since the last call.
     pub pace: &'a dyn Fn(u64) -> Pace,
@@ -87,8 +87,8 @@ impl Log {
         now_ms: i64,
     ) -> Result<Cleanable, LogError> {
         let config = self.config();
-        let known = cleaned.filter(|offset| (view.start..=view.end).contains(offset));
-        let from = known.unwrap_or(view.start);
+        let checkpoint = cleaned.filter(|offset| (view.start..=view.end).contains(offset));
+        let from = checkpoint.unwrap_or(view.start);
         let high_watermark = self.high_watermark();
         let bounds = CleaningBounds {
             from,
@@ -132,15 +132,15 @@ impl Log {
         options: &CleanOptions<'_>,
     ) -> Result<Cleaned, CleanError> {
         let _cleaning = self.cleaning.lock().unpoisoned();
-        let (cuts, view) = self.versioned_view();
-        if self.has_failed() || options.truncations.is_some_and(|before| before != cuts) {
+        let (truncations, view) = self.versioned_view();
+        if self.has_failed() || options.truncations.is_some_and(|before| before != truncations) {
             return Err(CleanError::Interrupted);
         }
         let cleanable = self.cleanable_in(&view, cleaned, options.now_ms)?;
         let cleaning = Cleaning {
             log: self,
             options,
-            truncations: cuts,
+            truncations,
             partition_dir: self.partition_dir(),
             config: self.config(),
             view,

@@ -47,9 +47,9 @@ impl Recovery<'_> {
         let first = &self.segments[0];
         let start = self.options.log_start_offset.max(first.base());
         let epochs = self.epochs.as_ref().and_then(|epochs| epochs.entries().first());
-        let known_from = epochs.map_or(i64::MAX, |epoch| epoch.start_offset);
-        if known_from > start {
-            return Ok(Some(known_from));
+        let first_epoch_start = epochs.map_or(i64::MAX, |epoch| epoch.start_offset);
+        if first_epoch_start > start {
+            return Ok(Some(first_epoch_start));
         }
         // The first epoch advances with the log start, but the first segment may still hold older
         // records.

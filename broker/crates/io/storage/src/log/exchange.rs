@@ -58,18 +58,19 @@ impl Log {
         let ends = epochs.iter().skip(1).map(|next| next.start_offset).chain([self.end_offset()]);
         for (index, (entry, end)) in epochs.iter().zip(ends).enumerate() {
             let in_source = source.end_offset_for_epoch(entry.epoch);
-            let known = in_source.epoch == entry.epoch;
+            let has_epoch = in_source.epoch == entry.epoch;
             let is_last = index + 1 == epochs.len();
             let agrees = in_source.end_offset == end
                 || is_last && in_source.end_offset > end
                 // Apache Kafka's compaction may have removed the first batch of the next epoch.
                 || in_source.end_offset < end && !self.has_batch_in(in_source.end_offset, end)?;
-            if known && agrees {
+            if has_epoch && agrees {
                 continue;
             }
             // An epoch missing from the source was truncated entirely.
-            let agreed = if known { in_source.end_offset.min(end) } else { entry.start_offset };
-            self.truncate_to(agreed.min(source.end_offset()), now_ms)?;
+            let common_end =
+                if has_epoch { in_source.end_offset.min(end) } else { entry.start_offset };
+            self.truncate_to(common_end.min(source.end_offset()), now_ms)?;
             break;
         }
         if self.end_offset() > source.end_offset() {
@@ -165,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_follows_appends_deletions_and_truncations() {
+    fn copy_tracks_appends_deletions_and_truncations() {
         let (source, copy) = pair();
         for number in 0..30 {
             source.append_as_leader(&[batch(3, 50)], number / 10, Origin::Client, 1_000).unwrap();
@@ -216,7 +217,7 @@ mod tests {
         assert_eq!((log.recovery_point(), copy.recovery_point()), (0, 6));
         copy.delete().unwrap();
         assert!(!log.has_failed() && copy.has_failed());
-        assert!(!range.read().unwrap().is_empty(), "a read that began before");
+        assert!(!range.read().unwrap().is_empty(), "an earlier range should stay readable");
         append(&log, batch(3, 50));
         assert_eq!(read_all(&log, 0).len(), 11);
         log.flush_all().unwrap();

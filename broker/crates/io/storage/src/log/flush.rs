@@ -24,7 +24,7 @@ impl Log {
         if upto.min(self.end_offset()) <= self.recovery_point() {
             return Ok(());
         }
-        let (cuts, view) = self.versioned_view();
+        let (truncations, view) = self.versioned_view();
         let from = self.recovery_point();
         let upto = upto.min(view.end);
         if upto <= from {
@@ -52,7 +52,7 @@ impl Log {
         }
         // After a concurrent truncation, these offsets may hold new, unsynced records.
         let _writer = self.writer.lock().unpoisoned();
-        if self.truncations() == cuts {
+        if self.truncations() == truncations {
             self.recovery_point.store(upto, Ordering::Release);
         }
         Ok(())

@@ -8,12 +8,12 @@ use crate::epoch;
 use crate::segment::{Stage, Suffix, parse_file_name};
 
 impl Log {
-    /// Returns the base offset of the first segment, other than the last, whose `.log` file is
-    /// missing while one of its indexes exists. Changes nothing. Call it before [`Log::open`],
-    /// which removes such indexes. A missing last segment shows in the log end offset instead.
+    /// Returns the base offset of the first segment that has an index but no `.log` file. Call
+    /// before [`Log::open`], which removes orphaned indexes. A missing last segment is detected
+    /// from the log end offset instead.
     ///
-    /// A crash during retention or compaction leaves indexes behind, too. Unless `is_settled`
-    /// rules that out, only a gap in the synced part of an uncompacted log counts.
+    /// A crash during retention or compaction also leaves orphaned indexes. Unless `is_strict`
+    /// rules out such a crash, only gaps in the synced part of an uncompacted log are reported.
     ///
     /// # Errors
     ///
@@ -21,7 +21,7 @@ impl Log {
     pub fn missing_segment(
         disk: &dyn Disk,
         options: &OpenOptions,
-        is_settled: bool,
+        is_strict: bool,
     ) -> Result<Option<i64>, DiskError> {
         let (mut logs, mut indexes) = (BTreeSet::new(), BTreeSet::new());
         for file in disk.list(&options.dir)?.iter().filter_map(|it| parse_file_name(&it.name)) {
@@ -41,9 +41,9 @@ impl Log {
             let is_missing = if next <= options.log_start_offset {
                 false
             } else if is_first {
-                is_settled && !options.config.is_tiered && has_epoch_below(disk, options, next)?
+                is_strict && !options.config.is_tiered && has_epoch_below(disk, options, next)?
             } else {
-                is_settled || (!options.config.compact && next <= options.recovery_point)
+                is_strict || (!options.config.compact && next <= options.recovery_point)
             };
             if is_missing {
                 return Ok(Some(base));

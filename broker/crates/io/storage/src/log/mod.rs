@@ -153,7 +153,7 @@ impl Log {
         self.view.lock().unpoisoned().start
     }
 
-    /// Everything below it survives a crash of the machine. Does not block.
+    /// The offset below which the log is durable. Does not block.
     #[must_use]
     pub fn recovery_point(&self) -> i64 {
         self.recovery_point.load(Ordering::Acquire)
@@ -165,8 +165,8 @@ impl Log {
         self.high_watermark.load(Ordering::Acquire)
     }
 
-    /// Sets the high watermark, which bounds what retention deletes and decides which ended
-    /// transactions no longer hold the last stable offset back. Does not block.
+    /// Sets the high watermark, which limits retention and advances the last stable offset. Does
+    /// not block.
     pub fn set_high_watermark(&self, high_watermark: i64) {
         let (start, end) = {
             let view = self.view.lock().unpoisoned();

@@ -16,7 +16,7 @@ use crate::segment::{PendingBatch, Segment, Suffix, file_name};
 
 /// Result of checking an append against the producers' state.
 pub(super) enum ProducerCheck {
-    /// The batch is one that its producer wrote before.
+    /// The batch duplicates an earlier batch.
     Duplicate(BatchMeta),
     Accepted(ProducerUpdates),
 }
@@ -104,8 +104,8 @@ impl Log {
             let header = &batch.header;
             let checked = origin == Origin::Client && !is_seeded(Bug::IgnoreDuplicates);
             if checked && header.has_producer() {
-                let known = producers.get(header.producer_id);
-                if let Some(duplicate) = known.and_then(|entry| entry.find_duplicate(header)) {
+                let producer = producers.get(header.producer_id);
+                if let Some(duplicate) = producer.and_then(|entry| entry.find_duplicate(header)) {
                     return Ok(ProducerCheck::Duplicate(*duplicate));
                 }
             }
@@ -132,23 +132,22 @@ impl Log {
         }
     }
 
-    /// First offset of a transaction that is open, or ended by a marker not below the high
-    /// watermark: the last stable offset is the lower of this and the high watermark. Does not
-    /// block.
+    /// The first offset of the earliest open or unreplicated transaction. The last stable offset is
+    /// the minimum of this and the high watermark. Does not block.
     #[must_use]
     pub fn first_unstable_offset(&self) -> Option<i64> {
         let start = self.start_offset();
         self.producers.lock().unpoisoned().first_unstable().map(|offset| offset.max(start))
     }
 
-    /// The transactions that no marker has ended. Does not block.
+    /// The open transactions. Does not block.
     #[must_use]
     pub fn open_transactions(&self) -> Vec<OpenTransaction> {
         let producers = self.producers.lock().unpoisoned();
         let open: Vec<ProducerEntry> = producers.in_transaction().cloned().collect();
         drop(producers);
         let view = self.view.lock().unpoisoned().clone();
-        let found = open.into_iter().filter_map(|producer| {
+        let transactions = open.into_iter().filter_map(|producer| {
             let first_offset = producer.txn_first_offset?;
             let last_offset = producer.last_offset().max(first_offset);
             Some(OpenTransaction {
@@ -159,7 +158,7 @@ impl Log {
                 written_ms: view.segments[view.floor(last_offset)].created_ms(),
             })
         });
-        found.collect()
+        transactions.collect()
     }
 
     /// The producers known to the partition, by id. Does not block.
@@ -199,7 +198,7 @@ impl Log {
         self.with_view(|view| Ok(view.aborted(start, upper)?))
     }
 
-    /// Writes the producers' state to a file named by the log's end, unless there is one.
+    /// Writes a producer snapshot at the log end offset, unless it already exists.
     pub(super) fn take_snapshot(&self, writer: &mut Writer) -> Result<(), DiskError> {
         let (content, end) = {
             let producers = self.producers.lock().unpoisoned();

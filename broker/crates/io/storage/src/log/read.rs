@@ -9,7 +9,7 @@ use crate::segment::{FileRange, Segment};
 pub struct ReadRequest {
     /// First offset to read. Its batch may start earlier.
     pub offset: i64,
-    /// Bytes to return at most.
+    /// Maximum bytes to return.
     pub max_bytes: usize,
     /// Offset at which to stop: the high watermark, last stable offset or log end.
     pub upper: i64,
@@ -22,7 +22,7 @@ pub struct ReadRequest {
 /// Result of a read.
 #[derive(Clone, Debug, Default)]
 pub struct ReadResult {
-    /// The bytes, of one segment. `None` if there are none.
+    /// The byte range within one segment; `None` if empty.
     pub range: Option<FileRange>,
     /// Aborted transactions, if requested.
     pub aborted: Option<Vec<AbortedTxn>>,

@@ -59,7 +59,7 @@ impl StagedSegment {
         for suffix in SUFFIXES {
             let path = |stage| self.partition_dir.path(&self.name(suffix, stage));
             match self.partition_dir.disk().rename(&path(from), &path(to)) {
-                // Without aborted transactions there is no index of them.
+                // A segment without aborted transactions has no transaction index.
                 Err(error) if !error.is_not_found() || suffix != Suffix::TxnIndex => {
                     return Err(error);
                 }
@@ -99,7 +99,7 @@ impl Log {
         &self,
         old: &[Arc<Segment>],
         staged: &StagedSegment,
-        cuts: u64,
+        truncations: u64,
         now_ms: i64,
     ) -> Result<bool, CleanError> {
         let mut writer = self.writer.lock().unpoisoned();
@@ -108,7 +108,7 @@ impl Log {
         let now = view.segments.get(first..first + old.len()).unwrap_or_default();
         let is_same = now.len() == old.len() && now.iter().zip(old).all(|(a, b)| Arc::ptr_eq(a, b));
         let is_usable = !self.is_deleted() && !self.has_failed();
-        if !is_same || !is_usable || self.truncations() != cuts {
+        if !is_same || !is_usable || self.truncations() != truncations {
             return Err(CleanError::Interrupted);
         }
         staged.rename(Stage::Cleaned, Stage::Swap)?;

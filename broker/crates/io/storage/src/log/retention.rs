@@ -38,10 +38,9 @@ enum RetentionDecision {
 }
 
 impl Log {
-    /// Deletes segments below the log's start, and with `cleanup.policy` delete those over the
-    /// size and time limits; only what the high watermark has passed. The log's start moves up.
-    /// Their files are renamed now and removed by [`Log::remove_deleted`] after
-    /// `file.delete.delay.ms`.
+    /// Deletes segments below the log start offset and, with `cleanup.policy=delete`, segments that
+    /// exceed the retention size or time. Only segments below the high watermark are deleted. Files
+    /// are renamed now and removed by [`Log::remove_deleted`] after `file.delete.delay.ms`.
     ///
     /// # Errors
     ///
@@ -61,12 +60,11 @@ impl Log {
         Ok(result)
     }
 
-    /// Removes the files of segments that were deleted long enough ago; returns how many files
-    /// are left to remove.
+    /// Removes deleted segment files whose delay has expired. Returns the number still pending.
     ///
     /// # Errors
     ///
-    /// Fails on a disk error; what was not removed is tried again next time.
+    /// Fails on a disk error. The next call retries the remaining files.
     pub fn remove_deleted(&self, now_ms: i64) -> Result<usize, DiskError> {
         // Remove files outside the lock, since large files are slow to delete.
         let mut due: Vec<_> = self
@@ -139,7 +137,7 @@ impl Log {
         })
     }
 
-    /// Deletes the oldest segments, up to the first that stays.
+    /// Deletes the oldest segments until `decide` returns `Keep`.
     fn delete_while(
         &self,
         writer: &mut Writer,

@@ -55,23 +55,24 @@ pub(super) fn append(log: &Log, batch: EncodedBatch) -> AppendInfo {
 
 /// Every batch from `offset` on, read as a client does: (base offset, last offset).
 pub(super) fn read_all(log: &Log, mut offset: i64) -> Vec<(i64, i64)> {
-    let mut found = Vec::new();
+    let mut ranges = Vec::new();
     let end = log.end_offset();
     while offset < end {
         let request =
             ReadRequest { offset, max_bytes: 300, upper: end, min_one: true, aborted: false };
         let result = log.read(&request).unwrap();
-        let bytes = result.range.expect("there is a batch below the end").read().unwrap();
+        let bytes =
+            result.range.expect("read below the log end should return data").read().unwrap();
         let before = offset;
         for batch in barnabas_records::Batches::new(bytes) {
             let batch = batch.unwrap();
             batch.verify().unwrap();
             if batch.header.last_offset() >= offset {
-                found.push((batch.header.base_offset, batch.header.last_offset()));
+                ranges.push((batch.header.base_offset, batch.header.last_offset()));
                 offset = batch.header.next_offset();
             }
         }
         assert!(offset > before, "no progress at {offset}");
     }
-    found
+    ranges
 }

@@ -68,7 +68,7 @@ fn find_newest(
     let mut newest: Option<(i64, &Segment)> = None;
     for segment in view.segments.iter() {
         let Some(timestamp) = newest_of(segment)? else { continue };
-        if newest.is_none_or(|(known, _)| timestamp > known) {
+        if newest.is_none_or(|(max_so_far, _)| timestamp > max_so_far) {
             newest = Some((timestamp, segment));
         }
     }

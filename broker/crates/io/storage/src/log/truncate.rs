@@ -35,10 +35,11 @@ impl Log {
             return Ok(true);
         }
         let keep = view.floor(offset) + 1;
-        let kept = Arc::new(view.segments[..keep].to_vec());
-        let last = Arc::clone(&kept[keep - 1]);
+        let retained = Arc::new(view.segments[..keep].to_vec());
+        let last = Arc::clone(&retained[keep - 1]);
         let end = last.base().max(last.end_below(offset).map_err(|e| self.walk_error(e))?);
-        *self.view.lock().unpoisoned() = View { segments: kept, start: view.start.min(end), end };
+        *self.view.lock().unpoisoned() =
+            View { segments: retained, start: view.start.min(end), end };
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
         self.high_watermark.fetch_min(end, Ordering::AcqRel);
         self.truncate_files(&mut writer, &view.segments[keep..], &last, end, now_ms)

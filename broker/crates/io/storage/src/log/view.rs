@@ -41,14 +41,14 @@ impl View {
 
     /// Aborted transactions with records in `start..upper`.
     pub(super) fn aborted(&self, start: i64, upper: i64) -> Result<Vec<AbortedTxn>, DiskError> {
-        let mut found = Vec::new();
+        let mut result = Vec::new();
         for segment in &self.segments[self.floor(start)..] {
-            let complete = segment.aborted(start, upper, &mut found)?;
+            let complete = segment.aborted(start, upper, &mut result)?;
             if complete {
                 break;
             }
         }
-        Ok(found)
+        Ok(result)
     }
 }
 
@@ -61,20 +61,20 @@ impl Log {
     ) -> Result<T, ReadError> {
         let mut view = self.view.lock().unpoisoned().clone();
         loop {
-            let found = read(&view);
-            let may_be_gone = match &found {
+            let result = read(&view);
+            let may_be_gone = match &result {
                 Err(ReadError::Disk(error)) => error.is_not_found(),
                 Err(ReadError::Corrupt { .. }) => true,
                 _ => false,
             };
             if !may_be_gone || self.is_deleted() {
-                return found;
+                return result;
             }
             // Wait for a concurrent mutation to finish.
             drop(self.writer.lock().unpoisoned());
             let now = self.view.lock().unpoisoned().clone();
             if Arc::ptr_eq(&now.segments, &view.segments) {
-                return found;
+                return result;
             }
             view = now;
         }

@@ -14,12 +14,11 @@ pub enum Origin {
     Client,
     /// A coordinator of this broker (groups, transactions, markers): epochs are checked.
     Coordinator,
-    /// A coordinator that ends a transaction of a producer with an epoch per transaction
-    /// (KIP-890): the marker's epoch has to be later than that of the records.
+    /// A marker with a bumped producer epoch (KIP-890), which must exceed the epoch of the records.
     NextEpoch,
     /// The metadata quorum's leader: validated like `Coordinator`.
     Raft,
-    /// The partition's leader has checked: only state is updated.
+    /// Replication from the leader: updates state without validation.
     Replication,
 }
 
@@ -30,8 +29,7 @@ pub(crate) struct Marker {
     pub(crate) coordinator_epoch: i32,
 }
 
-/// A copy of the producer's state with the batches of this append; it becomes the state once they
-/// are written.
+/// Pending changes to a producer's state, applied after the batches are written.
 #[derive(Clone, Debug)]
 pub(crate) struct ProducerAppend {
     current: ProducerEntry,

@@ -61,9 +61,9 @@ pub struct ProducerEntry {
     pub last_timestamp: i64,
     /// First offset of the open transaction.
     pub txn_first_offset: Option<i64>,
-    /// The last batches of this epoch, oldest first; the first `kept` are valid.
+    /// The last batches of this epoch, oldest first. The first `batch_count` are valid.
     batches: [BatchMeta; BATCHES_KEPT],
-    kept: u8,
+    batch_count: u8,
 }
 
 impl ProducerEntry {
@@ -75,14 +75,14 @@ impl ProducerEntry {
             last_timestamp: -1,
             txn_first_offset: None,
             batches: [BatchMeta::default(); BATCHES_KEPT],
-            kept: 0,
+            batch_count: 0,
         }
     }
 
     /// The remembered batches, oldest first.
     #[must_use]
     pub fn batches(&self) -> &[BatchMeta] {
-        &self.batches[..usize::from(self.kept)]
+        &self.batches[..usize::from(self.batch_count)]
     }
 
     /// The newest batch.
@@ -117,18 +117,18 @@ impl ProducerEntry {
     pub(crate) fn set_epoch(&mut self, epoch: i16) {
         if self.producer_epoch != epoch {
             self.producer_epoch = epoch;
-            self.kept = 0;
+            self.batch_count = 0;
         }
     }
 
     pub(crate) fn add_batch(&mut self, epoch: i16, batch: BatchMeta) {
         self.set_epoch(epoch);
-        if usize::from(self.kept) == BATCHES_KEPT {
+        if usize::from(self.batch_count) == BATCHES_KEPT {
             self.batches.rotate_left(1);
-            self.kept -= 1;
+            self.batch_count -= 1;
         }
-        self.batches[usize::from(self.kept)] = batch;
-        self.kept += 1;
+        self.batches[usize::from(self.batch_count)] = batch;
+        self.batch_count += 1;
         self.last_timestamp = batch.timestamp;
     }
 }

@@ -86,19 +86,19 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<ProducerEntry>, SnapshotError> 
     if !tail.is_empty() || u32::try_from(entries.len()) != Ok(count) {
         return Err(SnapshotError::Length);
     }
-    let mut found: Vec<ProducerEntry> = Vec::new();
+    let mut producers: Vec<ProducerEntry> = Vec::new();
     for bytes in entries {
         let id = i64::from_be_bytes(at(bytes, 0));
-        match found.last_mut().filter(|last| last.producer_id == id) {
+        match producers.last_mut().filter(|last| last.producer_id == id) {
             Some(last) => decode_into(last, bytes),
             None => {
                 let mut entry = ProducerEntry::new(id);
                 decode_into(&mut entry, bytes);
-                found.push(entry);
+                producers.push(entry);
             }
         }
     }
-    Ok(found)
+    Ok(producers)
 }
 
 /// Merges a snapshot entry into its producer's state.

@@ -26,9 +26,10 @@ fn append(state: &mut Producers, header: &BatchHeader) -> Result<(), ProducerErr
 }
 
 #[test]
-fn sequences_follow_one_another() {
+fn rejects_sequence_gaps_and_stale_epochs() {
     let mut state = Producers::default();
-    append(&mut state, &header(1, 0, 17, 3, false)).expect("no state: any first sequence");
+    append(&mut state, &header(1, 0, 17, 3, false))
+        .expect("an unknown producer may start at any sequence");
     append(&mut state, &header(1, 0, 20, 1, false)).unwrap();
     let gap = append(&mut state, &header(1, 0, 22, 1, false));
     let expected = ProducerError::OutOfOrderSequence { producer_id: 1, sequence: 22, last: 20 };
@@ -61,17 +62,17 @@ fn detects_duplicates_of_last_five_batches() {
         append(&mut state, &header(1, 0, sequence, 1, false)).unwrap();
     }
     let entry = state.get(1).unwrap();
-    let known = |sequence| entry.find_duplicate(&header(1, 0, sequence, 1, false)).is_some();
+    let is_duplicate = |sequence| entry.find_duplicate(&header(1, 0, sequence, 1, false)).is_some();
     assert_eq!(
-        (0..8).map(known).collect::<Vec<_>>(),
+        (0..8).map(is_duplicate).collect::<Vec<_>>(),
         [false, false, true, true, true, true, true, false]
     );
     assert!(entry.find_duplicate(&header(1, 1, 6, 1, false)).is_none(), "another epoch");
-    assert!(entry.find_duplicate(&header(1, 0, 5, 2, false)).is_none(), "another extent");
+    assert!(entry.find_duplicate(&header(1, 0, 5, 2, false)).is_none(), "different sequence range");
 }
 
 #[test]
-fn a_transaction_takes_transactional_batches_only() {
+fn rejects_non_transactional_batch_in_transaction() {
     let mut state = Producers::default();
     append(&mut state, &header(1, 0, 0, 1, true)).unwrap();
     assert_eq!(state.first_unstable(), Some(0));
@@ -109,7 +110,7 @@ fn markers_end_transactions_and_fence() {
 }
 
 #[test]
-fn a_late_marker_does_not_end_the_next_transaction() {
+fn late_marker_does_not_end_next_transaction() {
     let mut state = Producers::default();
     append(&mut state, &header(1, 0, 0, 1, true)).unwrap();
     let marker = Marker { kind: ControlType::Commit, coordinator_epoch: 4 };
@@ -132,7 +133,7 @@ fn a_late_marker_does_not_end_the_next_transaction() {
 
 /// The maximum epoch cannot be bumped.
 #[test]
-fn only_in_the_last_epoch_a_marker_ends_the_transaction_of_its_own_epoch() {
+fn accepts_same_epoch_marker_only_at_max_epoch() {
     let end = |epoch: i16| -> Result<Option<bool>, ProducerError> {
         let mut state = Producers::default();
         append(&mut state, &header(1, epoch, 0, 1, true)).unwrap();
@@ -156,7 +157,7 @@ fn replicated_batches_are_not_validated() {
 }
 
 #[test]
-fn silent_producers_expire_unless_in_a_transaction() {
+fn expires_idle_producers_without_transaction() {
     let mut state = Producers::default();
     append(&mut state, &header(1, 0, 0, 1, false)).unwrap();
     append(&mut state, &header(2, 0, 0, 1, true)).unwrap();
@@ -167,7 +168,7 @@ fn silent_producers_expire_unless_in_a_transaction() {
 }
 
 #[test]
-fn a_producer_of_old_records_is_known_as_long_as_it_appends() {
+fn active_producer_with_old_timestamps_does_not_expire() {
     let mut state = Producers::default();
     for sequence in 0..3 {
         let batch = header(1, 0, sequence, 1, false);
@@ -176,11 +177,11 @@ fn a_producer_of_old_records_is_known_as_long_as_it_appends() {
         assert!(state.get(1).unwrap().find_duplicate(&batch).is_some(), "{sequence}");
     }
     state.expire(1_000_000, 100);
-    assert!(state.get(1).is_none(), "it fell silent");
+    assert!(state.get(1).is_none(), "idle producer should expire");
 }
 
 #[test]
-fn producers_beyond_the_limit_push_out_the_oldest() {
+fn evicts_oldest_producers_over_limit() {
     let mut state = Producers::default();
     for id in 0..70_000 {
         append(&mut state, &header(id, 0, 0, 1, false)).unwrap();
@@ -190,7 +191,7 @@ fn producers_beyond_the_limit_push_out_the_oldest() {
 }
 
 #[test]
-fn a_snapshot_far_beyond_the_limit_shrinks_with_the_first_append() {
+fn trims_oversized_snapshot_on_first_append() {
     let mut state = Producers::restore((0..200_000).map(ProducerEntry::new).collect(), 0, 0, 100);
     assert_eq!(state.entries().count(), 200_000);
     append(&mut state, &header(200_000, 0, 0, 1, false)).unwrap();
@@ -212,7 +213,7 @@ fn snapshot() -> Vec<u8> {
 }
 
 #[test]
-fn snapshots_are_as_kafka_writes_them() {
+fn snapshot_matches_kafka_format() {
     let entries = decode(&snapshot()).unwrap();
     let [first, second] = &entries[..] else { panic!("{entries:?}") };
     assert_eq!((first.producer_id, first.producer_epoch, first.coordinator_epoch), (77, 3, 5));
@@ -242,8 +243,8 @@ fn detects_duplicates_after_snapshot_restore() {
     assert!(restored.entries().eq(state.entries()));
     assert_eq!(restored.first_unstable(), state.first_unstable());
     for sequence in 2..7 {
-        let again = header(1, 0, sequence, 1, false);
-        assert!(restored.get(1).unwrap().find_duplicate(&again).is_some(), "{sequence}");
+        let retry = header(1, 0, sequence, 1, false);
+        assert!(restored.get(1).unwrap().find_duplicate(&retry).is_some(), "{sequence}");
     }
 }
 
@@ -263,7 +264,7 @@ fn rejects_corrupt_snapshots() {
 
 /// Apache Kafka drops the expired entries one by one, and keeps the last that is left.
 #[test]
-fn no_older_batch_outlives_the_newest_in_a_snapshot() {
+fn newest_snapshot_entry_expires_last() {
     let mut state = Producers::default();
     for (sequence, timestamp) in [900, 500, 700, 100, 300].into_iter().enumerate() {
         let mut batch = header(1, 0, sequence as i32, 1, false);
@@ -283,7 +284,7 @@ fn no_older_batch_outlives_the_newest_in_a_snapshot() {
 }
 
 #[test]
-fn restoring_leaves_out_the_expired() {
+fn restore_skips_expired_producers() {
     let mut old = ProducerEntry::new(1);
     old.last_timestamp = 10;
     let mut open = old.clone();

@@ -10,7 +10,7 @@ pub(crate) struct CompletedTxn {
     pub(crate) is_aborted: bool,
 }
 
-/// A transaction that no marker has ended in the partition.
+/// A transaction without a marker in this partition yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenTransaction {
     /// The producer that began the transaction.

@@ -78,10 +78,10 @@ impl Segment {
         &self,
         start: i64,
         upper: i64,
-        found: &mut Vec<AbortedTxn>,
+        aborted: &mut Vec<AbortedTxn>,
     ) -> Result<bool, DiskError> {
         let mut state = self.state.lock().unpoisoned();
-        match state.txns.collect(&self.partition_dir, start, upper, found) {
+        match state.txns.collect(&self.partition_dir, start, upper, aborted) {
             Ok(complete) => self.check_in_use().map(|()| complete),
             Err(IndexError::Disk(error)) => Err(error),
             Err(error @ IndexError::Corrupt { .. }) => {
@@ -154,15 +154,15 @@ impl SegmentState {
         if position == 0 {
             self.first_timestamp = Some(header.max_timestamp).filter(|ms| *ms >= 0);
         }
-        let known = match self.largest {
-            MaxTimestamp::Known(known) => known,
+        let previous = match self.largest {
+            MaxTimestamp::Known(previous) => previous,
             MaxTimestamp::Unread => self.times.last(),
         };
-        let grown = known.is_none_or(|known| header.max_timestamp > known.timestamp);
+        let grown = previous.is_none_or(|previous| header.max_timestamp > previous.timestamp);
         let largest = if grown && header.max_timestamp >= 0 {
             Some(TimeEntry { timestamp: header.max_timestamp, offset: last_offset })
         } else {
-            known
+            previous
         };
         self.largest = MaxTimestamp::Known(largest);
         if self.since_entry > index_interval {

@@ -128,9 +128,9 @@ impl Segment {
 
     /// Largest timestamp of the first batch; `None` if it has none.
     pub(crate) fn first_timestamp(&self) -> Result<Option<i64>, DiskError> {
-        let known = self.state.lock().unpoisoned().first_timestamp;
-        if known.is_some() || self.size() == 0 {
-            return Ok(known);
+        let cached = self.state.lock().unpoisoned().first_timestamp;
+        if cached.is_some() || self.size() == 0 {
+            return Ok(cached);
         }
         let file = self.file()?;
         let first = match Walk::new(file.as_ref(), 0, self.size()).next() {

@@ -120,12 +120,12 @@ impl SegmentState {
     /// last indexed batch.
     fn truncate_indexes(&mut self, segment: &Segment, offset: i64) -> Result<u64, WalkError> {
         let partition_dir = &segment.partition_dir;
-        let kept = self
+        let result = self
             .offsets
             .keep_below(partition_dir, offset)
             .and_then(|()| self.times.keep_below(partition_dir, offset))
             .and_then(|()| self.txns.keep_below(partition_dir, offset));
-        if let Err(IndexError::Disk(error)) = kept {
+        if let Err(IndexError::Disk(error)) = result {
             return Err(error.into());
         }
         self.since_entry = 0;

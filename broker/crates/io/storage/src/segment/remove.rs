@@ -16,12 +16,12 @@ impl Segment {
         let mut state = self.state.lock().unpoisoned();
         state.load_indexes(&self.partition_dir, self);
         // A corrupt index must not keep the others from being truncated.
-        for kept in [
+        for result in [
             state.txns.truncate_to(&self.partition_dir, first.base_offset),
             state.offsets.truncate_to(&self.partition_dir, first.base_offset),
             state.times.truncate_to(&self.partition_dir, first.base_offset),
         ] {
-            if let Err(IndexError::Disk(error)) = kept {
+            if let Err(IndexError::Disk(error)) = result {
                 return Err(error.into());
             }
         }

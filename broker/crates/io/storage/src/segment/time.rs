@@ -24,7 +24,7 @@ impl Segment {
     pub(crate) fn largest_timestamp(&self) -> Result<Option<TimeEntry>, IndexError> {
         let mut state = self.state.lock().unpoisoned();
         let largest = match state.largest {
-            MaxTimestamp::Known(known) => known,
+            MaxTimestamp::Known(cached) => cached,
             MaxTimestamp::Unread => self.read_largest(&mut state)?,
         };
         state.largest = MaxTimestamp::Known(largest);

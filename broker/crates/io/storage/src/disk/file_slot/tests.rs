@@ -8,7 +8,7 @@ use crate::disk::{
 
 const DIR: &str = "/d";
 /// A seed that gives the disk a low open file limit.
-const FEW: u64 = 3;
+const LOW_LIMIT_SEED: u64 = 3;
 
 /// A disk without volume-wide sync.
 #[derive(Debug)]
@@ -99,7 +99,7 @@ fn written(disk: Arc<dyn Disk>) -> (PartitionDir, Vec<File>) {
 
 #[test]
 fn many_files_need_few_handles() {
-    let (partition_dir, files) = written(Arc::new(SimDisk::new(FEW)));
+    let (partition_dir, files) = written(Arc::new(SimDisk::new(LOW_LIMIT_SEED)));
     for file in &files {
         let mut content = [0; 3];
         assert_eq!(file.open(&partition_dir).unwrap().file.read_at(&mut content, 0).unwrap(), 2);
@@ -111,8 +111,8 @@ fn many_files_need_few_handles() {
 }
 
 #[test]
-fn a_file_that_is_used_all_the_time_stays_open() {
-    let (partition_dir, files) = written(Arc::new(SimDisk::new(FEW)));
+fn keeps_frequently_used_file_open() {
+    let (partition_dir, files) = written(Arc::new(SimDisk::new(LOW_LIMIT_SEED)));
     let busy = File::new(100);
     let first = busy.open(&partition_dir).unwrap().handle;
     for file in &files {
@@ -123,7 +123,7 @@ fn a_file_that_is_used_all_the_time_stays_open() {
 
 #[test]
 fn volume_sync_covers_files_closed_unsynced() {
-    let disk = SimDisk::new(FEW);
+    let disk = SimDisk::new(LOW_LIMIT_SEED);
     let (partition_dir, mut files) = written(Arc::new(disk.clone()));
     assert!(!disk.is_synced(&files[0].path()));
     let before = disk.operations();
@@ -135,7 +135,7 @@ fn volume_sync_covers_files_closed_unsynced() {
 
 #[test]
 fn failed_volume_sync_is_reported_permanently() {
-    let disk = SimDisk::new(FEW);
+    let disk = SimDisk::new(LOW_LIMIT_SEED);
     let (partition_dir, mut files) = written(Arc::new(disk.clone()));
     disk.inject(Fault { operation: "sync", path: "", after: 0, times: 1, kind: FaultKind::Io });
     files[0].sync(&partition_dir).unwrap_err();
@@ -144,7 +144,7 @@ fn failed_volume_sync_is_reported_permanently() {
 
 #[test]
 fn syncs_before_close_without_volume_sync() {
-    let disk = SimDisk::new(FEW);
+    let disk = SimDisk::new(LOW_LIMIT_SEED);
     let (_partition_dir, files) = written(Arc::new(PlainDisk(disk.clone())));
     let open = files.iter().filter(|file| !disk.is_synced(&file.path())).count();
     assert!(open <= disk.open_files().limit(), "{open} closed files are not synced");
@@ -152,7 +152,7 @@ fn syncs_before_close_without_volume_sync() {
 
 #[test]
 fn file_is_unusable_after_failed_sync_on_close() {
-    let disk = SimDisk::new(FEW);
+    let disk = SimDisk::new(LOW_LIMIT_SEED);
     let (partition_dir, files) = written(Arc::new(PlainDisk(disk.clone())));
     let failing = File::new(100);
     let fault = Fault { operation: "sync", path: "100", after: 0, times: 1, kind: FaultKind::Io };

@@ -33,7 +33,7 @@ pub(super) struct Cleaning<'a> {
 
 impl Cleaning<'_> {
     pub(super) fn run(&self, cleanable: &Cleanable) -> Result<Cleaned, CleanError> {
-        let mut done =
+        let mut result =
             Cleaned { upto: cleanable.upto, truncations: self.truncations, ..Cleaned::default() };
         let (mut from, mut upto) = (cleanable.from, cleanable.upto);
         if upto <= from {
@@ -41,14 +41,14 @@ impl Cleaning<'_> {
             upto = self.view.segments[self.view.floor(from)].base();
             from = upto;
             if !self.options.revisits || upto == self.view.segments[0].base() {
-                return Ok(done);
+                return Ok(result);
             }
         }
         remove_staged_files(&self.partition_dir)?;
         // An old value may be removed only once the new value is durable.
         self.log.flush(upto)?;
         let (newest, covered) = self.newest_offsets(from, upto)?;
-        done.upto = covered.max(cleanable.from);
+        result.upto = covered.max(cleanable.from);
         let segments = &self.view.segments[..=self.view.floor(covered - 1)];
         let start = segments[0].base();
         let mut batch_filter = BatchFilter {
@@ -76,10 +76,10 @@ impl Cleaning<'_> {
             let old = &segments[range];
             let before: u64 = old.iter().map(|segment| segment.size()).sum();
             let after = self.rewrite(old, &mut batch_filter)?;
-            done.bytes_before += before;
-            done.bytes_after += after.unwrap_or(before);
+            result.bytes_before += before;
+            result.bytes_after += after.unwrap_or(before);
         }
-        Ok(Cleaned { held: batch_filter.held, ..done })
+        Ok(Cleaned { held: batch_filter.held, ..result })
     }
 
     /// Builds the offset map for `from..upto`, stopping early when it is full. Also returns the
@@ -214,7 +214,7 @@ impl Cleaning<'_> {
         Ok(())
     }
 
-    /// Visits the batches of a segment from a position on, each with whether it is the last one.
+    /// Visits a segment's batches from `position`. The callback's flag is true for the last batch.
     fn read<T>(
         &self,
         segment: &Segment,

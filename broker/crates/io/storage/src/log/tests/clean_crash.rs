@@ -91,10 +91,10 @@ fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
     assert!(found.iter().all(|(offset, pair)| appended[offset] == pair), "{context}: {found:?}");
     let newest = |records: &[(i64, Pair)], below: i64| -> BTreeMap<String, (i64, bool)> {
         let below = records.iter().filter(|(offset, _)| *offset < below);
-        let of = |(offset, (key, value)): &(i64, Pair)| {
+        let to_entry = |(offset, (key, value)): &(i64, Pair)| {
             (key.clone().unwrap(), (*offset, value.is_some()))
         };
-        below.map(of).collect()
+        below.map(to_entry).collect()
     };
     let present = newest(&found, end);
     for (key, (offset, has_value)) in newest(&model.appended, at_least) {
@@ -114,16 +114,16 @@ fn check_usable(log: &Log, present: &BTreeMap<String, (i64, bool)>, context: &st
     log.clean(None, &clean_options(100_000)).unwrap();
     let left = records(&batches(log));
     for (key, (offset, has_value)) in present {
-        let mut of_key = left.iter().filter(|(_, (found, _))| found.as_ref() == Some(key));
-        let last = of_key.next_back().map(|(offset, _)| *offset);
+        let mut key_records = left.iter().filter(|(_, (found, _))| found.as_ref() == Some(key));
+        let last = key_records.next_back().map(|(offset, _)| *offset);
         assert!(last >= Some(*offset) || !has_value, "{context}: {key} at {offset} is lost");
-        assert_eq!(of_key.next(), None, "{context}: {key} is there twice");
+        assert_eq!(key_records.next(), None, "{context}: {key} is there twice");
     }
     log.close().unwrap();
 }
 
 #[test]
-fn every_crash_point_of_a_cleaning_is_survived() {
+fn recovers_from_every_crash_point() {
     for seed in 0..SEEDS {
         let total = run(seed, u64::MAX).0.operations();
         for operation in 1..=total {
@@ -139,7 +139,7 @@ fn every_crash_point_of_a_cleaning_is_survived() {
 
 /// A crash while the next start completes or undoes a cleaning.
 #[test]
-fn completing_a_cleaning_can_be_interrupted() {
+fn survives_crash_during_swap_recovery() {
     for seed in 0..SEEDS {
         let (disk, _) = run(seed, u64::MAX);
         let is_exchange = |line: &String| line.contains("rename") || line.contains(".swap");
@@ -149,12 +149,12 @@ fn completing_a_cleaning_can_be_interrupted() {
             let (disk, model) = run(seed, operation as u64);
             let probe = disk.restart(CrashKind::Power, 7);
             drop(open(&probe));
-            for again in 1..=probe.operations() {
+            for second_crash in 1..=probe.operations() {
                 let second = disk.restart(CrashKind::Power, 7);
-                second.crash_at(again);
+                second.crash_at(second_crash);
                 drop(open(&second));
-                let third = second.restart(CrashKind::Power, again);
-                let context = format!("seed {seed} operation {operation} then {again}");
+                let third = second.restart(CrashKind::Power, second_crash);
+                let context = format!("seed {seed} operation {operation} then {second_crash}");
                 check(&third, &model, CrashKind::Power, &context);
             }
         }

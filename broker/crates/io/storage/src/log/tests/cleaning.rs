@@ -13,7 +13,7 @@ pub(super) const CODECS: [Codec; 5] =
     [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 const RETENTION_MS: i64 = 10_000;
 
-/// Key and value; null is none.
+/// A record's nullable key and value.
 pub(super) type Pair = (Option<String>, Option<String>);
 
 #[derive(Clone, Debug)]
@@ -172,9 +172,9 @@ impl Fixture {
             let horizon_passed = batch.horizon_ms.is_some_and(|horizon| now_ms >= horizon);
             batch.records.retain(|(offset, (key, value))| {
                 let is_newest = |key| newest.get(key).is_none_or(|newest| offset >= newest);
-                let stays =
+                let is_retained =
                     key.as_ref().is_some_and(is_newest) && (value.is_some() || !horizon_passed);
-                !batch.aborted && (stays || *offset >= done.upto)
+                !batch.aborted && (is_retained || *offset >= done.upto)
             });
             if batch.records.iter().any(|(_, (_, value))| value.is_none()) {
                 batch.horizon_ms.get_or_insert(now_ms + RETENTION_MS);
@@ -203,7 +203,7 @@ impl Fixture {
     }
 }
 
-/// Every batch, read as a consumer does that starts at the log's start.
+/// Reads all batches from the log start offset.
 pub(super) fn batches(log: &Log) -> Vec<RecordBatch> {
     let (mut offset, end) = (log.start_offset(), log.end_offset());
     let mut found = Vec::new();
@@ -238,7 +238,7 @@ pub(super) fn records(batches: &[RecordBatch]) -> Vec<(i64, Pair)> {
 }
 
 #[test]
-fn the_newest_value_of_each_key_stays_and_nothing_else() {
+fn retains_only_latest_value_per_key() {
     for seed in 0..40 {
         let mut fixture = Fixture::new(seed);
         fixture.fill(150);
@@ -251,9 +251,9 @@ fn the_newest_value_of_each_key_stays_and_nothing_else() {
             fixture.check(&format!("seed {seed}: again"));
         }
         let before = batches(&fixture.log);
-        let again = fixture.clean(None, &clean_options(20_001));
+        let repeated = fixture.clean(None, &clean_options(20_001));
         assert!(batches(&fixture.log) == before, "seed {seed}: cleaning has converged");
-        assert_eq!(again.bytes_before, again.bytes_after, "seed {seed}");
+        assert_eq!(repeated.bytes_before, repeated.bytes_after, "seed {seed}");
         fixture.fill(80);
         let second = fixture.clean(Some(first.upto), &clean_options(25_000));
         assert!(second.upto >= first.upto);
@@ -267,7 +267,7 @@ fn the_newest_value_of_each_key_stays_and_nothing_else() {
 }
 
 #[test]
-fn with_little_memory_for_keys_a_log_is_cleaned_step_by_step() {
+fn cleans_incrementally_with_small_offset_map() {
     for (seed, key_bytes) in [(0, 0), (1, 24 * 4), (2, 24 * 9)] {
         let mut fixture = Fixture::new(seed);
         fixture.fill(120);
@@ -295,22 +295,22 @@ fn producer_state_is_recoverable_from_cleaned_log() {
         for later_ms in [20_000, 40_000] {
             fixture.clean(None, &clean_options(later_ms));
         }
-        let remember = |log: &Log| {
+        let producer_states = |log: &Log| {
             let producers = log.producers().into_iter();
-            let known = producers.map(|p| {
+            let states = producers.map(|p| {
                 let batches: Vec<BatchMeta> = p.batches().to_vec();
                 (p.producer_id, p.producer_epoch, p.txn_first_offset, batches)
             });
-            known.collect::<Vec<_>>()
+            states.collect::<Vec<_>>()
         };
-        let (known, epochs) = (remember(&fixture.log), fixture.log.epochs());
+        let (states, epochs) = (producer_states(&fixture.log), fixture.log.epochs());
         let mut unclean = open_options();
         unclean.clean_shutdown = false;
         let disk = fixture.disk.restart(CrashKind::Kill, seed);
         // Force the epochs to be rebuilt from the log.
         disk.remove_file(std::path::Path::new("/d/topic-0/leader-epoch-checkpoint")).unwrap();
         let log = open_sim(&disk, unclean);
-        assert_eq!(remember(&log), known, "seed {seed}");
+        assert_eq!(producer_states(&log), states, "seed {seed}");
         assert_eq!(log.epochs(), epochs, "seed {seed}");
         assert_eq!(log.end_offset(), fixture.log.end_offset(), "seed {seed}");
     }
@@ -346,11 +346,11 @@ fn retained_aborted_records_stay_indexed() {
         written += fixture.batches.iter().filter(|batch| batch.header.is_control()).count();
         left += found.iter().filter(|batch| batch.header.is_control()).count();
     }
-    assert!(left < written, "markers go after their records: {left} of {written} are left");
+    assert!(left < written, "expired markers should be removed: {left} of {written} remain");
 }
 
 #[test]
-fn the_removal_bound_keeps_tombstones_and_markers_until_a_later_cleaning() {
+fn removal_bound_defers_tombstone_and_marker_removal() {
     let mut holds = 0;
     for seed in 0..10 {
         let (mut free, mut bound) = (Fixture::new(seed), Fixture::new(seed));
@@ -419,7 +419,7 @@ fn clean_during(log: &Log, at: usize, event: &dyn Fn()) -> (Result<Cleaned, Clea
 }
 
 #[test]
-fn a_log_can_be_used_while_it_is_cleaned() {
+fn log_is_usable_during_cleaning() {
     for at in 1.. {
         let (_, log) = filled(40);
         let range = |offset| {
@@ -442,7 +442,7 @@ fn a_log_can_be_used_while_it_is_cleaned() {
             log.flush_all().unwrap();
         });
         assert!(matches!(done, Ok(_) | Err(CleanError::Interrupted)), "{at}: {done:?}");
-        assert_eq!(open.read().unwrap(), before, "{at}: a range that was read before");
+        assert_eq!(open.read().unwrap(), before, "{at}: an earlier range should stay readable");
         log.clean(None, &clean_options(20_000)).unwrap();
         let end = log.end_offset();
         let newest: Vec<i64> = records(&batches(&log)).iter().map(|(offset, _)| *offset).collect();
@@ -508,7 +508,7 @@ fn move_and_delete_wait_for_cleaning_to_abort() {
             });
             begins.recv().unwrap();
             if moves {
-                let _kept = log.pause_cleaning();
+                let _paused = log.pause_cleaning();
                 log.exchange(&copy);
                 assert_eq!(log.dir(), std::path::Path::new("/e/topic-0"));
             } else {
@@ -541,7 +541,7 @@ fn stale_reader_finds_replacement_segments() {
 }
 
 #[test]
-fn a_full_disk_leaves_the_log_as_it_is() {
+fn full_disk_leaves_log_unchanged() {
     use crate::disk::{Fault, FaultKind};
     let (disk, log) = filled(40);
     let before = batches(&log);
@@ -568,7 +568,7 @@ fn corrupt_log_is_not_cleaned() {
 }
 
 #[test]
-fn a_copy_of_a_cleaned_log_is_the_same_log() {
+fn copy_of_cleaned_log_matches_source() {
     for seed in 0..10 {
         let mut fixture = Fixture::new(seed);
         fixture.fill(150);

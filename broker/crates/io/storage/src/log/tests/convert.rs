@@ -55,7 +55,7 @@ fn write(disk: &SimDisk, name: &str, content: &[u8]) {
 }
 
 /// Segments at 0, 10 and 20; the format changed within the second one. Offset 3 is compacted.
-fn taken_over() -> SimDisk {
+fn legacy_disk() -> SimDisk {
     let disk = SimDisk::new(0);
     disk.create_dir(Path::new(DIR)).unwrap();
     let bytes = |offsets: std::ops::Range<i64>| -> Vec<u8> {
@@ -106,8 +106,8 @@ fn expected(end: i64) -> Vec<Pair> {
 }
 
 #[test]
-fn old_records_are_read_as_new_ones() {
-    let disk = taken_over();
+fn converts_legacy_messages() {
+    let disk = legacy_disk();
     let log = open(&disk, true).unwrap();
     assert_eq!(records(&log), expected(30));
     assert_eq!(log.offset_for_timestamp(1_012).unwrap().unwrap().offset, 12);
@@ -117,11 +117,11 @@ fn old_records_are_read_as_new_ones() {
     let file = Path::new(DIR).join("00000000000000000000.log");
     let before = disk.metadata(&file).unwrap();
     assert_eq!(records(&open(&disk, true).unwrap()), expected(30));
-    assert_eq!(disk.metadata(&file).unwrap(), before, "it is not written again");
+    assert_eq!(disk.metadata(&file).unwrap(), before, "segment should be converted only once");
 }
 
 #[test]
-fn aborted_records_behind_old_ones_stay_aborted() {
+fn conversion_preserves_aborted_transactions() {
     let name = |suffix| format!("{:020}.{suffix}", 0);
     for removed in [&[][..], &["index", "timeindex", "txnindex"]] {
         let disk = SimDisk::new(0);
@@ -133,9 +133,9 @@ fn aborted_records_behind_old_ones_stay_aborted() {
         assert_eq!(expected.len(), 1);
         log.close().unwrap();
         let file = disk.open(&Path::new(DIR).join(name("log")), OpenMode::Read).unwrap();
-        let mut kept = vec![0; usize::try_from(file.size().unwrap() - replaced).unwrap()];
-        file.read_at(&mut kept, replaced).unwrap();
-        write(&disk, &name("log"), &[message(0), message(1), kept].concat());
+        let mut tail = vec![0; usize::try_from(file.size().unwrap() - replaced).unwrap()];
+        file.read_at(&mut tail, replaced).unwrap();
+        write(&disk, &name("log"), &[message(0), message(1), tail].concat());
         write(&disk, "leader-epoch-checkpoint", b"0\n1\n0 2\n");
         for suffix in removed {
             disk.remove_file(&Path::new(DIR).join(name(suffix))).unwrap();
@@ -148,10 +148,10 @@ fn aborted_records_behind_old_ones_stay_aborted() {
 }
 
 #[test]
-fn a_crash_at_any_step_loses_nothing() {
+fn conversion_survives_every_crash_point() {
     let mut step = 1;
     loop {
-        let disk = taken_over();
+        let disk = legacy_disk();
         disk.crash_at(disk.operations() + step);
         let is_done = open(&disk, true).is_ok() && !disk.crashed();
         for kind in [CrashKind::Kill, CrashKind::Power] {
@@ -170,14 +170,14 @@ fn a_crash_at_any_step_loses_nothing() {
 
 #[test]
 fn truncates_torn_tail_but_rejects_corruption() {
-    let disk = taken_over();
+    let disk = legacy_disk();
     let torn = [message(20), message(21), message(22)[..30].to_vec()].concat();
     write(&disk, "00000000000000000020.log", &torn);
     write(&disk, "leader-epoch-checkpoint", b"0\n0\n");
     let options = OpenOptions { clean_shutdown: false, recovery_point: 21, ..options(DIR) };
     assert_eq!(records(&open_sim(&disk, options)), expected(22));
 
-    let disk = taken_over();
+    let disk = legacy_disk();
     let mut corrupt = message(0);
     corrupt[30] ^= 1;
     write(&disk, "00000000000000000000.log", &[corrupt, message(1)].concat());

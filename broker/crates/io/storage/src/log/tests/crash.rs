@@ -9,7 +9,7 @@ use crate::disk::CrashKind;
 const STEPS: usize = 70;
 const SEEDS: u64 = 4;
 
-/// More of them, for a long run: `CRASH_SEEDS=200 cargo test -p barnabas-storage crash`.
+/// The seed count. Override with `CRASH_SEEDS=200 cargo test -p barnabas-storage crash`.
 fn seeds() -> u64 {
     std::env::var("CRASH_SEEDS").map_or(SEEDS, |count| count.parse().unwrap())
 }
@@ -18,7 +18,7 @@ fn seeds() -> u64 {
 /// and remains usable. All flushed records survive, and all acknowledged records if only the
 /// process died.
 #[test]
-fn every_crash_point_is_survived() {
+fn recovers_from_every_crash_point() {
     for seed in 0..seeds() {
         let total = record(seed);
         for operation in 1..=total {
@@ -43,12 +43,12 @@ fn recovery_can_be_interrupted() {
             let (disk, model) = crash(seed, operation);
             let probe = disk.restart(CrashKind::Power, operation);
             drop(reopen(&probe));
-            for again in 1..=probe.operations() {
+            for second_crash in 1..=probe.operations() {
                 let second = disk.restart(CrashKind::Power, operation);
-                second.crash_at(again);
+                second.crash_at(second_crash);
                 drop(reopen(&second));
-                let third = second.restart(CrashKind::Power, again);
-                let context = format!("seed {seed} operation {operation} then {again}");
+                let third = second.restart(CrashKind::Power, second_crash);
+                let context = format!("seed {seed} operation {operation} then {second_crash}");
                 check(&third, &model, CrashKind::Power, &context);
             }
         }
@@ -86,8 +86,8 @@ fn crash(seed: u64, operation: u64) -> (SimDisk, Model) {
 fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
     let log = reopen(disk).unwrap_or_else(|error| panic!("{context}: {error}"));
     let (start, end) = (log.start_offset(), log.end_offset());
-    let mut known = model.batches.clone();
-    known.extend(model.in_flight);
+    let mut written = model.batches.clone();
+    written.extend(model.in_flight);
     let at_least = match kind {
         CrashKind::Kill => model.durable.max(acknowledged(model)),
         CrashKind::Power => model.durable,
@@ -95,7 +95,7 @@ fn check(disk: &SimDisk, model: &Model, kind: CrashKind, context: &str) {
     assert!(end >= at_least, "{context}: ends at {end}, flushed up to {at_least}");
     assert!(start <= model.start_max, "{context}: starts at {start} > {}", model.start_max);
     let expected: Vec<_> =
-        known.iter().filter(|b| b.next > start && b.next <= end).copied().collect();
+        written.iter().filter(|b| b.next > start && b.next <= end).copied().collect();
     assert_eq!(content(&log), expected, "{context}: content");
     assert_eq!(end, expected.last().map_or(end, |batch| batch.next), "{context}: end");
     check_producers(&log, model, context);
@@ -127,12 +127,12 @@ fn check_transactions(log: &Log, model: &Model, context: &str) {
     if start >= end {
         return;
     }
-    let mut found: Vec<_> = log.aborted_transactions(start, end).unwrap();
+    let mut aborted: Vec<_> = log.aborted_transactions(start, end).unwrap();
     // Recovery may see only part of a transaction that started below the log start.
     let whole = |marker| !model.ended.iter().any(|txn| txn.marker == marker && txn.first < start);
-    found.retain(|txn| txn.first_offset >= start && whole(txn.last_offset));
-    let found: Vec<_> =
-        found.iter().map(|t| (t.producer_id, t.first_offset, t.last_offset)).collect();
+    aborted.retain(|txn| txn.first_offset >= start && whole(txn.last_offset));
+    let aborted: Vec<_> =
+        aborted.iter().map(|t| (t.producer_id, t.first_offset, t.last_offset)).collect();
     let expected: Vec<_> = model
         .ended
         .iter()
@@ -140,8 +140,8 @@ fn check_transactions(log: &Log, model: &Model, context: &str) {
         .map(|txn| (txn.producer, txn.first, txn.marker))
         .collect();
     // The marker that was being written may be there.
-    assert!(found.starts_with(&expected), "{context}: {found:?}, not {expected:?}");
-    assert!(found.len() <= expected.len() + 1, "{context}: {found:?}, not {expected:?}");
+    assert!(aborted.starts_with(&expected), "{context}: {aborted:?}, not {expected:?}");
+    assert!(aborted.len() <= expected.len() + 1, "{context}: {aborted:?}, not {expected:?}");
 }
 
 /// Skips batches below `start_max`, whose epochs may be gone even if the crash reverted the log
@@ -165,12 +165,12 @@ fn check_usable(disk: &SimDisk, log: &Log, context: &str) {
     let mut clean = options(LOG_DIR);
     clean.config = small_segments();
     clean.log_start_offset = log.start_offset();
-    let again = open_sim(disk, clean);
-    assert_eq!(content(&again), after, "{context}: after a clean close");
+    let reopened = open_sim(disk, clean);
+    assert_eq!(content(&reopened), after, "{context}: after a clean close");
 }
 
 #[test]
-fn the_workload_reaches_every_step() {
+fn workload_covers_all_operations() {
     let all: String = (0..SEEDS).flat_map(|s| steps(s, STEPS)).map(|s| format!("{s:?}")).collect();
     let names = ["Append", "Produce", "EndTxn", "Flush", "Roll", "Checkpoint", "Retention"];
     for name in names {

@@ -53,7 +53,7 @@ fn full_disk_rejects_only_appends() {
 }
 
 #[test]
-fn a_write_error_leaves_the_log_as_it_was() {
+fn write_error_leaves_log_unchanged() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(3, 50));
@@ -66,7 +66,7 @@ fn a_write_error_leaves_the_log_as_it_was() {
 }
 
 #[test]
-fn a_write_that_cannot_be_undone_takes_the_log_offline() {
+fn failed_rollback_takes_log_offline() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(3, 50));
@@ -75,7 +75,7 @@ fn a_write_that_cannot_be_undone_takes_the_log_offline() {
     assert!(matches!(try_append(&log), Err(AppendError::Disk(_))));
     disk.heal();
     assert!(matches!(try_append(&log), Err(AppendError::Offline)));
-    assert_eq!(read_all(&log, 0), [(0, 2)], "what was there can be read");
+    assert_eq!(read_all(&log, 0), [(0, 2)], "existing records should stay readable");
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn failed_producer_rebuild_after_truncation_takes_log_offline() {
 }
 
 #[test]
-fn a_failed_sync_is_not_retried() {
+fn does_not_retry_failed_sync() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(3, 50));
@@ -113,7 +113,7 @@ fn a_failed_sync_is_not_retried() {
 }
 
 #[test]
-fn a_flush_without_space_for_an_index_can_be_tried_again() {
+fn flush_is_retriable_after_full_disk() {
     let disk = SimDisk::new(0);
     let mut dense = options("/d/topic-0");
     dense.config.index_interval_bytes = 0;
@@ -136,7 +136,7 @@ fn a_flush_without_space_for_an_index_can_be_tried_again() {
 }
 
 #[test]
-fn failures_are_distinguished() {
+fn classifies_disk_errors() {
     use crate::disk::Severity;
     let error = |operation, source: std::io::Error| {
         DiskError::new(operation, std::path::Path::new("/d"), source).severity()
@@ -152,7 +152,7 @@ fn failures_are_distinguished() {
 }
 
 #[test]
-fn a_failed_roll_leaves_the_log_usable() {
+fn failed_roll_leaves_log_usable() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(3, 50));
@@ -254,7 +254,7 @@ fn crash_gap_is_not_mistaken_for_compaction_gap() {
     let (log, middle) = emptied(|_| 0);
     assert_eq!(log.end_offset(), middle);
     let (log, middle) = emptied(Log::end_offset);
-    assert!(log.end_offset() > middle, "what is below the recovery point was synced");
+    assert!(log.end_offset() > middle, "gaps below the recovery point are valid");
 }
 
 #[test]
@@ -273,12 +273,12 @@ fn truncated_epochs_do_not_reappear_after_crash() {
     disk.heal();
     (options.recovery_point, options.clean_shutdown) = (log.recovery_point(), false);
 
-    let again = open_sim(&disk.restart(CrashKind::Kill, 0), options);
-    assert_eq!(again.epochs(), log.epochs());
+    let reopened = open_sim(&disk.restart(CrashKind::Kill, 0), options);
+    assert_eq!(reopened.epochs(), log.epochs());
 }
 
 #[test]
-fn an_index_that_was_rebuilt_is_durable() {
+fn syncs_rebuilt_index() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(3, 50));
@@ -293,7 +293,7 @@ fn an_index_that_was_rebuilt_is_durable() {
 }
 
 #[test]
-fn a_leader_that_lost_records_gets_their_epoch_back_as_a_follower() {
+fn former_leader_restores_lost_epochs_as_follower() {
     let leader = open_sim(&SimDisk::new(0), options("/d/topic-0"));
     for epoch in [0, 0, 1] {
         leader.append_as_leader(&[batch(1, 50)], epoch, Origin::Client, 1_000).unwrap();
@@ -310,7 +310,7 @@ fn a_leader_that_lost_records_gets_their_epoch_back_as_a_follower() {
 }
 
 #[test]
-fn a_failed_read_does_not_leave_leader_epochs_out_when_they_are_rebuilt() {
+fn epoch_rebuild_propagates_read_errors() {
     for after in 0..8 {
         let disk = SimDisk::new(0);
         let log = open_sim(&disk, options("/d/topic-0"));

@@ -16,7 +16,7 @@ fn appended_batches_are_read_back() {
 }
 
 #[test]
-fn a_closed_log_opens_as_it_was() {
+fn reopens_closed_log() {
     let dir = tempfile::tempdir().unwrap();
     let options = options(dir.path().join("topic-0"));
     let log = open_real(options.clone());
@@ -59,7 +59,7 @@ fn reads_obey_bounds() {
 }
 
 #[test]
-fn a_read_reports_whether_its_segment_can_still_grow() {
+fn read_is_final_only_in_closed_segment() {
     let disk = SimDisk::new(1);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(2, 50));
@@ -72,7 +72,7 @@ fn a_read_reports_whether_its_segment_can_still_grow() {
     assert!(!is_final(0, 4));
     log.roll(5_000).unwrap();
     assert!(is_final(0, 4));
-    assert!(!is_final(0, 2), "the high watermark will come to the segment's end");
+    assert!(!is_final(0, 2), "the segment is not fully readable yet");
     append(&log, batch(2, 50));
     assert!(is_final(2, 6) && !is_final(4, 6) && !is_final(6, 6));
 }
@@ -81,9 +81,9 @@ fn a_read_reports_whether_its_segment_can_still_grow() {
 fn polling_at_log_end_keeps_log_idle() {
     let log = open_sim(&SimDisk::new(1), options("/log"));
     append(&log, batch(1, 0));
-    assert!(!log.release_if_idle().unwrap(), "it was just used");
+    assert!(!log.release_if_idle().unwrap(), "log should not be idle after an append");
     let request =
         ReadRequest { offset: 1, max_bytes: 300, upper: 1, min_one: true, aborted: false };
     assert!(log.read(&request).unwrap().range.is_none());
-    assert!(log.release_if_idle().unwrap(), "it is idle, and to be synced");
+    assert!(log.release_if_idle().unwrap(), "log should be idle and unsynced");
 }

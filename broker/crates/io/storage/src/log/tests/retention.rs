@@ -39,7 +39,7 @@ fn segments_roll_by_size() {
 }
 
 #[test]
-fn segments_roll_by_the_time_of_their_records() {
+fn segments_roll_by_record_timestamp() {
     let log = small(&SimDisk::new(0), |config| {
         config.segment_bytes = 1 << 20;
         config.segment_ms = 1_000;
@@ -91,7 +91,7 @@ fn retention_by_time_may_empty_the_log() {
 
 /// Apache Kafka's compaction leaves empty segments where all records of a segment are outdated.
 #[test]
-fn an_empty_closed_segment_does_not_end_retention() {
+fn empty_segment_does_not_block_retention() {
     let changes: [fn(&mut LogConfig); 2] =
         [|config| config.retention_ms = 10_000, |config| config.retention_bytes = 0];
     for change in changes {
@@ -137,7 +137,7 @@ fn torn_time_index_does_not_cause_early_deletion() {
 }
 
 #[test]
-fn an_empty_closed_segment_stays_before_records_that_stay() {
+fn keeps_empty_segment_before_retained_records() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |config| config.retention_ms = 10_000);
     fill(&log, 10);
@@ -153,7 +153,7 @@ fn an_empty_closed_segment_stays_before_records_that_stay() {
 }
 
 #[test]
-fn nothing_above_the_high_watermark_is_deleted() {
+fn retention_stops_at_high_watermark() {
     let log = small(&SimDisk::new(0), |config| config.retention_ms = 1);
     for number in 0..10 {
         append(&log, batch(2, 1_000 + number));
@@ -164,7 +164,7 @@ fn nothing_above_the_high_watermark_is_deleted() {
 }
 
 #[test]
-fn files_of_deleted_segments_stay_for_the_delay() {
+fn delays_removal_of_deleted_segment_files() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |config| config.retention_bytes = 0);
     fill(&log, 10);
@@ -181,7 +181,7 @@ fn files_of_deleted_segments_stay_for_the_delay() {
 }
 
 #[test]
-fn the_start_moves_up_and_segments_follow() {
+fn deletes_segments_below_log_start() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |config| config.delete = false);
     fill(&log, 10);
@@ -197,7 +197,7 @@ fn the_start_moves_up_and_segments_follow() {
 }
 
 #[test]
-fn a_log_below_its_checkpointed_start_begins_there() {
+fn restarts_log_at_checkpointed_start_offset() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |_| {});
     fill(&log, 3);
@@ -229,7 +229,7 @@ fn truncation_removes_whole_batches() {
 }
 
 #[test]
-fn leftovers_of_a_crash_are_cleaned_up() {
+fn removes_leftover_files_on_open() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |_| {});
     fill(&log, 6);
@@ -250,7 +250,7 @@ fn leftovers_of_a_crash_are_cleaned_up() {
 }
 
 #[test]
-fn a_finished_cleaning_is_swapped_in() {
+fn completes_pending_swap_on_open() {
     let disk = SimDisk::new(0);
     let log = small(&disk, |_| {});
     fill(&log, 10);

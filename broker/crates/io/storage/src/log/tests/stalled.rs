@@ -166,7 +166,11 @@ fn truncation_during_flush_keeps_recovery_point() {
     });
     armed.set(Arc::clone(&log)).unwrap();
     log.flush(30).unwrap();
-    assert_eq!((log.end_offset(), log.recovery_point()), (33, 0), "the flush is void");
+    assert_eq!(
+        (log.end_offset(), log.recovery_point()),
+        (33, 0),
+        "recovery point should not advance"
+    );
     log.flush_all().unwrap();
     assert_eq!(log.recovery_point(), 33);
 }
@@ -237,7 +241,7 @@ fn read_during_truncation_reports_no_corruption() {
     armed.set(Arc::clone(&log)).unwrap();
     log.truncate_to(4, 1_000).unwrap();
     drop(truncated);
-    let reader = reader.lock().unwrap().take().expect("the truncation read the segment");
+    let reader = reader.lock().unwrap().take().expect("reader thread should have started");
     let found = reader.join().unwrap();
     assert!(matches!(found, Err(ReadError::OutOfRange { end: 3, .. })), "{found:?}");
 }

@@ -25,7 +25,7 @@ fn preallocate(disk: &SimDisk, base: i64, options: &OpenOptions) {
 }
 
 #[test]
-fn aborted_records_stay_aborted_when_the_index_files_are_removed() {
+fn rebuilds_missing_transaction_indexes() {
     for (clean_shutdown, removed_from) in [(true, 0), (false, 0), (true, 3), (false, 3)] {
         let disk = SimDisk::new(0);
         let log = open_sim(&disk, options(DIR));
@@ -56,17 +56,17 @@ fn aborted_records_stay_aborted_when_the_index_files_are_removed() {
 }
 
 #[test]
-fn a_kafka_that_was_killed_while_it_compacted_loses_no_records() {
+fn recovers_log_of_kafka_killed_during_compaction() {
     let disk = SimDisk::new(0);
     let mut options = OpenOptions { clean_shutdown: false, ..options(DIR) };
     (options.config.compact, options.config.segment_index_bytes) = (true, 1_000);
     let log = open_sim(&disk, options.clone());
-    let kept = append(&log, batch(1, 50)).bytes;
+    let retained_bytes = append(&log, batch(1, 50)).bytes;
     append(&log, batch(1, 50));
     log.roll(1_000).unwrap();
     append(&log, batch(1, 50));
     log.close().unwrap();
-    disk.open(&path(0, "log"), OpenMode::Write).unwrap().truncate(kept).unwrap();
+    disk.open(&path(0, "log"), OpenMode::Write).unwrap().truncate(retained_bytes).unwrap();
     preallocate(&disk, 2, &options);
 
     let log = open_sim(&disk, options.clone());
@@ -90,12 +90,12 @@ fn ignores_zero_filled_time_index() {
 
     let log = open_sim(&disk, options);
     let active = Arc::clone(log.view.lock().unpoisoned().active());
-    assert_eq!(active.largest_timestamp().unwrap(), None, "retention would delete it as from 1970");
+    assert_eq!(active.largest_timestamp().unwrap(), None, "zeros are not a timestamp");
     assert_eq!(read_all(&log, 0).len(), 4);
 }
 
 #[test]
-fn producers_come_from_the_log_if_their_snapshot_is_too_large() {
+fn rebuilds_producers_if_snapshot_is_too_large() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options(DIR));
     append(&log, transactional(1, 0));
@@ -107,7 +107,7 @@ fn producers_come_from_the_log_if_their_snapshot_is_too_large() {
 }
 
 #[test]
-fn a_tiered_log_keeps_the_epochs_of_its_records_in_remote_storage() {
+fn tiered_log_keeps_remote_epochs() {
     let disk = SimDisk::new(0);
     let mut options = options(DIR);
     options.config.is_tiered = true;

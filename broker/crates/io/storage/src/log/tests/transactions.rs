@@ -36,8 +36,8 @@ fn retried_batch_returns_original_offset() {
     let first = append(&log, produced(3, 77, fields(1, 0, 0)));
     append(&log, produced(2, 88, fields(1, 0, 3)));
     let retried = [produced(3, 77, fields(1, 0, 0))];
-    let again = log.append_as_leader(&retried, 0, Origin::Client, 1_000).unwrap();
-    let Appended::Duplicate(info) = again else { panic!("{again:?}") };
+    let second = log.append_as_leader(&retried, 0, Origin::Client, 1_000).unwrap();
+    let Appended::Duplicate(info) = second else { panic!("{second:?}") };
     assert_eq!((info.first_offset, info.last_offset), (first.first_offset, first.last_offset));
     assert_eq!(info.max_timestamp, first.max_timestamp);
     assert_eq!(log.end_offset(), 10);
@@ -50,7 +50,7 @@ fn retried_batch_returns_original_offset() {
 }
 
 #[test]
-fn producers_survive_a_clean_and_an_unclean_stop() {
+fn producer_state_survives_restart() {
     for clean in [true, false] {
         let disk = SimDisk::new(0);
         let log = open_sim(&disk, options("/d/topic-0"));
@@ -61,9 +61,9 @@ fn producers_survive_a_clean_and_an_unclean_stop() {
             log.close().unwrap();
         }
         drop(log);
-        let mut again = options("/d/topic-0");
-        again.clean_shutdown = clean;
-        let log = open_sim(&disk, again);
+        let mut second = options("/d/topic-0");
+        second.clean_shutdown = clean;
+        let log = open_sim(&disk, second);
         let retried = [produced(2, 910, fields(1, 0, 3))];
         let result = log.append_as_leader(&retried, 0, Origin::Client, 1_000).unwrap();
         assert!(matches!(result, Appended::Duplicate(info) if info.first_offset == 3));
@@ -72,7 +72,7 @@ fn producers_survive_a_clean_and_an_unclean_stop() {
 }
 
 #[test]
-fn the_first_unstable_offset_waits_for_replicated_markers() {
+fn first_unstable_offset_waits_for_replicated_markers() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, batch(1, 1));
@@ -89,7 +89,7 @@ fn the_first_unstable_offset_waits_for_replicated_markers() {
 }
 
 #[test]
-fn a_moved_start_does_not_close_transactions() {
+fn advancing_log_start_keeps_transactions_open() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, transactional(1, 0));
@@ -101,7 +101,7 @@ fn a_moved_start_does_not_close_transactions() {
 }
 
 #[test]
-fn readers_get_the_aborted_transactions_of_their_range() {
+fn returns_aborted_transactions_in_range() {
     let disk = SimDisk::new(0);
     let mut small = options("/d/topic-0");
     small.config.segment_bytes = 300;
@@ -130,7 +130,7 @@ fn readers_get_the_aborted_transactions_of_their_range() {
 }
 
 #[test]
-fn a_follower_that_appends_many_transactions_at_once_indexes_them_as_its_leader_did() {
+fn follower_transaction_index_matches_leader() {
     let leader = open_sim(&SimDisk::new(0), options("/d/topic-0"));
     for sequence in 0..2 {
         append(&leader, transactional(1, sequence)); // 0, 2
@@ -161,8 +161,8 @@ fn followers_store_verbatim_and_stop_at_a_newer_leader() {
     let info = follower.append_as_follower(&bytes, 5, 1_000).unwrap().unwrap();
     assert_eq!((info.first_offset, info.last_offset), (0, 5));
     assert_eq!(follower.epochs().len(), 2);
-    let again = follower.append_as_follower(&bytes, 6, 1_000);
-    assert!(matches!(again, Err(AppendError::OffsetOutOfOrder { offset: 0, end: 6 })));
+    let second = follower.append_as_follower(&bytes, 6, 1_000);
+    assert!(matches!(second, Err(AppendError::OffsetOutOfOrder { offset: 0, end: 6 })));
     let mut corrupt = bytes.to_vec();
     let last = corrupt.len() - 1;
     corrupt[last] ^= 1;
@@ -175,7 +175,7 @@ fn followers_store_verbatim_and_stop_at_a_newer_leader() {
 }
 
 #[test]
-fn an_empty_follower_starts_at_a_batch_that_straddles_its_start() {
+fn empty_follower_accepts_batch_straddling_log_start() {
     let leader = open_sim(&SimDisk::new(0), options("/d/topic-0"));
     append(&leader, batch(4, 50));
     append(&leader, batch(2, 60));
@@ -191,11 +191,14 @@ fn an_empty_follower_starts_at_a_batch_that_straddles_its_start() {
     let behind = open_sim(&SimDisk::new(2), options("/d/topic-0"));
     behind.truncate_fully_and_start_at(4, 1_000).unwrap();
     let below = behind.append_as_follower(&bytes, 5, 1_000);
-    assert!(matches!(below, Err(AppendError::OffsetOutOfOrder { .. })), "it ends below");
+    assert!(
+        matches!(below, Err(AppendError::OffsetOutOfOrder { .. })),
+        "batch ends below the log start"
+    );
 }
 
 #[test]
-fn an_open_transaction_is_as_old_as_its_file() {
+fn open_transaction_age_uses_segment_time() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, transactional(1, 0));
@@ -217,7 +220,7 @@ fn an_open_transaction_is_as_old_as_its_file() {
 }
 
 #[test]
-fn zeros_that_a_loss_of_power_left_in_the_index_abort_no_transaction() {
+fn ignores_zero_filled_transaction_index() {
     let disk = SimDisk::new(0);
     let mut options = options("/d/topic-0");
     let log = open_sim(&disk, options.clone());
@@ -275,7 +278,7 @@ fn rejects_abort_that_cannot_be_indexed() {
 }
 
 #[test]
-fn a_truncation_drops_an_abort_although_the_offset_index_is_corrupt() {
+fn truncates_transaction_index_despite_corrupt_offset_index() {
     let disk = SimDisk::new(0);
     let log = open_sim(&disk, options("/d/topic-0"));
     append(&log, transactional(1, 0));
@@ -296,7 +299,7 @@ fn a_truncation_drops_an_abort_although_the_offset_index_is_corrupt() {
 }
 
 #[test]
-fn a_torn_transaction_index_below_the_recovery_point_is_rebuilt() {
+fn rebuilds_torn_transaction_index_below_recovery_point() {
     for (clean_shutdown, rolls) in [(true, false), (true, true), (false, true)] {
         let disk = SimDisk::new(0);
         let log = open_sim(&disk, options("/d/topic-0"));
@@ -313,8 +316,8 @@ fn a_torn_transaction_index_below_the_recovery_point_is_rebuilt() {
         let path = Path::new("/d/topic-0/00000000000000000000.txnindex");
         disk.open(path, OpenMode::Write).unwrap().truncate(40).unwrap();
 
-        let again = OpenOptions { clean_shutdown, recovery_point: 4, ..options("/d/topic-0") };
-        let log = open_sim(&disk, again);
+        let second = OpenOptions { clean_shutdown, recovery_point: 4, ..options("/d/topic-0") };
+        let log = open_sim(&disk, second);
         assert_eq!(log.aborted_transactions(0, 4).unwrap(), expected, "{clean_shutdown} {rolls}");
     }
 }

@@ -72,7 +72,7 @@ pub(super) struct Stored {
     pub(super) epoch: i32,
 }
 
-/// A transaction that got its marker.
+/// A completed transaction.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct EndedTxn {
     pub(super) producer: i64,
@@ -93,7 +93,7 @@ pub(super) struct Model {
     pub(super) epoch: i32,
     /// Next sequence by producer.
     pub(super) sequences: BTreeMap<i64, i32>,
-    /// Last sequence of a producer by the end of its batch.
+    /// Batch end offset, producer id and last sequence of each produced batch.
     pub(super) history: Vec<(i64, i64, i32)>,
     pub(super) open_txns: BTreeMap<i64, i64>,
     pub(super) ended: Vec<EndedTxn>,
@@ -138,7 +138,7 @@ pub(super) fn reopen(disk: &SimDisk) -> Result<Log, LogError> {
 }
 
 impl Run {
-    /// `None` if the disk crashes in the opening.
+    /// Opens the log; `None` if the disk crashes meanwhile.
     pub(super) fn start(disk: &SimDisk) -> Option<Self> {
         let log = reopen(disk).ok()?;
         Some(Self { disk: disk.clone(), log, model: Model::default(), now_ms: 1_000 })
@@ -312,7 +312,13 @@ pub(super) fn content(log: &Log) -> Vec<Stored> {
     while offset < end {
         let request =
             ReadRequest { offset, max_bytes: 250, upper: end, min_one: true, aborted: false };
-        let bytes = log.read(&request).unwrap().range.expect("below the end").read().unwrap();
+        let bytes = log
+            .read(&request)
+            .unwrap()
+            .range
+            .expect("read below the log end should return data")
+            .read()
+            .unwrap();
         for batch in barnabas_records::Batches::new(bytes) {
             let batch = batch.unwrap();
             batch.verify().unwrap();
