@@ -100,9 +100,9 @@ impl Replica {
                 let count = info.last_offset - info.first_offset + 1;
                 self.counters.produced(count.unsigned_abs(), records.len() as u64);
             }
-            Err(fault) => {
+            Err(error) => {
                 self.counters.produce_failed();
-                if fault.code() == ErrorCode::MESSAGE_TOO_LARGE {
+                if error.code() == ErrorCode::MESSAGE_TOO_LARGE {
                     self.counters.rejected(records.len() as u64);
                 }
             }
@@ -158,9 +158,9 @@ impl Replica {
             let error = ProducerError::OutOfOrderSequence { producer_id, sequence, last: -1 };
             return Err(AppendError::from(error).into());
         }
-        append().inspect_err(|fault| {
+        append().inspect_err(|error| {
             // A batch that the log itself rejects is not sent again.
-            let is_final = matches!(fault, PartitionError::Append(_)) && fault.disk().is_none();
+            let is_final = matches!(error, PartitionError::Append(_)) && error.disk().is_none();
             if !is_final && is_unknown() {
                 self.first_batches.lock().unpoisoned().rejected(fields, now_ms);
             }
@@ -252,9 +252,9 @@ impl Replica {
     ) -> Result<Option<VerificationGuard>, PartitionError> {
         self.check_online()?;
         self.leading_epoch().ok_or(PartitionError::NotLeader)?;
-        let known = self.known_producer(batch.id);
+        let producer = self.known_producer(batch.id);
         let mut verifications = self.verifications.lock().unpoisoned();
-        let guard = verifications.begin(known, batch, has_epoch_per_transaction);
+        let guard = verifications.begin(producer, batch, has_epoch_per_transaction);
         Ok(guard.map_err(AppendError::from)?)
     }
 
@@ -274,9 +274,9 @@ impl Replica {
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(|batch| batch.is_transactional() && !batch.is_control()) {
-            let known = self.known_producer(batch.producer_id);
+            let producer = self.known_producer(batch.producer_id);
             let verifications = self.verifications.lock().unpoisoned();
-            let checked = verifications.check(known, ProducerFields::from(&batch), guard);
+            let checked = verifications.check(producer, ProducerFields::from(&batch), guard);
             checked.map_err(AppendError::from)?;
         }
         Ok(())
@@ -307,7 +307,7 @@ impl Replica {
             .log
             .append_as_leader(batches, leader_epoch.0, source.origin, wall_ms)
             .map_err(PartitionError::from)
-            .inspect_err(|fault| self.handle_error(fault))?;
+            .inspect_err(|error| self.handle_error(error))?;
         let info = *appended.info();
         let mut core = self.core();
         if matches!(appended, Appended::Duplicate(_)) {

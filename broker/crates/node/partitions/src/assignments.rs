@@ -110,9 +110,9 @@ mod tests {
         assert_eq!(assignments.take().await.len(), 1);
         assignments.enqueue(key(1), Uuid([7; 16]));
         assignments.requeue(first);
-        let again = assignments.take().await;
-        assert_eq!(again[&key(1)].directory, Uuid([7; 16]));
-        assert_eq!(again[&key(2)].directory, Uuid([5; 16]));
+        let requeued = assignments.take().await;
+        assert_eq!(requeued[&key(1)].directory, Uuid([7; 16]));
+        assert_eq!(requeued[&key(2)].directory, Uuid([5; 16]));
     }
 
     #[tokio::test]

@@ -102,19 +102,20 @@ impl Checkpoints {
 
     pub(super) fn of(&self, partition: &TopicPartition) -> Checkpointed {
         let state = self.state();
-        let of = |content: &CheckpointFile| content.offsets.get(partition).copied().unwrap_or(0);
+        let offset_in =
+            |content: &CheckpointFile| content.offsets.get(partition).copied().unwrap_or(0);
         Checkpointed {
-            recovery_point: of(&state.recovery_points),
-            log_start: of(&state.log_starts),
-            high_watermark: of(&state.high_watermarks),
-            cleaned: of(&state.cleaned),
+            recovery_point: offset_in(&state.recovery_points),
+            log_start: offset_in(&state.log_starts),
+            high_watermark: offset_in(&state.high_watermarks),
+            cleaned: offset_in(&state.cleaned),
         }
     }
 
     /// Whether any checkpoint has an offset of the partition.
     pub(super) fn lists(&self, partition: &TopicPartition) -> bool {
         let mut state = self.state();
-        KINDS.into_iter().any(|kind| state.of_mut(kind).offsets.contains_key(partition))
+        KINDS.into_iter().any(|kind| state.file_mut(kind).offsets.contains_key(partition))
     }
 
     /// The partitions that have an offset in any checkpoint.
@@ -122,7 +123,7 @@ impl Checkpoints {
         let mut state = self.state();
         let mut partitions = BTreeSet::new();
         for kind in KINDS {
-            partitions.extend(state.of_mut(kind).offsets.keys().cloned());
+            partitions.extend(state.file_mut(kind).offsets.keys().cloned());
         }
         partitions
     }
@@ -140,7 +141,7 @@ impl Checkpoints {
         digest: u64,
     ) -> bool {
         let mut state = self.state();
-        let content = state.of_mut(kind);
+        let content = state.file_mut(kind);
         content.digest == Some((revision.0, digest))
             && content.stale.is_empty()
             && !content.unwritten
@@ -150,7 +151,7 @@ impl Checkpoints {
     pub(super) fn stored(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) {
         let mut state = self.state();
         if state.revision == revision.0 {
-            state.of_mut(kind).digest = Some((revision.0, digest));
+            state.file_mut(kind).digest = Some((revision.0, digest));
         }
     }
 
@@ -167,7 +168,7 @@ impl Checkpoints {
         if state.revision != revision.0 {
             return Ok(());
         }
-        let content = state.of_mut(kind);
+        let content = state.file_mut(kind);
         let mut next = content.offsets.clone();
         for (partition, offset) in offsets {
             match offset {
@@ -188,7 +189,7 @@ impl Checkpoints {
         let mut state = self.state();
         state.revision += 1;
         for kind in KINDS {
-            let content = state.of_mut(kind);
+            let content = state.file_mut(kind);
             if content.offsets.remove(partition).is_some() {
                 content.stale.insert(partition.clone());
             }
@@ -198,14 +199,14 @@ impl Checkpoints {
     /// Whether a file still lists a removed partition.
     pub(super) fn has_stale(&self) -> bool {
         let mut state = self.state();
-        KINDS.into_iter().any(|kind| !state.of_mut(kind).stale.is_empty())
+        KINDS.into_iter().any(|kind| !state.file_mut(kind).stale.is_empty())
     }
 
     /// Writes the files that still list removed partitions; durable on return.
     pub(super) fn purge(&self) -> Result<(), DiskError> {
         let mut state = self.state();
         for kind in KINDS {
-            let content = state.of_mut(kind);
+            let content = state.file_mut(kind);
             if !content.stale.is_empty() {
                 self.write(kind, content)?;
             }
@@ -219,7 +220,7 @@ impl Checkpoints {
         self.remove(partition);
         let mut state = self.state();
         for kind in KINDS {
-            let content = state.of_mut(kind);
+            let content = state.file_mut(kind);
             if content.stale.contains(partition) {
                 self.write(kind, content)?;
             }
@@ -259,7 +260,7 @@ impl Checkpoints {
         let mut state = self.state();
         // Invalidate offsets collected earlier, which would restore the old value.
         state.revision += 1;
-        let content = state.of_mut(kind);
+        let content = state.file_mut(kind);
         match content.offsets.get_mut(partition) {
             Some(stored) if *stored > offset => *stored = offset,
             _ if content.unwritten => {}
@@ -305,7 +306,7 @@ impl Checkpoints {
 }
 
 impl CheckpointState {
-    fn of_mut(&mut self, kind: OffsetCheckpoint) -> &mut CheckpointFile {
+    fn file_mut(&mut self, kind: OffsetCheckpoint) -> &mut CheckpointFile {
         match kind {
             OffsetCheckpoint::RecoveryPoint => &mut self.recovery_points,
             OffsetCheckpoint::LogStart => &mut self.log_starts,
@@ -329,10 +330,10 @@ mod tests {
     }
 
     fn store(files: &Checkpoints, kind: OffsetCheckpoint, entries: &[(&str, Option<i64>)]) {
-        store_of(files, files.begin(), kind, entries);
+        store_at(files, files.begin(), kind, entries);
     }
 
-    fn store_of(
+    fn store_at(
         files: &Checkpoints,
         revision: Revision,
         kind: OffsetCheckpoint,
@@ -355,8 +356,8 @@ mod tests {
         let files = checkpoints(&disk);
         let expected = Checkpointed { recovery_point: 7, ..Checkpointed::default() };
         assert_eq!(files.of(&TopicPartition::new("a", 0)), expected);
-        let kept = files.of(&TopicPartition::new("b", 0));
-        assert_eq!(kept.log_start, 2, "a partition that was not mentioned keeps its offsets");
+        let untouched = files.of(&TopicPartition::new("b", 0));
+        assert_eq!(untouched.log_start, 2, "a partition that was not mentioned keeps its offsets");
     }
 
     #[test]
@@ -374,7 +375,7 @@ mod tests {
             }
             files.remove_durably(&partition).unwrap();
             // Collected while the old log was still there.
-            store_of(&files, before, OffsetCheckpoint::RecoveryPoint, &[("a", Some(9))]);
+            store_at(&files, before, OffsetCheckpoint::RecoveryPoint, &[("a", Some(9))]);
             let files = checkpoints(&disk);
             assert_eq!(files.of(&partition), Checkpointed::default());
             assert_eq!(files.of(&TopicPartition::new("b", 0)).log_start, 8);
@@ -382,18 +383,18 @@ mod tests {
     }
 
     #[test]
-    fn a_recovery_point_is_lowered_at_once_and_stays_low() {
+    fn lowers_recovery_point_durably() {
         let disk = SimDisk::new(0);
         let files = checkpoints(&disk);
         let kind = OffsetCheckpoint::RecoveryPoint;
         store(&files, kind, &[("a", Some(7)), ("b", Some(8))]);
         let before = files.begin();
         files.lower(OffsetCheckpoint::RecoveryPoint, &TopicPartition::new("a", 0), 3).unwrap();
-        store_of(&files, before, kind, &[("a", Some(7))]);
+        store_at(&files, before, kind, &[("a", Some(7))]);
         let written = disk.operations();
         files.lower(OffsetCheckpoint::RecoveryPoint, &TopicPartition::new("b", 0), 9).unwrap();
         files.lower(OffsetCheckpoint::RecoveryPoint, &TopicPartition::new("c", 0), 9).unwrap();
-        assert_eq!(disk.operations(), written, "none of them is too high");
+        assert_eq!(disk.operations(), written, "no checkpoint should be rewritten");
         disk.limit_capacity(0);
         for _ in 0..2 {
             assert!(
@@ -428,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_partition_leaves_the_file_when_that_is_next_written() {
+    fn next_write_drops_removed_partition() {
         let disk = SimDisk::new(0);
         let files = checkpoints(&disk);
         store(&files, OffsetCheckpoint::LogStart, &[("a", Some(7)), ("b", Some(8))]);

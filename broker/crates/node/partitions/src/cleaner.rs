@@ -37,7 +37,7 @@ pub(super) struct CleanerState {
     pub(super) deferred: BTreeSet<PartitionKey>,
     /// Partitions excluded from cleaning until restart.
     pub(super) uncleanable: BTreeSet<PartitionKey>,
-    /// The first expired tombstone or marker that the last cleaning had to keep, by offset.
+    /// Offset of the first expired tombstone or marker that the last cleaning retained.
     pub(super) held: BTreeMap<PartitionKey, i64>,
     /// Partitions whose new cleaned offset no fetcher has picked up.
     pub(super) unreported: BTreeSet<PartitionKey>,
@@ -62,7 +62,7 @@ impl Cleaner {
     /// Applies new settings. Running cleanings keep their buffers.
     pub fn set(&self, settings: CleanerSettings, now_ms: i64) {
         self.throttle().set_rate(settings.max_bytes_per_second, now_ms);
-        self.settings.send_if_modified(|held| std::mem::replace(held, settings) != settings);
+        self.settings.send_if_modified(|current| std::mem::replace(current, settings) != settings);
     }
 
     /// Aborts running cleanings and prevents new ones.

@@ -154,18 +154,18 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_broker_that_ends_before_it_opens_a_log_leaves_them_clean() {
+    async fn keeps_clean_marker_if_no_log_was_opened() {
         let disk = after_clean_shutdown().await;
         drop(start(&disk));
-        assert_eq!(marker(&disk), Some(5), "it was killed");
+        assert_eq!(marker(&disk), Some(5), "marker should survive a kill");
         start(&disk).close(-1).await.unwrap();
-        assert_eq!(marker(&disk), Some(5), "it was stopped");
+        assert_eq!(marker(&disk), Some(5), "marker should survive a shutdown");
         start(&disk).close(8).await.unwrap();
-        assert_eq!(marker(&disk), Some(8), "it was stopped after its registration");
+        assert_eq!(marker(&disk), Some(8), "marker should have the new broker epoch");
     }
 
     #[tokio::test]
-    async fn a_broker_that_stops_while_it_opens_logs_leaves_them_clean() {
+    async fn writes_clean_marker_on_shutdown_during_startup() {
         let disk = after_clean_shutdown().await;
         let (image, changes) = metadata();
         let partitions = start(&disk);
@@ -185,11 +185,11 @@ mod tests {
         assert_eq!(marker(&disk), None);
         let partitions = start(&disk);
         partitions.close(-1).await.unwrap();
-        assert_eq!(marker(&disk), None, "none was opened");
+        assert_eq!(marker(&disk), None, "no log was recovered");
         drop(partitions);
         let partitions = start(&disk);
         partitions.apply(&image, &changes).await;
         partitions.close(-1).await.unwrap();
-        assert_eq!(marker(&disk), Some(-1), "all are recovered");
+        assert_eq!(marker(&disk), Some(-1), "all logs were recovered");
     }
 }

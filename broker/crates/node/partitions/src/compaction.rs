@@ -76,7 +76,7 @@ impl Partitions {
         dir: &LogDir,
         is_out_of_space: &Cell<bool>,
     ) -> Result<Cleaned, CleanError> {
-        let LogToClean { replica, cuts, cleaned, revisits } = chosen;
+        let LogToClean { replica, truncations, cleaned, revisits } = chosen;
         let settings = self.cleaner.settings();
         let buffer_bytes = settings.buffer_bytes();
         let pace = |bytes| {
@@ -96,7 +96,7 @@ impl Partitions {
             key_load: settings.key_load,
             buffer_bytes,
             now_ms: self.clock().wall_ms(),
-            truncations: Some(*cuts),
+            truncations: Some(*truncations),
             removal_bound: removal::removal_bound(replica),
             revisits: *revisits,
             pace: &pace,
@@ -106,11 +106,11 @@ impl Partitions {
 
     fn record_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
-        let Cleaned { upto, truncations: cuts, bytes_before, bytes_after, held } = *done;
+        let Cleaned { upto, truncations, bytes_before, bytes_after, held } = *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
         self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
         self.cleaner.logs().is_out_of_space = false;
-        let is_gone = || replica.log.is_deleted() || replica.log.truncations() != cuts;
+        let is_gone = || replica.log.is_deleted() || replica.log.truncations() != truncations;
         if let Err(error) = dir.checkpoints.cleaned(replica.log.partition(), upto, is_gone) {
             tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
             dir.handle_disk_error(&error);

@@ -42,7 +42,7 @@ pub struct LogDir {
     /// Whether the marker still exists, meaning that no log was modified.
     has_shutdown_marker: Mutex<bool>,
     /// Partition directories found at startup and not yet opened.
-    found: Mutex<FoundPartitions>,
+    discovered: Mutex<FoundPartitions>,
     pub(super) checkpoints: Checkpoints,
     pub(super) deletions: Arc<Deletions>,
     flushes: Mutex<Flushes>,
@@ -94,7 +94,7 @@ impl LogDir {
     ) -> Result<Self, OpenDirError> {
         let lock = lock_directory(disk.as_ref(), path)?;
         let clean_shutdown = CleanShutdown::load(disk.as_ref(), path)?;
-        let found = list_partitions(disk.as_ref(), path)?;
+        let discovered = list_partitions(disk.as_ref(), path)?;
         let checkpoints = Checkpoints::load(Arc::clone(&disk), path)?;
         let name = path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
         Ok(Self {
@@ -106,7 +106,7 @@ impl LogDir {
             disk,
             has_shutdown_marker: Mutex::new(clean_shutdown.is_some()),
             clean_shutdown,
-            found: Mutex::new(found),
+            discovered: Mutex::new(discovered),
             checkpoints,
             deletions: Arc::default(),
             flushes: Mutex::default(),
@@ -143,50 +143,50 @@ impl LogDir {
 
     /// Whether all unopened logs were shut down cleanly. Logs that failed to open need recovery.
     pub(super) fn are_unopened_clean(&self) -> bool {
-        let found = self.found();
-        let are_untouched_clean = self.clean_shutdown.is_some() || found.partitions.is_empty();
-        found.claimed.is_empty() && are_untouched_clean
+        let discovered = self.discovered();
+        let are_untouched_clean = self.clean_shutdown.is_some() || discovered.partitions.is_empty();
+        discovered.claimed.is_empty() && are_untouched_clean
     }
 
-    /// Whether there is a directory of a partition that is not open.
+    /// Whether an unopened directory exists for the partition.
     pub(super) fn has(&self, partition: &TopicPartition) -> bool {
-        let found = self.found();
-        found.partitions.contains_key(partition) || found.claimed.contains_key(partition)
+        let discovered = self.discovered();
+        discovered.partitions.contains_key(partition) || discovered.claimed.contains_key(partition)
     }
 
     /// Claims a partition's directory for opening. The claim lasts until the log is open, so that
     /// after a failure the log is retried rather than recreated or treated as a stray.
     pub(super) fn claim(&self, partition: &TopicPartition) -> Option<Claim> {
-        let mut found = self.found();
-        if let Some(path) = found.partitions.remove(partition) {
-            found.claimed.insert(partition.clone(), Claim { path, is_copy: false });
+        let mut discovered = self.discovered();
+        if let Some(path) = discovered.partitions.remove(partition) {
+            discovered.claimed.insert(partition.clone(), Claim { path, is_copy: false });
         }
-        found.claimed.get(partition).cloned()
+        discovered.claimed.get(partition).cloned()
     }
 
     /// Claims a future replica to be opened as the partition's log.
     pub(super) fn claim_copy(&self, partition: &TopicPartition) -> Option<Claim> {
         let path = self.claim_future(partition)?;
         let claim = Claim { path, is_copy: true };
-        self.found().claimed.insert(partition.clone(), claim.clone());
+        self.discovered().claimed.insert(partition.clone(), claim.clone());
         Some(claim)
     }
 
     /// Updates the path of a claimed directory.
     pub(super) fn renamed(&self, partition: &TopicPartition, path: &Path) {
-        if let Some(claim) = self.found().claimed.get_mut(partition) {
+        if let Some(claim) = self.discovered().claimed.get_mut(partition) {
             claim.path = path.to_path_buf();
         }
     }
 
     /// Releases a claim after the log was opened or removed.
     pub(super) fn release(&self, partition: &TopicPartition) {
-        self.found().claimed.remove(partition);
+        self.discovered().claimed.remove(partition);
     }
 
     /// Removes the directory of a removed partition that failed to open.
     pub(super) fn remove_claimed(&self, partition: &TopicPartition) {
-        let claimed = self.found().claimed.remove(partition);
+        let claimed = self.discovered().claimed.remove(partition);
         if let Some(claim) = claimed {
             self.discard(partition, &claim.path);
         }
@@ -194,7 +194,7 @@ impl LogDir {
 
     /// Whether a copy of the partition was found at the start and not claimed.
     pub(super) fn has_future(&self, partition: &TopicPartition) -> bool {
-        self.found().futures.contains_key(partition)
+        self.discovered().futures.contains_key(partition)
     }
 
     /// Removes the directory of a partition that is not open.
@@ -218,17 +218,17 @@ impl LogDir {
 
     /// Takes the unfinished copy of a partition that was being moved here.
     pub(super) fn claim_future(&self, partition: &TopicPartition) -> Option<PathBuf> {
-        self.found().futures.remove(partition)
+        self.discovered().futures.remove(partition)
     }
 
     /// Takes the unclaimed partition directories found at startup.
     pub(super) fn unclaimed(&self) -> BTreeMap<TopicPartition, PathBuf> {
-        std::mem::take(&mut self.found().partitions)
+        std::mem::take(&mut self.discovered().partitions)
     }
 
     /// Takes the unclaimed future replicas found at startup.
     pub(super) fn unclaimed_futures(&self) -> BTreeMap<TopicPartition, PathBuf> {
-        std::mem::take(&mut self.found().futures)
+        std::mem::take(&mut self.discovered().futures)
     }
 
     /// Whether the directory gets no new partitions (`cordoned.log.dirs`).
@@ -417,8 +417,8 @@ impl LogDir {
         tracing::error!(%dir, "the volume is full: records are rejected until there is space");
     }
 
-    fn found(&self) -> std::sync::MutexGuard<'_, FoundPartitions> {
-        self.found.lock().unpoisoned()
+    fn discovered(&self) -> std::sync::MutexGuard<'_, FoundPartitions> {
+        self.discovered.lock().unpoisoned()
     }
 
     fn flushes(&self) -> std::sync::MutexGuard<'_, Flushes> {
@@ -446,7 +446,7 @@ struct FoundPartitions {
 
 /// Lists partition directories and completes interrupted deletions.
 fn list_partitions(disk: &dyn Disk, path: &Path) -> Result<FoundPartitions, DiskError> {
-    let mut found = FoundPartitions::default();
+    let mut discovered = FoundPartitions::default();
     for entry in disk.list(path)? {
         if !entry.metadata.is_dir {
             continue;
@@ -455,16 +455,16 @@ fn list_partitions(disk: &dyn Disk, path: &Path) -> Result<FoundPartitions, Disk
         match DirectoryName::parse(&entry.name) {
             Some(DirectoryName::Deleted(_)) => disk.remove_dir(&inside)?,
             Some(DirectoryName::Partition(partition)) if &*partition.topic != METADATA_TOPIC => {
-                found.partitions.insert(partition, inside);
+                discovered.partitions.insert(partition, inside);
             }
             Some(DirectoryName::Future(partition)) => {
                 // A duplicate is left over from an earlier move.
-                if let Some(earlier) = found.futures.insert(partition, inside) {
+                if let Some(earlier) = discovered.futures.insert(partition, inside) {
                     disk.remove_dir(&earlier)?;
                 }
             }
             _ => {}
         }
     }
-    Ok(found)
+    Ok(discovered)
 }

@@ -67,10 +67,10 @@ impl Partitions {
         }
     }
 
-    /// Waits until more than `known` log directories have failed.
-    pub async fn more_offline(&self, known: usize) {
+    /// Waits until more than `count` log directories have failed.
+    pub async fn more_offline(&self, count: usize) {
         let online: Vec<_> = self.dirs().iter().filter(|dir| !dir.is_offline()).collect();
-        if self.dirs().len() - online.len() > known {
+        if self.dirs().len() - online.len() > count {
             return;
         }
         let mut failing: FuturesUnordered<_> =

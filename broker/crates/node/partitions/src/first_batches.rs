@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_holds_back_later_batches_of_its_epoch_for_a_while() {
+    fn rejection_temporarily_blocks_later_batches() {
         let mut first = FirstBatches::default();
         first.rejected(batch(7, 0, 2), 0);
         first.rejected(batch(7, 0, 3), 1);
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn the_number_of_producers_is_limited() {
+    fn limits_tracked_producers() {
         let mut first = FirstBatches::default();
         (0..2_000).for_each(|id| first.rejected(batch(id, 0, 0), 0));
         assert_eq!(first.by_producer.len(), PRODUCERS_MAX);
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_batch_does_not_overtake_a_rejected_first_batch() {
+    async fn later_batch_cannot_overtake_rejected_first_batch() {
         let partitions = start(&SimDisk::new(0), Vec::new());
         partitions.set_started();
         partitions.remove_strays().await;
@@ -100,7 +100,7 @@ mod tests {
             let mut builder = BatchBuilder::new(BatchOptions { producer, ..Default::default() });
             builder.append(0, None, Some(b"value"));
             let produced = replica.produce(&builder.build().to_bytes(), true, true, clock);
-            produced.map(|produced| produced.info.first_offset).map_err(|fault| fault.code())
+            produced.map(|produced| produced.info.first_offset).map_err(|error| error.code())
         };
         // The broker stops leading, and is elected again.
         replica.step_down();

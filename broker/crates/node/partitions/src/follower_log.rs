@@ -32,7 +32,7 @@ impl Replica {
             .log
             .append_as_follower(records, leader_epoch, clock.wall_ms())
             .map_err(PartitionError::from)
-            .inspect_err(|fault| self.handle_error(fault))?;
+            .inspect_err(|error| self.handle_error(error))?;
         if let Some(info) = &stored {
             self.after_append(info);
         }
@@ -92,6 +92,6 @@ impl Replica {
             }
             Ok(())
         });
-        lowered.inspect_err(|fault| self.handle_error(fault))
+        lowered.inspect_err(|error| self.handle_error(error))
     }
 }

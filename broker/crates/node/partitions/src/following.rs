@@ -66,7 +66,7 @@ impl Replica {
         if self.settings().syncs_every_append() {
             // The next fetch shows the leader that the records are durable here.
             let flushed = machine::wait_for_disk(|| self.log.flush_all());
-            flushed.map_err(PartitionError::from).inspect_err(|fault| self.handle_error(fault))?;
+            flushed.map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))?;
         }
         let mut core = self.core();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
@@ -156,7 +156,7 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<Option<AppendInfo>, PartitionError> {
         let end = self.log.end_offset();
-        let records = missing(&sent.records, sent.offset, end);
+        let records = skip_appended(&sent.records, sent.offset, end);
         if records.is_empty() {
             return Ok(None);
         }
@@ -250,7 +250,7 @@ impl Replica {
 
 /// Skips the batches below `end` if the fetch started below it. They were already appended by an
 /// attempt whose sync failed.
-fn missing(records: &Bytes, from: i64, end: i64) -> Bytes {
+fn skip_appended(records: &Bytes, from: i64, end: i64) -> Bytes {
     let mut rest = records.clone();
     while from < end
         && let Ok(batch) = RecordBatch::parse(&rest)
@@ -293,11 +293,11 @@ mod tests {
     #[test]
     fn skips_batches_appended_before_failed_sync() {
         let sent = Bytes::from([batch(5), batch(6), batch(7)].concat());
-        assert_eq!(missing(&sent, 5, 5), sent, "nothing was appended");
-        assert_eq!(missing(&sent, 5, 7), batch(7), "two were, and the sync failed");
-        assert_eq!(missing(&sent, 5, 8), Bytes::new());
+        assert_eq!(skip_appended(&sent, 5, 5), sent, "nothing was appended");
+        assert_eq!(skip_appended(&sent, 5, 7), batch(7), "two batches were already appended");
+        assert_eq!(skip_appended(&sent, 5, 8), Bytes::new());
         assert_eq!(
-            missing(&sent, 8, 8),
+            skip_appended(&sent, 8, 8),
             sent,
             "unrequested batches are left for the log to reject"
         );
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_follower_that_is_truncated_below_its_cleaner_checkpoint_fetches_everything_again() {
+    async fn refetches_log_after_truncation_below_cleaner_checkpoint() {
         assert_eq!(truncated_end(4, &[2]).await, 0);
         assert_eq!(truncated_end(3, &[2]).await, 3, "no removed record was used by a compaction");
         assert_eq!(truncated_end(4, &[2, 1]).await, 3, "a member of the ISR keeps its records");

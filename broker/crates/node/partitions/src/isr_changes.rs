@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_outdated_change_does_not_replace_the_current_one() {
+    async fn stale_change_does_not_replace_newer() {
         let key = PartitionKey { topic: Uuid([1; 16]), partition: 0 };
         let changes = IsrChanges::default();
         for (leader_epoch, partition_epoch) in [(1, 4), (2, 6), (2, 5), (1, 4)] {

@@ -115,7 +115,7 @@ impl Partitions {
         self.apply_effects(replica, effects);
     }
 
-    /// Registrations of brokers changed.
+    /// Handles broker registration changes.
     pub(super) fn brokers_changed(&self, brokers: &dyn Brokers) {
         let now_ms = self.clock().monotonic_ms();
         for replica in self.all() {

@@ -45,7 +45,7 @@ pub struct Partitions {
     /// Log directories that could not be opened.
     pub(super) absent: Vec<PathBuf>,
     replicas: RwLock<HashMap<PartitionKey, Arc<Replica>>>,
-    /// One set of settings for all topics without configs of their own.
+    /// Settings shared by all topics without config overrides.
     shared_settings: Mutex<Option<Arc<Settings>>>,
     /// The broker's metrics.
     pub metrics: Arc<Metrics>,
@@ -109,20 +109,20 @@ impl Partitions {
         }
     }
 
-    /// A partition that this broker holds.
+    /// The local replica of a partition.
     #[must_use]
     pub fn get(&self, key: &PartitionKey) -> Option<Arc<Replica>> {
         self.replicas.read().unpoisoned().get(key).cloned()
     }
 
-    /// A partition of a topic, by the topic's name in the image.
+    /// Looks up a local replica by topic name.
     #[must_use]
     pub fn named(&self, image: &Image, topic: &str, partition: i32) -> Option<Arc<Replica>> {
         let topic = image.topics.by_name(topic)?.id;
         self.get(&PartitionKey { topic, partition })
     }
 
-    /// All partitions that this broker holds, in the order of their keys.
+    /// All local replicas, sorted by key.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<Replica>> {
         let replicas = self.replicas.read().unpoisoned();
@@ -170,8 +170,8 @@ impl Partitions {
     /// Cordons the listed log directories; `*` matches all (KIP-1066).
     pub fn set_cordoned(&self, cordoned: &[String]) {
         for dir in &self.dirs {
-            let named = |entry: &String| entry == "*" || dir.path == Path::new(entry);
-            dir.set_cordoned(cordoned.iter().any(named));
+            let matches_dir = |entry: &String| entry == "*" || dir.path == Path::new(entry);
+            dir.set_cordoned(cordoned.iter().any(matches_dir));
         }
     }
 
@@ -248,7 +248,8 @@ impl Partitions {
         for key in self.unopened.failed() {
             topics.entry(key.topic.0).or_default().insert(key.partition);
         }
-        let topics = topics.into_iter().map(|(id, numbers)| (id, TopicChange::Changed(numbers)));
+        let topics =
+            topics.into_iter().map(|(id, partition_ids)| (id, TopicChange::Changed(partition_ids)));
         ImageChanges { topics: topics.collect(), ..ImageChanges::default() }
     }
 
@@ -375,14 +376,15 @@ impl Partitions {
     }
 
     fn apply_configs(&self, image: &Image, changes: &ImageChanges, resolver: &mut Resolver<'_>) {
-        let of = |kind| changes.configs.iter().filter(move |changed| changed.resource_type == kind);
-        let replicas = if of(ConfigResourceType::Broker).next().is_some() {
+        let changes_for =
+            |kind| changes.configs.iter().filter(move |changed| changed.resource_type == kind);
+        let replicas = if changes_for(ConfigResourceType::Broker).next().is_some() {
             *self.shared() = None;
             self.all()
         } else {
-            let topics = of(ConfigResourceType::Topic);
+            let topics = changes_for(ConfigResourceType::Topic);
             let topics = topics.filter_map(|changed| image.topics.by_name(&changed.name));
-            topics.flat_map(|topic| self.of_topic(topic)).collect()
+            topics.flat_map(|topic| self.topic_replicas(topic)).collect()
         };
         for replica in replicas {
             // A topic that is gone keeps its settings until its logs are removed.
@@ -398,7 +400,7 @@ impl Partitions {
     }
 
     /// The partitions of a topic that this broker holds.
-    fn of_topic(&self, topic: &TopicImage) -> Vec<Arc<Replica>> {
+    fn topic_replicas(&self, topic: &TopicImage) -> Vec<Arc<Replica>> {
         let keys = topic.partitions.keys();
         keys.filter_map(|partition| {
             self.get(&PartitionKey { topic: topic.id, partition: *partition })

@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_rate_applies_to_the_rest_of_a_pause() {
+    fn rate_change_applies_to_remaining_pause() {
         let moves = Moves::default();
         moves.set_rate(1_000);
         assert_eq!(moves.pace(1_005_000), (PACE_MAX, 1_000_000));

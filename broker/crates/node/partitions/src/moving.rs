@@ -166,7 +166,7 @@ impl Partitions {
         self: &Arc<Self>,
         replica: Arc<Replica>,
         target: Arc<LogDir>,
-        found: Option<PathBuf>,
+        existing_copy: Option<PathBuf>,
     ) {
         let key = replica.key;
         let mut moves = self.moves.active();
@@ -179,16 +179,16 @@ impl Partitions {
         let moving = Arc::new(Move::new(replica, target));
         moves.insert(key, Arc::clone(&moving));
         drop(moves);
-        machine::spawn(moving.run(Arc::clone(self), found));
+        machine::spawn(moving.run(Arc::clone(self), existing_copy));
     }
 }
 
 impl Move {
-    async fn run(self: Arc<Self>, partitions: Arc<Partitions>, found: Option<PathBuf>) {
+    async fn run(self: Arc<Self>, partitions: Arc<Partitions>, existing_copy: Option<PathBuf>) {
         let (topic, partition) = (self.replica.topic().to_owned(), self.replica.key.partition);
         let to = self.target.path.display().to_string();
         tracing::info!(topic, partition, to, "moving a replica to another log directory");
-        let end = self.execute(&partitions, found).await;
+        let end = self.execute(&partitions, existing_copy).await;
         if end.must_revert_assignment && self.is_current(&partitions) {
             partitions.assignments.enqueue(self.replica.key, self.replica.dir().id);
         }
@@ -211,10 +211,11 @@ impl Move {
     async fn execute(
         self: &Arc<Self>,
         partitions: &Arc<Partitions>,
-        found: Option<PathBuf>,
+        existing_copy: Option<PathBuf>,
     ) -> Completion {
         let now_ms = partitions.clock().wall_ms();
-        let opened = self.run_on_target(move |moving| moving.open(found.clone(), now_ms)).await;
+        let opened =
+            self.run_on_target(move |moving| moving.open(existing_copy.clone(), now_ms)).await;
         let mut event = opened.map_or_else(|error| self.failed(&error), |()| Event::Opened);
         let mut copying = Copying::default();
         loop {
@@ -300,7 +301,7 @@ impl Move {
             .is_some_and(|current| Arc::ptr_eq(&current, &self.replica))
     }
 
-    fn open(&self, found: Option<PathBuf>, now_ms: i64) -> Result<(), CopyError> {
+    fn open(&self, existing_copy: Option<PathBuf>, now_ms: i64) -> Result<(), CopyError> {
         self.target.remove_shutdown_marker().map_err(LogError::from)?;
         let partition = self.replica.log.partition();
         let fresh = || self.target.path.join(future_directory(partition, machine::random()));
@@ -312,7 +313,7 @@ impl Move {
             clean_shutdown: false,
             ..OpenOptions::new(dir, partition.clone(), now_ms)
         };
-        let mut copy = Log::open(&self.target.disk, options(found.unwrap_or_else(fresh)))?;
+        let mut copy = Log::open(&self.target.disk, options(existing_copy.unwrap_or_else(fresh)))?;
         if copy.topic_id() != Some(self.replica.key.topic) {
             // The copy belongs to an earlier topic with this name.
             copy.delete().map_err(LogError::from)?;
@@ -407,8 +408,8 @@ impl Move {
         F: Fn(&Self) -> T + Clone + Send + 'static,
     {
         loop {
-            let (moving, again) = (Arc::clone(self), job.clone());
-            match self.target.threads.run(move || again(&moving)).await {
+            let (moving, attempt) = (Arc::clone(self), job.clone());
+            match self.target.threads.run(move || attempt(&moving)).await {
                 Ok(done) => return done,
                 Err(_) => tokio::time::sleep(RETRY).await,
             }

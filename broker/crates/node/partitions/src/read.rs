@@ -76,11 +76,10 @@ impl Replica {
     /// Fails with `NotLeader`, `Epoch`, `OutOfRange` or a log error.
     pub fn read(&self, params: &ReadParams) -> Result<ReadResult, PartitionError> {
         self.check_online()?;
-        self.find(params).inspect_err(|fault| self.handle_error(fault))
+        self.find(params).inspect_err(|error| self.handle_error(error))
     }
 
-    /// Whether nothing has changed since `read`. `core` is the replica's own, which the caller
-    /// has locked.
+    /// Whether nothing has changed since `read`. `core` is this replica's locked state.
     #[must_use]
     pub fn is_unchanged_since(&self, core: &Partition, read: &ReadResult) -> bool {
         core.leader_epoch() == read.leader_epoch

@@ -104,15 +104,15 @@ impl Replica {
         Arc::ptr_eq(&self.dir.load(), dir)
     }
 
-    /// Whether its log directory failed: it neither leads nor follows until the next start.
+    /// Whether the replica's log directory has failed. It stays offline until restart.
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.dir.load().is_offline()
     }
 
     /// Reports the underlying disk error, if any, to the log directory.
-    pub(super) fn handle_error(&self, fault: &PartitionError) {
-        if let Some(error) = fault.disk() {
+    pub(super) fn handle_error(&self, cause: &PartitionError) {
+        if let Some(error) = cause.disk() {
             self.handle_disk_error(error);
         }
     }
@@ -195,9 +195,13 @@ impl Replica {
         info: &AppendInfo,
         now_ms: i64,
     ) -> Result<bool, PartitionError> {
-        let (end, known) = (info.log_end_offset, core.end_offset());
-        if !invariant!(end >= known, "{}: the log ends at {end}, not above {known}", self.key) {
-            self.log.stop_for_bug(&format!("the log ends at {end}, not above {known}"));
+        let (end, previous_end) = (info.log_end_offset, core.end_offset());
+        if !invariant!(
+            end >= previous_end,
+            "{}: the log ends at {end}, not above {previous_end}",
+            self.key
+        ) {
+            self.log.stop_for_bug(&format!("the log ends at {end}, not above {previous_end}"));
             return Err(PartitionError::Offline);
         }
         self.end_watches(core);

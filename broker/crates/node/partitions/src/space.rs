@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn records_leave_the_reserve_alone() {
+    fn records_cannot_use_reserve() {
         let space = Space::default();
         let refresh = |usable, purpose| space.refresh(volume(usable), 1000, purpose);
         assert_eq!(refresh(RESERVE + 1000, WritePurpose::Records), (true, SpaceChange::None));
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn no_purpose_can_use_up_the_space_of_a_more_urgent_one() {
+    fn reserves_space_for_higher_priority_writes() {
         use WritePurpose::{Internal, Marker, OpenTransaction, Records, WithMarker};
         for pair in [Records, OpenTransaction, WithMarker, Internal, Marker].windows(2) {
             let left = volume(RESERVE * pair[0].sixteenths_left() / 16);
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn allowance_is_fraction_of_free_space() {
         let space = Space::default();
-        assert!(!space.take(1), "nothing is known of the volume yet");
+        assert!(!space.take(1), "no allowance before the first check");
         let free = 40 << 20;
         assert!(space.refresh(volume(RESERVE + free), 0, WritePurpose::Records).0);
         assert!(space.take(free / ALLOWANCE_SHARE) && !space.take(1));

@@ -15,8 +15,8 @@ use barnabas_storage::{ProducerEntry, ProducerError};
 /// Maximum concurrent verifications per partition. The oldest is evicted and must be repeated.
 const VERIFIED_MAX: usize = 10_000;
 
-/// Permits the first append of a transaction, if its coordinator confirms the partition, and for as
-/// long as nothing else is appended for the producer.
+/// Permits a transaction's first append after the coordinator confirms the partition. Invalidated
+/// by any other append for the producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VerificationGuard(u64);
 
@@ -65,12 +65,12 @@ impl Verifications {
     /// Starts verifying a batch's transaction. Returns `None` if the transaction is already open.
     pub(super) fn begin(
         &mut self,
-        known: Option<KnownProducer>,
+        producer: Option<KnownProducer>,
         batch: ProducerFields,
         has_epoch_per_transaction: bool,
     ) -> Result<Option<VerificationGuard>, ProducerError> {
-        check_epoch(known, batch)?;
-        if is_open(known, batch) {
+        check_epoch(producer, batch)?;
+        if is_open(producer, batch) {
             return Ok(None);
         }
         let ProducerFields { id: producer_id, epoch, base_sequence: sequence } = batch;
@@ -101,13 +101,13 @@ impl Verifications {
     /// still holds.
     pub(super) fn check(
         &self,
-        known: Option<KnownProducer>,
+        producer: Option<KnownProducer>,
         batch: ProducerFields,
         guard: Option<VerificationGuard>,
     ) -> Result<(), ProducerError> {
         // An old epoch is reported first: the client can recover from that.
-        check_epoch(known, batch)?;
-        if is_open(known, batch) || guard == Some(VerificationGuard::OFF) {
+        check_epoch(producer, batch)?;
+        if is_open(producer, batch) || guard == Some(VerificationGuard::OFF) {
             return Ok(());
         }
         let ProducerFields { id: producer_id, base_sequence: sequence, .. } = batch;
@@ -117,7 +117,7 @@ impl Verifications {
         // With an epoch per transaction, the first batch must have sequence 0.
         let has_missed = verification.has_epoch_per_transaction
             && sequence > 0
-            && known.is_none_or(|known| !known.has_records);
+            && producer.is_none_or(|producer| !producer.has_records);
         if has_missed || sequence > verification.lowest_sequence {
             return Err(ProducerError::OutOfOrderSequence { producer_id, sequence, last: -1 });
         }
@@ -144,17 +144,20 @@ impl Verifications {
     }
 }
 
-fn check_epoch(known: Option<KnownProducer>, batch: ProducerFields) -> Result<(), ProducerError> {
+fn check_epoch(
+    producer: Option<KnownProducer>,
+    batch: ProducerFields,
+) -> Result<(), ProducerError> {
     let ProducerFields { id: producer_id, epoch, .. } = batch;
-    match known {
-        Some(known) if epoch < known.epoch => {
-            Err(ProducerError::InvalidEpoch { producer_id, epoch, current: known.epoch })
+    match producer {
+        Some(producer) if epoch < producer.epoch => {
+            Err(ProducerError::InvalidEpoch { producer_id, epoch, current: producer.epoch })
         }
         _ => Ok(()),
     }
 }
 
 /// Whether the transaction of a batch has records in the partition.
-pub(super) fn is_open(known: Option<KnownProducer>, batch: ProducerFields) -> bool {
-    known.is_some_and(|known| known.is_in_transaction && known.epoch == batch.epoch)
+pub(super) fn is_open(producer: Option<KnownProducer>, batch: ProducerFields) -> bool {
+    producer.is_some_and(|producer| producer.is_in_transaction && producer.epoch == batch.epoch)
 }

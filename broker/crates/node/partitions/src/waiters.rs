@@ -119,8 +119,8 @@ impl Waiters {
 
     /// Queues a partition for a follower lag check.
     pub(super) fn mark_lagging(&self, replica: &Replica) {
-        let is_known = &replica.is_lagging;
-        if !is_known.load(Ordering::Relaxed) && !is_known.swap(true, Ordering::AcqRel) {
+        let is_queued = &replica.is_lagging;
+        if !is_queued.load(Ordering::Relaxed) && !is_queued.swap(true, Ordering::AcqRel) {
             self.lagging().insert(replica.key);
         }
     }
@@ -258,7 +258,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_producer_that_hangs_up_leaves_no_waiter() {
+    async fn cancelled_produce_removes_waiter() {
         let waiters = Waiters::default();
         let partition = PartitionKey { topic: Uuid::ZERO, partition: 0 };
         let wait =

@@ -7,7 +7,7 @@ use barnabas_replication::{BrokerEpoch, NodeId, Partition, SessionPosition, Sess
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::Notify;
 
-/// The changes of the idle partitions of one session.
+/// Collects changes to a session's idle partitions.
 #[derive(Debug, Default)]
 pub struct Watch {
     changed: Mutex<Vec<SessionPosition>>,
@@ -66,7 +66,7 @@ impl Watcher {
 
     /// Whether this watcher belongs to a live session other than that of `watch`.
     pub(super) fn is_for_other_session(&self, watch: &Arc<Watch>) -> bool {
-        self.watch.upgrade().is_some_and(|own| !Arc::ptr_eq(&own, watch))
+        self.watch.upgrade().is_some_and(|current| !Arc::ptr_eq(&current, watch))
     }
 
     /// Notifies the session that the partition is no longer idle.

@@ -27,9 +27,9 @@ impl Replica {
         }
         let mut watchers = self.watchers.lock().unpoisoned();
         // Keep one watcher per live session, so that closed sessions do not leak.
-        watchers.retain(|known| {
-            known.report_fetches(&mut core);
-            known.is_for_other_session(watch)
+        watchers.retain(|watcher| {
+            watcher.report_fetches(&mut core);
+            watcher.is_for_other_session(watch)
         });
         watchers.reserve_exact(1);
         watchers.push(Watcher::new(watch, position, follower));

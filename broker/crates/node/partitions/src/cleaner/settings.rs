@@ -15,11 +15,11 @@ pub struct CleanerSettings {
     pub threads: usize,
     /// `log.cleaner.backoff.ms`.
     pub backoff: Duration,
-    /// `log.cleaner.dedupe.buffer.size`, of all threads together.
+    /// `log.cleaner.dedupe.buffer.size`, shared by all threads.
     pub key_bytes: u64,
     /// `log.cleaner.io.buffer.load.factor`.
     pub key_load: f64,
-    /// `log.cleaner.io.buffer.size`, of all threads together.
+    /// `log.cleaner.io.buffer.size`, shared by all threads.
     pub io_bytes: usize,
     /// `log.cleaner.io.max.bytes.per.second`; `i64::MAX` no limit.
     pub max_bytes_per_second: i64,

@@ -9,7 +9,7 @@ use crate::{Partitions, Replica};
 pub(super) struct LogToClean {
     pub(super) replica: Arc<Replica>,
     /// The value of `Log::truncations` before `cleaned` was looked up.
-    pub(super) cuts: u64,
+    pub(super) truncations: u64,
     /// The cleaner checkpoint.
     pub(super) cleaned: i64,
     /// Tombstones or markers that an earlier cleaning had to keep can be removed now.
@@ -28,7 +28,7 @@ impl Partitions {
         let mut chosen: Option<(f64, LogToClean)> = None;
         for replica in self.all().into_iter().filter(|replica| self.is_candidate(replica)) {
             self.publish_cleaned_offset(&replica);
-            let cuts = replica.log.truncations();
+            let truncations = replica.log.truncations();
             let cleaned = replica.dir().checkpoints.of(replica.log.partition()).cleaned;
             let cleanable = match replica.log.cleanable(Some(cleaned), now_ms) {
                 Ok(cleanable) => cleanable,
@@ -43,7 +43,7 @@ impl Partitions {
             let revisits = self.can_remove_retained(&replica);
             let is_due = revisits || cleanable.is_due(replica.settings().min_cleanable_ratio);
             if is_dirtier && is_due {
-                chosen = Some((ratio, LogToClean { replica, cuts, cleaned, revisits }));
+                chosen = Some((ratio, LogToClean { replica, truncations, cleaned, revisits }));
             }
         }
         self.metrics.cleaner.max_dirty_percent.set((dirtiest * 100.0) as i64);

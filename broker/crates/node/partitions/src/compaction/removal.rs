@@ -56,7 +56,7 @@ impl Partitions {
         }
     }
 
-    /// Whether the removal bound has passed something that the last cleaning had to keep.
+    /// Whether the removal bound has passed a tombstone or marker that the last cleaning retained.
     pub(super) fn can_remove_retained(&self, replica: &Replica) -> bool {
         let held = self.cleaner.logs().held.get(&replica.key).copied();
         held.is_some_and(|offset| offset < removal_bound(replica))

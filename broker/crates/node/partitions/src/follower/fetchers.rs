@@ -168,7 +168,7 @@ impl Fetchers {
     fn follow(&self, state: &mut Sources, key: PartitionKey, leader: i32, position: FetchPosition) {
         let index = fetcher_index(&key, state.per_source);
         let source = match state.sources.get(&(leader, index)) {
-            Some(known) => Arc::clone(known),
+            Some(existing) => Arc::clone(existing),
             None => {
                 let source = Arc::new(FetchSource {
                     broker: leader,
@@ -182,7 +182,7 @@ impl Fetchers {
                 source
             }
         };
-        if state.assigned.get(&key).is_none_or(|known| !Arc::ptr_eq(known, &source)) {
+        if state.assigned.get(&key).is_none_or(|existing| !Arc::ptr_eq(existing, &source)) {
             state.unfollow(&key);
             state.assigned.insert(key, Arc::clone(&source));
         }

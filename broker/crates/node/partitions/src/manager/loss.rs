@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_leader_does_not_return_with_an_incomplete_log_while_another_log_exists() {
+    fn last_leader_with_incomplete_log_waits_for_other_replicas() {
         assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, false, true), LossAction::Wait);
         assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, true, true), LossAction::Accept);
         assert_eq!(loss_action(&leaderless(&[LOST]), 0, false, true), LossAction::Accept);
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fenced_broker_does_not_open_an_incomplete_log_for_an_unclean_election() {
+    fn fenced_broker_keeps_incomplete_log_closed() {
         assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, true, false), LossAction::Wait);
         assert_eq!(loss_action(&leaderless(&[LOST]), 0, true, false), LossAction::Accept);
     }

@@ -131,22 +131,22 @@ impl Partitions {
             high_watermark: dir.checkpoints.of(&job.partition).high_watermark,
         };
         let core = Partition::new(self.replication, bounds, settings.min_insync_replicas);
-        let here = Arc::clone(&dir);
+        let chosen_dir = Arc::clone(&dir);
         let replica = Arc::new(Replica::new(key, dir, log, core, settings, counters));
         replica.apply_metadata(&role_of(&image), self.clock.monotonic_ms());
         self.insert(key, Arc::clone(&replica));
         self.waiters.mark_lagging(&replica);
-        here.release(&job.partition);
+        chosen_dir.release(&job.partition);
         self.unopened.take_pending(&key);
         // A crash after a move leaves entries in the source directory's checkpoints.
-        for other in self.dirs.iter().filter(|other| !Arc::ptr_eq(other, &here)) {
+        for other in self.dirs.iter().filter(|other| !Arc::ptr_eq(other, &chosen_dir)) {
             if !other.has(&job.partition) && other.checkpoints.lists(&job.partition) {
                 other.checkpoints.remove(&job.partition);
             }
         }
         let yielded = self.unopened.take_yielded(&key);
-        if (yielded || directory != Some(here.id)) && self.assigns_directories() {
-            self.assignments.enqueue(key, here.id);
+        if (yielded || directory != Some(chosen_dir.id)) && self.assigns_directories() {
+            self.assignments.enqueue(key, chosen_dir.id);
         }
         self.resume_move(&replica);
     }
@@ -195,7 +195,8 @@ impl Partitions {
         }
     }
 
-    /// Handles a log that may be in an offline directory. `is_assigned`: the metadata names one.
+    /// Handles a log that may be in an offline directory. `is_assigned` is true if the metadata
+    /// assigns it a directory.
     fn not_found(&self, opening: &Opening, is_assigned: bool) {
         let key = opening.key;
         if self.unopened.record_unknown(key) {
@@ -395,9 +396,9 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         now_ms: job.now_ms,
     };
     let is_recovered = !options.clean_shutdown;
-    let is_settled = options.clean_shutdown || job.is_reported;
+    let is_strict = options.clean_shutdown || job.is_reported;
     if was_closed
-        && let Some(base) = Log::missing_segment(job.dir.disk.as_ref(), &options, is_settled)?
+        && let Some(base) = Log::missing_segment(job.dir.disk.as_ref(), &options, is_strict)?
     {
         check_loss_allowed(job, Loss::Segment(base))?;
         if job.loss_action == LossAction::Replicate {
@@ -458,7 +459,8 @@ fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<Claim>, DiskError>
     let metadata = PartitionMetadata::load(disk, found)?;
     if metadata.is_some_and(|metadata| metadata.topic_id != job.key.topic) {
         tracing::warn!(partition = %job.key, "marked an earlier topic's log as stray");
-        // First: after a crash, entries without a directory would prove a loss.
+        // Remove the checkpoints first: after a crash, entries without a directory look like data
+        // loss.
         job.dir.checkpoints.remove_durably(&job.partition)?;
         disk.rename(found, &job.dir.path.join(job.partition.stray_directory(machine::random())))?;
         job.dir.release(&job.partition);

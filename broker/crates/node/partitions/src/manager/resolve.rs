@@ -21,12 +21,12 @@ pub(super) struct Resolver<'a> {
 
 impl<'a> Resolver<'a> {
     pub(super) fn new(image: &'a Image, node_id: i32, file: &'a BTreeMap<String, String>) -> Self {
-        let of =
+        let configs_for =
             |resource| image.configs.get(&resource).map_or_else(BTreeMap::new, |c| (**c).clone());
         Self {
             image,
-            broker: of(ConfigResource::broker(node_id)),
-            default_broker: of(ConfigResource::default_broker()),
+            broker: configs_for(ConfigResource::broker(node_id)),
+            default_broker: configs_for(ConfigResource::default_broker()),
             file,
         }
     }
@@ -45,7 +45,7 @@ impl<'a> Resolver<'a> {
         let overrides = self.image.configs.get(&ConfigResource::topic(topic));
         let layers =
             Layers { broker: &self.broker, default_broker: &self.default_broker, file: self.file };
-        let config = TopicConfig::resolve(overrides.map_or(&none, |own| own), layers);
+        let config = TopicConfig::resolve(overrides.map_or(&none, |configs| configs), layers);
         let expiration = match layers.value("producer.id.expiration.ms") {
             Some(Value::Integer(ms)) => ms,
             _ => PRODUCER_ID_EXPIRATION_MS,

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_directory_is_waited_for() {
+    fn pauses_while_target_is_full() {
         let mut copying = Copying::default();
         assert_eq!(copying.step(Event::Full, ASSIGNS), Action::Pause);
         assert_eq!(copying.step(Event::Waited, ASSIGNS), Action::Copy);

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn appends_do_not_wait_for_a_copy_that_is_behind() {
+    fn lagging_copy_does_not_block_appends() {
         let mut replacing = Replacing::default();
         let now = Logs::default().conditions(false);
         assert_eq!(replacing.step(Event::Synced, now), Action::Copy);

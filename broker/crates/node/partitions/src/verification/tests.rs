@@ -33,7 +33,7 @@ fn header(producer: ProducerFields, control: bool) -> BatchHeader {
     builder.build().header()
 }
 
-fn known(epoch: i16, is_in_transaction: bool) -> Option<KnownProducer> {
+fn producer_state(epoch: i16, is_in_transaction: bool) -> Option<KnownProducer> {
     Some(KnownProducer { epoch, is_in_transaction, has_records: is_in_transaction })
 }
 
@@ -44,7 +44,7 @@ fn out_of_order(sequence: i32) -> ProducerError {
 }
 
 #[test]
-fn the_first_records_need_the_guard_and_later_ones_do_not() {
+fn only_first_batch_needs_guard() {
     let mut verifications = Verifications::default();
     let first = batch(0, 0);
     assert_eq!(verifications.check(None, first, None), Err(INVALID_STATE));
@@ -52,10 +52,13 @@ fn the_first_records_need_the_guard_and_later_ones_do_not() {
     assert!(guard.is_some());
     verifications.check(None, first, guard).unwrap();
     verifications.appended(&records(first));
-    let open = known(0, true);
+    let open = producer_state(0, true);
     assert_eq!(verifications.begin(open, batch(0, 1), V1), Ok(None));
     verifications.check(open, batch(0, 1), None).unwrap();
-    assert_eq!(verifications.check(known(0, false), batch(0, 2), guard), Err(INVALID_STATE));
+    assert_eq!(
+        verifications.check(producer_state(0, false), batch(0, 2), guard),
+        Err(INVALID_STATE)
+    );
 }
 
 /// The coordinator confirms the partition, and then aborts the transaction.
@@ -65,9 +68,9 @@ fn marker_before_first_records_invalidates_guard() {
     let first = batch(0, 0);
     let guard = verifications.begin(None, first, V1).unwrap();
     verifications.appended(&marker(0));
-    assert_eq!(verifications.check(known(0, false), first, guard), Err(INVALID_STATE));
-    let again = verifications.begin(known(0, false), first, V1).unwrap();
-    assert_ne!(again, guard);
+    assert_eq!(verifications.check(producer_state(0, false), first, guard), Err(INVALID_STATE));
+    let new_guard = verifications.begin(producer_state(0, false), first, V1).unwrap();
+    assert_ne!(new_guard, guard);
 }
 
 /// With an epoch per transaction, the next one may begin while the marker is on its way.
@@ -75,16 +78,16 @@ fn marker_before_first_records_invalidates_guard() {
 fn marker_of_previous_transaction_keeps_guard() {
     let mut verifications = Verifications::default();
     let next = batch(1, 0);
-    let guard = verifications.begin(known(0, true), next, V2).unwrap();
+    let guard = verifications.begin(producer_state(0, true), next, V2).unwrap();
     verifications.appended(&marker(1));
-    verifications.check(known(1, false), next, guard).unwrap();
+    verifications.check(producer_state(1, false), next, guard).unwrap();
     verifications.appended(&marker(2));
     let late = ProducerError::InvalidEpoch { producer_id: 7, epoch: 1, current: 2 };
-    assert_eq!(verifications.check(known(2, false), next, guard), Err(late));
+    assert_eq!(verifications.check(producer_state(2, false), next, guard), Err(late));
 }
 
 #[test]
-fn records_wait_for_earlier_ones_that_could_not_be_verified() {
+fn rejects_batch_ahead_of_unverified_sequence() {
     let mut verifications = Verifications::default();
     verifications.begin(None, batch(0, 0), V1).unwrap();
     let guard = verifications.begin(None, batch(0, 5), V1).unwrap();
@@ -96,7 +99,7 @@ fn records_wait_for_earlier_ones_that_could_not_be_verified() {
 }
 
 #[test]
-fn with_an_epoch_per_transaction_the_first_sequence_comes_first() {
+fn v2_requires_first_sequence_zero() {
     for (version, expected) in [(V1, Ok(())), (V2, Err(out_of_order(3)))] {
         let mut verifications = Verifications::default();
         let guard = verifications.begin(None, batch(0, 3), version).unwrap();
@@ -109,7 +112,7 @@ fn disabled_verification_rejects_only_stale_epochs() {
     let verifications = Verifications::default();
     let off = Some(VerificationGuard::OFF);
     verifications.check(None, batch(3, 8), off).unwrap();
-    assert!(verifications.check(known(4, true), batch(3, 8), off).is_err());
+    assert!(verifications.check(producer_state(4, true), batch(3, 8), off).is_err());
 }
 
 #[test]

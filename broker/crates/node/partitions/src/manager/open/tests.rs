@@ -24,7 +24,7 @@ fn fail_to_open(disk: &SimDisk) {
 }
 
 #[tokio::test]
-async fn a_log_that_fails_to_open_keeps_its_place_in_the_elr() {
+async fn open_failure_keeps_replica_in_elr() {
     let disk = stopped().await;
     let partitions = start(&disk, Vec::new());
     fail_to_open(&disk);
@@ -52,7 +52,7 @@ async fn withdraws_loss_report_when_needed_or_log_opens() {
 }
 
 #[tokio::test]
-async fn a_leader_whose_log_may_be_in_an_absent_directory_keeps_looking_for_a_successor() {
+async fn leader_retries_handover_while_directory_is_absent() {
     let partitions = start(&SimDisk::new(0), vec!["/absent".into()]);
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[2]).await;
     partitions.set_started();
@@ -61,7 +61,7 @@ async fn a_leader_whose_log_may_be_in_an_absent_directory_keeps_looking_for_a_su
 }
 
 #[tokio::test]
-async fn a_log_that_ends_too_early_is_not_recovered_again_while_it_waits() {
+async fn does_not_repeat_recovery_of_incomplete_log() {
     let disk = stopped().await;
     let synced = [(TopicPartition::new("t", 0), 5)].into_iter().collect();
     OffsetCheckpoint::RecoveryPoint.store(&disk, Path::new(DIR), &synced).unwrap();

@@ -108,7 +108,7 @@ fn crashes() -> impl Iterator<Item = (CrashKind, u64)> {
 }
 
 #[tokio::test]
-async fn a_crash_while_a_topic_is_deleted_is_no_loss_for_its_successor() {
+async fn crash_during_topic_deletion_reports_no_loss() {
     for (kind, point) in crashes() {
         let (disk, partitions, image) = running().await;
         disk.crash_at(disk.operations() + point);
@@ -118,7 +118,7 @@ async fn a_crash_while_a_topic_is_deleted_is_no_loss_for_its_successor() {
 }
 
 #[tokio::test]
-async fn a_crash_while_a_stray_is_set_aside_is_no_loss_for_its_successor() {
+async fn crash_during_stray_rename_reports_no_loss() {
     for (kind, point) in crashes() {
         let disk = killed().await;
         let partitions = start(&disk);
@@ -129,7 +129,7 @@ async fn a_crash_while_a_stray_is_set_aside_is_no_loss_for_its_successor() {
 }
 
 #[tokio::test]
-async fn a_crash_while_a_log_replaces_that_of_an_earlier_topic_is_no_loss() {
+async fn crash_during_topic_recreation_reports_no_loss() {
     for (kind, point) in crashes() {
         let disk = killed().await;
         let partitions = start(&disk);
@@ -140,7 +140,7 @@ async fn a_crash_while_a_log_replaces_that_of_an_earlier_topic_is_no_loss() {
 }
 
 #[tokio::test]
-async fn deleting_a_topic_clears_the_checkpoints_of_all_directories() {
+async fn topic_deletion_clears_all_checkpoints() {
     let (disk, partitions, image) = running().await;
     partitions.dirs()[1].checkpoints.synced(&TopicPartition::new("t", 0), 5).unwrap();
     delete(&partitions, &image).await;
@@ -148,7 +148,7 @@ async fn deleting_a_topic_clears_the_checkpoints_of_all_directories() {
 }
 
 #[tokio::test]
-async fn the_loss_of_a_deleted_topic_does_not_pass_to_its_successor() {
+async fn recreated_topic_does_not_inherit_loss() {
     let disk = without_partition_directory().await;
     let partitions = start(&disk);
     let image = create(&partitions, OLD).await;
@@ -157,7 +157,7 @@ async fn the_loss_of_a_deleted_topic_does_not_pass_to_its_successor() {
 }
 
 #[tokio::test]
-async fn a_start_prunes_checkpoints_of_unassigned_partitions() {
+async fn startup_prunes_checkpoints_of_unassigned_partitions() {
     let disk = without_partition_directory().await;
     register(&start(&disk)).await;
     let offsets = OffsetCheckpoint::RecoveryPoint.load(&disk, Path::new("/data")).unwrap();
@@ -165,7 +165,7 @@ async fn a_start_prunes_checkpoints_of_unassigned_partitions() {
 }
 
 #[tokio::test]
-async fn a_missing_directory_is_reported_at_every_start() {
+async fn reports_missing_directory_on_every_start() {
     let mut disk = without_partition_directory().await;
     for _ in 0..2 {
         let partitions = start(&disk);
