@@ -80,12 +80,12 @@ fn principal(text: &str) -> String {
     if text.contains(':') { text.to_owned() } else { format!("User:{text}") }
 }
 
-async fn list(cluster: &Cluster, of: Option<&str>, on: Option<&Pattern>) -> Result<Report> {
+async fn list(cluster: &Cluster, user: Option<&str>, on: Option<&Pattern>) -> Result<Report> {
     let request = DescribeAclsRequest {
         resource_type_filter: on.map_or(ANY, |on| on.resource_type),
         resource_name_filter: on.map(|on| on.name.clone()),
         pattern_type_filter: on.map_or(ANY, |_| MATCH),
-        principal_filter: of.map(principal),
+        principal_filter: user.map(principal),
         host_filter: None,
         operation: ANY,
         permission_type: ANY,
@@ -111,8 +111,8 @@ async fn list(cluster: &Cluster, of: Option<&str>, on: Option<&Pattern>) -> Resu
 
 /// Formats the name of an ACL for the result table.
 fn title(rule: &AclArguments, operation: i8) -> String {
-    let (who, what) = (principal(&rule.principal), name_of(&OPERATIONS, operation));
-    format!("{who} {what} {}", rule.on)
+    let (user, operation_name) = (principal(&rule.principal), name_of(&OPERATIONS, operation));
+    format!("{user} {operation_name} {}", rule.on)
 }
 
 async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Report> {

@@ -19,9 +19,9 @@ pub(crate) enum Cause {
 
 impl Cause {
     pub(crate) fn of(error: &io::Error) -> Self {
-        let known = CertificateFailure::of(error).map(Self::Certificate);
-        let known = known.or_else(|| SaslFailure::of(error).map(Self::Login));
-        known.unwrap_or(match error.kind() {
+        let cause = CertificateFailure::of(error).map(Self::Certificate);
+        let cause = cause.or_else(|| SaslFailure::of(error).map(Self::Login));
+        cause.unwrap_or(match error.kind() {
             ErrorKind::UnexpectedEof
             | ErrorKind::ConnectionReset
             | ErrorKind::ConnectionAborted

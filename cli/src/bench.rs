@@ -101,14 +101,16 @@ enum Acks {
 impl Workload {
     fn schedule(&self, rate: Option<u32>) -> Schedule {
         let (records, end_us) = match (self.records, self.seconds) {
-            (None, None) => (DEFAULT_RECORDS, us(DEFAULT_SECONDS)),
-            (records, seconds) => (records.unwrap_or(u64::MAX), seconds.map_or(u64::MAX, us)),
+            (None, None) => (DEFAULT_RECORDS, seconds_to_us(DEFAULT_SECONDS)),
+            (records, seconds) => {
+                (records.unwrap_or(u64::MAX), seconds.map_or(u64::MAX, seconds_to_us))
+            }
         };
         Schedule { rate, records, end_us, taken: 0 }
     }
 }
 
-fn us(seconds: u32) -> u64 {
+fn seconds_to_us(seconds: u32) -> u64 {
     u64::from(seconds) * 1_000_000
 }
 
@@ -212,7 +214,7 @@ impl Benchmark<'_> {
         let mut reader = self.reader(metadata, partitions, Position::Start).await?;
         let (tally, started) = (RefCell::default(), Instant::now());
         let records = self.load.records.unwrap_or(u64::MAX);
-        let end_us = self.load.seconds.map_or(u64::MAX, us);
+        let end_us = self.load.seconds.map_or(u64::MAX, seconds_to_us);
         reader
             .run(&mut Arrivals { tally: &tally, started, template: None, records, end_us })
             .await?;

@@ -54,7 +54,7 @@ pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
             positionals += 1;
         }
     }
-    let found = if let Some(option) = pending_option {
+    let candidates = if let Some(option) = pending_option {
         values(option)
     } else if last.starts_with('-') {
         let options = command.get_arguments().filter(|option| !option.is_hide_set());
@@ -69,7 +69,7 @@ pub(crate) fn complete(mut root: Command, words: &[String]) -> Completions {
         let positional = command.get_positionals().nth(positionals);
         positional.or_else(|| command.get_positionals().last()).map(values).unwrap_or_default()
     };
-    Completions { words: filter_candidates(found.words, last), ..found }
+    Completions { words: filter_candidates(candidates.words, last), ..candidates }
 }
 
 /// Looks up the flag `word`. Returns `None` if the word includes a value.
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_and_options_complete() {
+    fn completes_commands_and_flags() {
         assert_eq!(completed("to").words, ["top", "topic"]);
         assert_eq!(completed("v").words, ["version"]);
         assert_eq!(completed("-b h:1 topic de").words, ["describe", "delete"]);
@@ -163,7 +163,7 @@ mod tests {
         };
         let command = typed("/bin/kubectl_complete-barnabas").unwrap();
         let words = ["topic", "--help"];
-        assert!(matches!(command, arguments::Command::Complete { words: found } if found == words));
+        assert!(matches!(command, arguments::Command::Complete { words: args } if args == words));
         assert!(typed("/bin/kubectl-barnabas").is_err(), "the plugin itself shows the help");
     }
 

@@ -74,8 +74,8 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
 }
 
 /// Lists the configs of a resource. Defaults are included only if `all` is set.
-pub(crate) async fn describe(cluster: &Cluster, of: &Resource, all: bool) -> Result<Report> {
-    let configs = cluster.configs(of).await?;
+pub(crate) async fn describe(cluster: &Cluster, resource: &Resource, all: bool) -> Result<Report> {
+    let configs = cluster.configs(resource).await?;
     let mut table = Table::new(&["name", "value", "source"]);
     for config in configs.iter().filter(|it| all || it.config_source != DEFAULT) {
         table.push([json!(config.name), value(config), json!(source(config))]);

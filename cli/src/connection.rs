@@ -50,12 +50,12 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    fn new(found: &ResolvedConnection) -> Result<Self> {
-        let dialer = found.properties.dialer(Arc::clone(&found.dialer))?;
+    fn new(resolved: &ResolvedConnection) -> Result<Self> {
+        let dialer = resolved.properties.dialer(Arc::clone(&resolved.dialer))?;
         Ok(Self {
             dialer,
-            bootstrap: found.bootstrap.clone(),
-            protocol: found.properties.protocol()?,
+            bootstrap: resolved.bootstrap.clone(),
+            protocol: resolved.properties.protocol()?,
         })
     }
 
@@ -88,9 +88,9 @@ impl ConnectionArguments {
 
     /// Creates a client and also returns its properties.
     pub(crate) async fn cluster_with_configs(&self) -> Result<(Cluster, Properties)> {
-        let found = self.find().await?;
-        let cluster = Connector::new(&found)?.cluster()?;
-        Ok((cluster, found.properties.with("bootstrap.servers", found.bootstrap.join(","))))
+        let resolved = self.find().await?;
+        let cluster = Connector::new(&resolved)?.cluster()?;
+        Ok((cluster, resolved.properties.with("bootstrap.servers", resolved.bootstrap.join(","))))
     }
 
     async fn find(&self) -> Result<ResolvedConnection> {
@@ -114,8 +114,8 @@ impl ConnectionArguments {
             && !properties.matches_user(user)?
         {
             let text = "passwords cannot be read from brokers, and the client config has none for";
-            let step = format!("run `barnabas user password {user}` to generate a new password");
-            return Err(Error::NotFound(format!("{text} {user}: {step}")));
+            let hint = format!("run `barnabas user password {user}` to generate a new password");
+            return Err(Error::NotFound(format!("{text} {user}: {hint}")));
         }
         let brokers = effective.brokers(&properties).join(",");
         Ok(properties.with("bootstrap.servers", brokers))
@@ -151,9 +151,9 @@ impl ConnectionArguments {
 
     /// Creates a client for the KafkaCluster `name`.
     pub(crate) async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
-        let named = self.kubernetes.named(name);
-        let found = Box::pin(named.find()).await?;
-        Connector::new(&found)?.cluster()
+        let arguments = self.kubernetes.named(name);
+        let resolved = Box::pin(arguments.find()).await?;
+        Connector::new(&resolved)?.cluster()
     }
 
     fn has_broker_flags(&self) -> bool {
@@ -212,9 +212,10 @@ impl ConnectionArguments {
 /// Extracts the connection flags from a partial command line. `command` is the root command.
 pub(crate) fn from_partial(command: Command, words: &[String]) -> ConnectionArguments {
     let command = command.no_binary_name(true).ignore_errors(true);
-    let found = command.try_get_matches_from(words).ok();
-    let found = found.and_then(|matches| ConnectionArguments::from_arg_matches(&matches).ok());
-    found.unwrap_or_default()
+    let resolved = command.try_get_matches_from(words).ok();
+    let resolved =
+        resolved.and_then(|matches| ConnectionArguments::from_arg_matches(&matches).ok());
+    resolved.unwrap_or_default()
 }
 
 /// Whether the binary was invoked as the kubectl plugin or its completer.
@@ -274,13 +275,13 @@ mod tests {
             "BARNABAS_PROFILE" => Some("production".into()),
             _ => None,
         };
-        let found = ConnectionArguments::default().or_env(variable);
-        assert_eq!(found.bootstrap, ["a:1", "b:2"]);
-        assert_eq!(found.profile.as_deref(), Some("production"));
+        let resolved = ConnectionArguments::default().or_env(variable);
+        assert_eq!(resolved.bootstrap, ["a:1", "b:2"]);
+        assert_eq!(resolved.profile.as_deref(), Some("production"));
         let bootstrap = vec!["c:3".to_owned()];
         let option = ConnectionArguments { bootstrap, ..ConnectionArguments::default() };
-        let found = option.or_env(variable);
-        assert_eq!((found.bootstrap, found.profile), (vec!["c:3".to_owned()], None));
+        let resolved = option.or_env(variable);
+        assert_eq!((resolved.bootstrap, resolved.profile), (vec!["c:3".to_owned()], None));
     }
 
     #[test]
@@ -290,7 +291,7 @@ mod tests {
         std::fs::write(dir.path().join(FILE), text).unwrap();
         let properties = Some(dir.path().to_owned());
         let arguments = ConnectionArguments { properties, ..ConnectionArguments::default() };
-        let found = arguments.client_properties().unwrap();
-        assert_eq!(found.bootstrap(), Some(vec!["b:9093".to_owned()]));
+        let resolved = arguments.client_properties().unwrap();
+        assert_eq!(resolved.bootstrap(), Some(vec!["b:9093".to_owned()]));
     }
 }

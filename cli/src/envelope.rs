@@ -92,26 +92,26 @@ impl<'a> Envelope<'a> {
         })?;
         let all = object.members().ok_or_else(|| format!("{OBJECT}\n{WHOLE_LINES}"))?;
         let mut ignored = None;
-        let members = known(all, RECORD_MEMBERS, &mut ignored).map_err(|reason| {
+        let members = collect_members(all, RECORD_MEMBERS, &mut ignored).map_err(|reason| {
             let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
             let hint = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
             format!("{reason}\n{WHOLE_LINES} {hint}").trim_end().to_owned()
         })?;
-        if !has(&members, "value") {
+        if !has_member(&members, "value") {
             return Err(NO_VALUE.to_owned());
         }
         let key = bytes(&members, "key", &mut ignored)?;
         let value = bytes(&members, "value", &mut ignored)?;
         let mut headers = Vec::new();
-        if let Some(list) = present(&members, "headers") {
+        if let Some(list) = non_null_member(&members, "headers") {
             for item in list.items().ok_or(HEADERS)? {
                 headers.push(header(item, &mut ignored)?);
             }
         }
         Ok(Self {
             entry: Entry { key, value, headers, ..Entry::default() },
-            timestamp: present(&members, "timestamp").map(Raw::text),
-            partition: present(&members, "partition").map(Raw::text),
+            timestamp: non_null_member(&members, "timestamp").map(Raw::text),
+            partition: non_null_member(&members, "partition").map(Raw::text),
             ignored,
         })
     }
@@ -120,7 +120,7 @@ impl<'a> Envelope<'a> {
 /// Collects the members listed in `names`; the last duplicate wins. An unknown or duplicate member
 /// is an error if it may hold the missing value, key or headers. Otherwise it is reported in
 /// `ignored`.
-fn known<'a>(
+fn collect_members<'a>(
     all: impl Iterator<Item = (Raw<'a>, Raw<'a>)>,
     names: &[&'static str],
     ignored: &mut Option<String>,
@@ -128,14 +128,14 @@ fn known<'a>(
     let mut members = Members::new();
     let mut extra = None;
     let mut misspelled = BTreeMap::new();
-    for (written, value) in all {
-        let name = written.string().and_then(Result::ok).unwrap_or_default();
-        if let Some(name) = names.iter().copied().find(|known| *known == name) {
+    for (raw_name, value) in all {
+        let name = raw_name.string().and_then(Result::ok).unwrap_or_default();
+        if let Some(name) = names.iter().copied().find(|candidate| *candidate == name) {
             if members.insert(name, value).is_some() && extra.is_none() {
                 extra = Some(format!("duplicate member {name}"));
             }
         } else {
-            let shown: String = written.text().chars().take(NAME_SHOWN_MAX).collect();
+            let shown: String = raw_name.text().chars().take(NAME_SHOWN_MAX).collect();
             extra = extra.or_else(|| Some(format!("unknown member {shown}")));
             if let Some(intended) = near_miss(&name).filter(|intended| names.contains(intended)) {
                 misspelled.insert(intended, shown);
@@ -143,11 +143,14 @@ fn known<'a>(
         }
     }
     let Some(extra) = extra else { return Ok(members) };
-    if present(&members, "value").or_else(|| present(&members, "valueBase64")).is_none() {
+    if non_null_member(&members, "value")
+        .or_else(|| non_null_member(&members, "valueBase64"))
+        .is_none()
+    {
         return Err(format!("{extra} and no value: expected {}", names.join(", ")));
     }
     if let Some((intended, shown)) =
-        misspelled.into_iter().find(|(intended, _)| !has(&members, intended))
+        misspelled.into_iter().find(|(intended, _)| !has_member(&members, intended))
     {
         return Err(format!("unknown member {shown}: use {intended}, or add \"{intended}\": null"));
     }
@@ -163,11 +166,11 @@ fn near_miss(name: &str) -> Option<&'static str> {
 }
 
 /// Whether the member `name` or its Base64 form is present, even as null.
-fn has(members: &Members<'_>, name: &str) -> bool {
+fn has_member(members: &Members<'_>, name: &str) -> bool {
     members.keys().any(|found| found.strip_suffix(BASE64).unwrap_or(found) == name)
 }
 
-fn present<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
+fn non_null_member<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
     members.get(name).copied().filter(|value| !value.is_null())
 }
 
@@ -175,7 +178,7 @@ fn header(
     header: Raw<'_>,
     ignored: &mut Option<String>,
 ) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
-    let members = known(header.members().ok_or(HEADERS)?, HEADER_MEMBERS, ignored);
+    let members = collect_members(header.members().ok_or(HEADERS)?, HEADER_MEMBERS, ignored);
     let members = members.map_err(|reason| format!("headers: {reason}"))?;
     let name = bytes(&members, "name", ignored)?.ok_or(HEADERS)?;
     Ok((name, bytes(&members, "value", ignored)?))
@@ -188,8 +191,8 @@ fn bytes(
     ignored: &mut Option<String>,
 ) -> Result<Option<Vec<u8>>, String> {
     let encoded = format!("{name}{BASE64}");
-    let plain = present(members, name);
-    if let Some(value) = present(members, &encoded) {
+    let plain = non_null_member(members, name);
+    if let Some(value) = non_null_member(members, &encoded) {
         let text = value.string().and_then(Result::ok);
         if let Some(text) = text {
             if plain.is_some() && ignored.is_none() {
@@ -272,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_the_order_of_members_are_preserved() {
+    fn preserves_numbers_and_member_order() {
         let texts = [
             "12345678901234567890123",
             "1234567890.123456789012",
@@ -293,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_explicit_null_is_a_tombstone() {
+    fn tombstone_requires_explicit_null() {
         assert_eq!(entry(r#"{"key": "a", "value": null}"#).unwrap().value, None);
         assert_eq!(entry(r#"{"key": "a", "valueBase64": null}"#).unwrap().value, None);
         let cases = [
@@ -314,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn extra_members_beside_a_value_are_ignored_and_reported() {
+    fn ignores_and_reports_extra_members() {
         let cases = [
             (r#"{"key": "a", "value": "b", "unit": 1}"#, "unknown member \"unit\""),
             (r#"{"keyBase64": "YQ==", "valueBase64": "Yg==", "Key": 1}"#, "unknown member \"Key\""),
@@ -331,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_lines_are_rejected_with_the_cause() {
+    fn rejects_malformed_lines() {
         let cases = [
             ("[]", "expected an object"),
             ("{", "one complete object"),

@@ -106,14 +106,14 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     if !message.is_empty() {
         text = format!("{text}: {}", printable(message.trim_end()));
     }
-    match next_step(*code) {
-        Some(step) => format!("{text}\n{step}"),
+    match hint_for(*code) {
+        Some(hint) => format!("{text}\n{hint}"),
         None => text,
     }
 }
 
 /// Returns the hint for an error code that has a standard fix.
-fn next_step(code: ErrorCode) -> Option<&'static str> {
+fn hint_for(code: ErrorCode) -> Option<&'static str> {
     Some(match code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
             "Use `barnabas topic list` to list topics, or `barnabas topic create` to create one."

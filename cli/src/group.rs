@@ -93,8 +93,8 @@ pub(crate) async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddre
     let responses = try_join_all(responses).await?;
     let mut all = BTreeMap::new();
     for (broker, groups) in metadata.brokers.values().zip(responses) {
-        let named = groups.into_iter().map(|group| (group.group_id.clone(), group));
-        all.extend(named.map(|(name, group)| (name, (broker.clone(), group))));
+        let by_name = groups.into_iter().map(|group| (group.group_id.clone(), group));
+        all.extend(by_name.map(|(name, group)| (name, (broker.clone(), group))));
     }
     Ok(all)
 }
@@ -142,29 +142,30 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
         let partitions: BTreeSet<&Partition> =
             committed.keys().chain(group.owners.keys()).chain(shared).collect();
         let ends = ends(cluster, &partitions).await?;
-        let unread = committed.iter().filter(|(it, at)| ends.get(*it).is_some_and(|end| end > *at));
-        let unread = unread.map(|(partition, at)| (partition.clone(), *at)).collect();
+        let unread =
+            committed.iter().filter(|(it, offset)| ends.get(*it).is_some_and(|end| end > *offset));
+        let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
         let now_ms = Timestamp::now().as_millisecond();
         let ages = cluster.ages(unread, &mut slow, now_ms).await;
         let (mut total, mut all_ages) = (0, Vec::new());
         for partition in partitions {
-            let (at, end) = (committed.get(partition).copied(), ends.get(partition).copied());
-            let lag = at.zip(end).map(|(at, end)| end.saturating_sub(at).max(0));
+            let (offset, end) = (committed.get(partition).copied(), ends.get(partition).copied());
+            let lag = offset.zip(end).map(|(offset, end)| end.saturating_sub(offset).max(0));
             total += lag.unwrap_or_default();
             let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
-            all_ages.extend(at.map(|_| age));
-            let reader = group.owners.get(partition);
+            all_ages.extend(offset.map(|_| age));
+            let owner = group.owners.get(partition);
             offsets.push([
                 json!(name),
                 json!(partition.0),
                 json!(partition.1),
-                json!(at),
+                json!(offset),
                 json!(end),
                 json!(lag),
                 json!(age),
-                json!(reader.map(|reader| &reader.client)),
-                json!(reader.map(|reader| &reader.host)),
-                json!(reader.map(|reader| &reader.member)),
+                json!(owner.map(|owner| &owner.client)),
+                json!(owner.map(|owner| &owner.host)),
+                json!(owner.map(|owner| &owner.member)),
             ]);
         }
         for (GroupMember { client, host, member }, partitions) in &group.share_members {

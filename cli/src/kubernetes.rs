@@ -230,12 +230,12 @@ impl KubernetesArguments {
              Tenants connect to a shared cluster with --user, which requires `get` permission on \
              the KafkaUser"
         );
-        only(found, "specify a KafkaCluster with -c", none)
+        exactly_one(found, "specify a KafkaCluster with -c", none)
     }
 
     /// Whether `--cluster` is unset or equals `cluster`.
     pub(crate) fn matches_cluster(&self, cluster: &str) -> bool {
-        self.cluster.as_deref().is_none_or(|meant| meant == cluster)
+        self.cluster.as_deref().is_none_or(|selected| selected == cluster)
     }
 
     async fn server(&self) -> Result<&'static Server> {
@@ -257,14 +257,14 @@ async fn only_user(namespace: &Namespace, cluster: &str) -> Result<String> {
     let none = format!(
         "{cluster} requires authentication: create a KafkaUser with a password or a certificate"
     );
-    Ok(only(found, "specify a KafkaUser with --user", none)?.name_any())
+    Ok(exactly_one(found, "specify a KafkaUser with --user", none)?.name_any())
 }
 
 /// Returns the single object in `found`. Fails with `none` if there is none, or with `choose` and
 /// the candidates if there are several.
-fn only(mut found: Vec<DynamicObject>, choose: &str, none: String) -> Result<DynamicObject> {
+fn exactly_one(mut found: Vec<DynamicObject>, choose: &str, none: String) -> Result<DynamicObject> {
     match (found.pop(), found.len()) {
-        (Some(only), 0) => Ok(only),
+        (Some(object), 0) => Ok(object),
         (None, _) => Err(Error::NotFound(none)),
         (Some(last), others) => {
             let names = found.iter().chain([&last]).take(NAMES_MAX).map(ResourceExt::name_any);
@@ -332,7 +332,7 @@ mod tests {
     fn chosen(count: usize) -> Result<String> {
         let named = |number| json!({"metadata": {"name": format!("u{number}")}});
         let found = (0..count).map(|number| serde_json::from_value(named(number)).unwrap());
-        only(found.collect(), "choose", "none".to_owned()).map(|only| only.name_any())
+        exactly_one(found.collect(), "choose", "none".to_owned()).map(|object| object.name_any())
     }
 
     #[test]

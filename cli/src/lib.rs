@@ -170,14 +170,14 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Completion { shell } => Ok(Report::default().with_text(script(*shell).to_owned())),
         Command::Version => Ok(version()),
         Command::Complete { words } => {
-            let found = complete(Arguments::command(), words);
-            let mut all = found.words;
-            if let (Some(names), Some(last)) = (found.names, words.last()) {
-                let lookup = names_of(words, names);
-                let known = tokio::time::timeout(COMPLETION_TIMEOUT, lookup).await;
+            let completions = complete(Arguments::command(), words);
+            let mut all = completions.words;
+            if let (Some(names), Some(last)) = (completions.names, words.last()) {
+                let lookup = fetch_names(words, names);
+                let fetched = tokio::time::timeout(COMPLETION_TIMEOUT, lookup).await;
                 // On error or timeout, offer no names.
                 all.extend(filter_candidates(
-                    known.unwrap_or(Ok(Vec::new())).unwrap_or_default(),
+                    fetched.unwrap_or(Ok(Vec::new())).unwrap_or_default(),
                     last,
                 ));
             }
@@ -195,7 +195,7 @@ fn version() -> Report {
 }
 
 /// Fetches topic or group names from the cluster selected by a partial command line.
-async fn names_of(words: &[String], names: Names) -> Result<Vec<String>> {
+async fn fetch_names(words: &[String], names: Names) -> Result<Vec<String>> {
     let cluster = connection::from_partial(Arguments::command(), words).cluster().await?;
     match names {
         Names::Topics => Ok(cluster.metadata(None).await?.topics.into_keys().collect()),

@@ -23,7 +23,7 @@ pub(crate) struct ManifestCluster<'a> {
 /// Renders the resource for a topic or user. If `name` is not a valid Kubernetes name, the resource
 /// gets a derived name and `spec.<field>` holds the original.
 pub(crate) fn document(
-    home: ManifestCluster<'_>,
+    cluster: ManifestCluster<'_>,
     kind: &str,
     (field, name): (&str, &str),
     mut spec: Value,
@@ -35,10 +35,10 @@ pub(crate) fn document(
     }
     let resource = resource_name(name);
     let mut metadata = json!({"name": resource});
-    if let Some(namespace) = home.namespace {
+    if let Some(namespace) = cluster.namespace {
         metadata["namespace"] = json!(namespace);
     }
-    spec["clusterRef"] = json!({"name": home.cluster});
+    spec["clusterRef"] = json!({"name": cluster.cluster});
     if resource != name {
         spec[field] = json!(name);
     }

@@ -81,11 +81,11 @@ enum WaitCondition {
 
 pub(crate) async fn restart(connection: &ConnectionArguments, restart: &Restart) -> Result<Report> {
     let handle = ClusterHandle::find(connection).await?;
-    let known = nodes(&handle.cluster.data);
+    let all_nodes = nodes(&handle.cluster.data);
     let chosen: Vec<Node<'_>> = if restart.all {
-        known
+        all_nodes
     } else {
-        restart.brokers.iter().map(|id| node(&known, *id)).collect::<Result<_>>()?
+        restart.brokers.iter().map(|id| node(&all_nodes, *id)).collect::<Result<_>>()?
     };
     let is_dry_run = restart.flags.dry_run;
     let mut before = Vec::new();
@@ -154,8 +154,8 @@ fn report(ids: impl IntoIterator<Item = i64>, result: &str) -> Report {
 /// Finds a node by ID.
 fn node<'a>(all: &[Node<'a>], id: i64) -> Result<Node<'a>> {
     all.iter().find(|node| node.id == id).copied().ok_or_else(|| {
-        let known: Vec<String> = all.iter().map(|node| node.id.to_string()).collect();
-        Error::NotFound(format!("node {id} not found: valid IDs are {}", known.join(", ")))
+        let ids: Vec<String> = all.iter().map(|node| node.id.to_string()).collect();
+        Error::NotFound(format!("node {id} not found: valid IDs are {}", ids.join(", ")))
     })
 }
 
@@ -189,10 +189,10 @@ impl ClusterHandle {
                 return Ok(true);
             }
             if let WaitCondition::Drained(broker) = goal
-                && let Some(why) =
+                && let Some(reason) =
                     drain_blocker(&cluster, *broker, started.elapsed() >= DRAIN_START_TIMEOUT)
             {
-                return Err(Error::Failed(why.to_owned()));
+                return Err(Error::Failed(reason.to_owned()));
             }
             let message = progress(&cluster);
             if message != printed {

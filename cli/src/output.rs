@@ -232,12 +232,12 @@ mod tests {
         for (name, lag) in [("a", None), ("b", Some(2)), ("c", Some(9)), ("d", Some(2))] {
             table.push([json!(name), json!(lag)]);
         }
-        let mut kept = |max| {
+        let mut top_names = |max| {
             table.keep_largest("lag", max);
             Report::of("groups", table.clone()).render(Format::Name)
         };
-        assert_eq!(kept(10), "c\nb\nd\na\n");
-        assert_eq!(kept(2), "c\nb\n");
+        assert_eq!(top_names(10), "c\nb\nd\na\n");
+        assert_eq!(top_names(2), "c\nb\n");
     }
 
     #[test]

@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn options_for_json_members_are_rejected_without_json() {
+    fn keep_flags_require_json() {
         let parses = |options: &str| {
             let line = format!("barnabas produce t {options}");
             Arguments::try_parse_from(line.split(' ')).is_ok()

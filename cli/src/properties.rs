@@ -67,15 +67,15 @@ impl Properties {
     pub(crate) fn protocol(&self) -> Result<SecurityProtocol> {
         let name = self.get("security.protocol").unwrap_or("PLAINTEXT");
         SecurityProtocol::parse(name).ok_or_else(|| {
-            let known = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
-            Error::Usage(format!("invalid security.protocol {name}: expected one of {known}"))
+            let supported = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
+            Error::Usage(format!("invalid security.protocol {name}: expected one of {supported}"))
         })
     }
 
-    /// Wraps `over` with the configured TLS and SASL layers.
-    pub(crate) fn dialer(&self, over: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
+    /// Wraps `inner` with the configured TLS and SASL layers.
+    pub(crate) fn dialer(&self, inner: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
         let protocol = self.protocol()?;
-        let mut dialer = over;
+        let mut dialer = inner;
         if protocol.has_tls() {
             let usage = |error: barnabas_tls::TlsError| Error::Usage(error.to_string());
             let mut settings =
@@ -104,12 +104,12 @@ impl Properties {
     }
 
     fn mechanism(&self) -> Result<Mechanism> {
-        let known = Mechanism::ALL.map(Mechanism::name).join(", ");
+        let supported = Mechanism::ALL.map(Mechanism::name).join(", ");
         let name = self.get("sasl.mechanism").ok_or_else(|| {
-            Error::Usage(format!("sasl.mechanism is missing: set it to one of {known}"))
+            Error::Usage(format!("sasl.mechanism is missing: set it to one of {supported}"))
         })?;
         Mechanism::from_name(name).ok_or_else(|| {
-            Error::Usage(format!("unsupported sasl.mechanism {name}: expected one of {known}"))
+            Error::Usage(format!("unsupported sasl.mechanism {name}: expected one of {supported}"))
         })
     }
 
@@ -287,16 +287,16 @@ mod tests {
     }
 
     #[test]
-    fn a_new_user_connects_to_the_same_brokers() {
+    fn with_login_keeps_brokers_and_trust_store() {
         let login = || from_password(Mechanism::Plain, "a", &Secret::new("b"));
-        for (own, expected) in [
+        for (protocol, expected) in [
             ("PLAINTEXT", "SASL_PLAINTEXT"),
             ("SASL_PLAINTEXT", "SASL_PLAINTEXT"),
             ("SSL", "SASL_SSL"),
             ("SASL_SSL", "SASL_SSL"),
         ] {
             let text = format!(
-                "bootstrap.servers=b:1\nsecurity.protocol={own}\nssl.keystore.key=secret\n\
+                "bootstrap.servers=b:1\nsecurity.protocol={protocol}\nssl.keystore.key=secret\n\
                  ssl.truststore.certificates=pem\n"
             );
             let configs = Properties::parse(&text).unwrap().with_login(login()).unwrap();
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_may_lack_the_port() {
+    fn parses_addresses_with_optional_port() {
         let address = |text| address(text).ok();
         let found = |host: &str, port| Some((host.to_owned(), port));
         assert_eq!(address("b"), found("b", 9092));

@@ -83,8 +83,8 @@ fn default_name(seconds: i64) -> PathBuf {
 async fn collect_kafka(connection: &ConnectionArguments, archive: &mut Archive) -> Result<()> {
     let cluster = connection.cluster().await?;
     let metadata = cluster.metadata(None).await?;
-    let json = |found: Result<Report>| {
-        found.map(|report| {
+    let json = |result: Result<Report>| {
+        result.map(|report| {
             report.warnings.iter().for_each(|warning| print_note(warning));
             report.render(Format::Json)
         })
@@ -116,10 +116,10 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
         Ok(json(&[cluster], resources::custom_resource)),
     );
     for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT] {
-        let found =
+        let result =
             namespace.list_of(kind, &name).await.map(|all| json(&all, resources::custom_resource));
         let file = format!("kubernetes/{}s.json", kind.name.to_lowercase());
-        archive.add(&file, &format!("the {}s of the namespace", kind.name), found);
+        archive.add(&file, &format!("the {}s of the namespace", kind.name), result);
     }
     let events = namespace.list(EVENT, None).await.map(|mut all| {
         all.retain(|event| resources::is_about(event, &name));
@@ -136,19 +136,19 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
 async fn add_pods(
     namespace: &Namespace,
     component: &str,
-    found: Result<Vec<DynamicObject>>,
+    result: Result<Vec<DynamicObject>>,
     archive: &mut Archive,
 ) {
     let (file, description) =
         (format!("kubernetes/pods-{component}.json"), format!("pods: {component}"));
-    let pods = match found {
+    let pods = match result {
         Ok(pods) => pods,
         Err(error) => return archive.add(&file, &description, Err(error)),
     };
     archive.add(&file, &description, Ok(json(&pods, resources::pod)));
     if pods.len() > PODS_MAX {
-        let of = format!("the first {PODS_MAX} of {} pods", pods.len());
-        print_note(&format!("collecting logs and metrics from only {of}"));
+        let subset = format!("the first {PODS_MAX} of {} pods", pods.len());
+        print_note(&format!("collecting logs and metrics from only {subset}"));
     }
     for pod in pods.iter().take(PODS_MAX) {
         let name = pod.name_any();

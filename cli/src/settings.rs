@@ -48,15 +48,19 @@ pub(crate) fn settings(client: Client, configs: &Properties) -> Result<String> {
             Ok(configs.iter().map(|(name, value)| format!("{name}={}\n", java(value))).collect())
         }
         Client::Spring => configs.iter().map(spring).collect(),
-        Client::Librdkafka => Ok(librdkafka(&ClientSettings::of(configs)?)),
-        Client::Kafkajs => kafkajs(&ClientSettings::of(configs)?),
-        Client::FranzGo => franz_go(&ClientSettings::of(configs)?),
+        Client::Librdkafka => Ok(librdkafka(&ClientSettings::from_properties(configs)?)),
+        Client::Kafkajs => kafkajs(&ClientSettings::from_properties(configs)?),
+        Client::FranzGo => franz_go(&ClientSettings::from_properties(configs)?),
         Client::Env => {
             let variable = |(name, value): (&str, String)| {
                 let name = name.to_ascii_uppercase().replace('.', "_");
                 format!("export KAFKA_{name}='{}'\n", value.replace('\'', r"'\''"))
             };
-            Ok(ClientSettings::of(configs)?.properties().into_iter().map(variable).collect())
+            Ok(ClientSettings::from_properties(configs)?
+                .properties()
+                .into_iter()
+                .map(variable)
+                .collect())
         }
     }
 }
@@ -77,7 +81,7 @@ struct ClientSettings {
 }
 
 impl ClientSettings {
-    fn of(configs: &Properties) -> Result<Self> {
+    fn from_properties(configs: &Properties) -> Result<Self> {
         let protocol = configs.protocol()?;
         let mut settings = Self {
             brokers: configs.bootstrap().unwrap_or_default(),
@@ -193,8 +197,9 @@ fn librdkafka(settings: &ClientSettings) -> String {
         let Some((_, location, file)) = FILES.iter().find(|(text, ..)| *text == name) else {
             return format!("{name}={value}\n");
         };
-        let own = if name == "ssl.ca.pem" { &settings.ca_file } else { &settings.key_file };
-        match own {
+        let existing_file =
+            if name == "ssl.ca.pem" { &settings.ca_file } else { &settings.key_file };
+        match existing_file {
             Some(path) => format!("{location}={path}\n"),
             None => format!(
                 "# The Secret of a KafkaUser has this file. `--for env` prints its content.\n\
@@ -250,21 +255,21 @@ fn kafkajs(settings: &ClientSettings) -> Result<String> {
 fn franz_go(settings: &ClientSettings) -> Result<String> {
     let brokers: Vec<String> = settings.brokers().iter().map(|broker| quoted(broker)).collect();
     let module = "github.com/twmb/franz-go/pkg";
-    let mut before =
+    let mut preamble =
         format!("// Imports: crypto/tls, crypto/x509, {module}/kgo, {module}/sasl/…\n");
     let mut options = format!("\tkgo.SeedBrokers({}),\n", brokers.join(", "));
     if settings.protocol.has_tls() {
-        before.push_str("config := &tls.Config{}\n");
+        preamble.push_str("config := &tls.Config{}\n");
         options.push_str("\tkgo.DialTLSConfig(config),\n");
     }
     if let Some(ca_certificates) = &settings.ca_certificates {
         let pem = quoted(ca_certificates);
-        before.push_str("config.RootCAs = x509.NewCertPool()\n");
-        before.push_str(&format!("config.RootCAs.AppendCertsFromPEM([]byte({pem}))\n"));
+        preamble.push_str("config.RootCAs = x509.NewCertPool()\n");
+        preamble.push_str(&format!("config.RootCAs.AppendCertsFromPEM([]byte({pem}))\n"));
     }
     if let Some((chain, key)) = &settings.identity {
         let (chain, key) = (quoted(chain), quoted(key));
-        before.push_str(&format!(
+        preamble.push_str(&format!(
             "identity, err := tls.X509KeyPair([]byte({chain}), []byte({key}))\n\
              if err != nil {{\n\tpanic(err)\n}}\n\
              config.Certificates = []tls.Certificate{{identity}}\n"
@@ -289,7 +294,7 @@ fn franz_go(settings: &ClientSettings) -> Result<String> {
             ));
         }
     }
-    Ok(format!("{before}client, err := kgo.NewClient(\n{options})\n"))
+    Ok(format!("{preamble}client, err := kgo.NewClient(\n{options})\n"))
 }
 
 #[cfg(test)]
@@ -342,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pem_trust_store_in_a_file_works_for_every_client() {
+    fn converts_pem_trust_store_for_all_clients() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let pem = "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n";
         std::fs::write(file.path(), pem).unwrap();

@@ -68,11 +68,11 @@ async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32)
 pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report> {
     let deadline = Instant::now() + Duration::from_secs(wait.into());
     loop {
-        let found = cluster.metadata(None).await;
-        let faults = |metadata| report(metadata, &[]).failures;
-        let is_healthy = found.as_ref().is_ok_and(|metadata| faults(metadata).is_empty());
+        let result = cluster.metadata(None).await;
+        let failures = |metadata| report(metadata, &[]).failures;
+        let is_healthy = result.as_ref().is_ok_and(|metadata| failures(metadata).is_empty());
         if is_healthy || Instant::now() >= deadline {
-            let metadata = found?;
+            let metadata = result?;
             let behind = Box::pin(top::behind(cluster, GROUPS_MAX));
             let (disks, quorum, groups) = tokio::join!(
                 disks(cluster, &metadata),
@@ -91,10 +91,10 @@ async fn detail<T>(
     what: &str,
     query: impl Future<Output = Result<T>>,
 ) -> std::result::Result<T, String> {
-    let late = || Error::Failed(format!("timed out after {} s", DETAILS_TIMEOUT.as_secs()));
-    let found = timeout(DETAILS_TIMEOUT, query).await;
-    let found = found.unwrap_or_else(|_| Err(late()));
-    found.map_err(|error| format!("failed to get {what}: {error}"))
+    let timed_out = || Error::Failed(format!("timed out after {} s", DETAILS_TIMEOUT.as_secs()));
+    let result = timeout(DETAILS_TIMEOUT, query).await;
+    let result = result.unwrap_or_else(|_| Err(timed_out()));
+    result.map_err(|error| format!("failed to get {what}: {error}"))
 }
 
 /// Builds the health report. A broker that appears only in replica lists is down.
@@ -118,7 +118,7 @@ fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
     for (id, load) in &loads {
         let address = metadata.brokers.get(id).map(|at| format!("{}:{}", at.host, at.port));
         let BrokerLoad { leads, replicas, behind } = load;
-        let free = disks.iter().find(|(of, _)| of == id).map(|(_, free)| *free);
+        let free = disks.iter().find(|(broker_id, _)| broker_id == id).map(|(_, free)| *free);
         brokers.push([
             json!(id),
             json!(address),
@@ -133,11 +133,11 @@ fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
     let topics = metadata.topics.len();
     all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
     let mut report = Report::of("brokers", brokers).and("partitions", all);
-    let faults = [
+    let problems = [
         ("partitions without a leader", offline, "unavailable until their brokers recover"),
         ("under-replicated partitions", behind, "brokers are down or catching up"),
     ];
-    for (what, count, text) in faults.into_iter().filter(|(_, count, _)| *count > 0) {
+    for (what, count, text) in problems.into_iter().filter(|(_, count, _)| *count > 0) {
         report.failures.push(Error::Unhealthy(format!("{what}: {count}: {text}")));
     }
     report

@@ -138,10 +138,10 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
     // The super users of each cluster. Without authorization, all users have full access.
     let mut administrators = Vec::new();
     for mut kafka in clusters {
-        let own = pools.extract_if(.., |pool| pool.cluster == kafka.name).collect();
+        let cluster_pools = pools.extract_if(.., |pool| pool.cluster == kafka.name).collect();
         let super_users = cluster::super_users(&mut kafka, &users);
         administrators.push((kafka.name.clone(), super_users.clone()));
-        conversion.add_cluster(kafka, own, super_users.is_some());
+        conversion.add_cluster(kafka, cluster_pools, super_users.is_some());
     }
     for pool in &pools {
         conversion.notes.add(&pool.kind, &pool.name, WITHOUT_KAFKA);
@@ -150,8 +150,8 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
         conversion.add_topic(topic);
     }
     for user in users {
-        let known = administrators.iter().find(|(cluster, _)| *cluster == user.cluster);
-        let Some((_, names)) = known else {
+        let entry = administrators.iter().find(|(cluster, _)| *cluster == user.cluster);
+        let Some((_, names)) = entry else {
             conversion.notes.add(&user.kind, &user.name, WITHOUT_KAFKA);
             continue;
         };

@@ -102,12 +102,12 @@ pub(crate) async fn lags(cluster: &Cluster) -> Result<Report> {
 
 /// Lists the groups with the highest nonzero lag. Fails above [`STATUS_GROUPS_MAX`] groups.
 pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
-    let known = group::all(cluster).await?;
-    if known.len() > STATUS_GROUPS_MAX {
-        let text = format!("too many groups ({}): use `barnabas top groups`", known.len());
+    let all_groups = group::all(cluster).await?;
+    if all_groups.len() > STATUS_GROUPS_MAX {
+        let text = format!("too many groups ({}): use `barnabas top groups`", all_groups.len());
         return Err(Error::Failed(text));
     }
-    let listed = named(&known);
+    let listed = as_pairs(&all_groups);
     let committed = committed(cluster, &listed).await?;
     let ends = ends_of(cluster, &committed).await?;
     let lags = listed.into_iter().filter_map(|(name, (_, group))| {
@@ -117,13 +117,13 @@ pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
 }
 
 async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
-    let known = group::all(cluster).await?;
-    let listed = named(&known);
+    let all_groups = group::all(cluster).await?;
+    let listed = as_pairs(&all_groups);
     let (before, after, time) =
         sampling.sample_twice(async || committed(cluster, &listed).await).await?;
     let ends = ends_of(cluster, &after).await?;
     let mut table = Table::new(&["name", "state", "lag", "perSecond"]);
-    for (name, (_, group)) in &known {
+    for (name, (_, group)) in &all_groups {
         let Some((before, after)) = before.get(name.as_str()).zip(after.get(name.as_str())) else {
             continue;
         };
@@ -145,8 +145,8 @@ fn highest_lag(lags: Vec<(&str, &str, i64)>, max: usize) -> Table {
     table
 }
 
-fn named(known: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
-    known.iter().map(|(name, listed)| (name.as_str(), listed)).collect()
+fn as_pairs(all_groups: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
+    all_groups.iter().map(|(name, listed)| (name.as_str(), listed)).collect()
 }
 
 /// Returns the end offsets of all partitions with committed offsets.

@@ -62,8 +62,8 @@ pub(crate) enum TopicCommand {
     /// Copy a topic's current records to another topic.
     ///
     /// Keys, headers, timestamps and partitions are preserved; offsets are not. Records from open
-    /// or aborted transactions are skipped. An interrupted copy leaves partial data in TO and
-    /// cannot be resumed: delete TO before retrying.
+    /// or aborted transactions are skipped. An interrupted copy cannot be resumed and leaves
+    /// partial data in the destination topic: delete that topic before retrying.
     Copy(CopyTopic),
 }
 

@@ -136,10 +136,10 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
 
 impl Password {
     /// Renders a KafkaUser manifest. The operator generates the password.
-    fn manifest(&self, home: ManifestCluster<'_>) -> Result<Report> {
+    fn manifest(&self, cluster: ManifestCluster<'_>) -> Result<Report> {
         let mechanism = ScramMechanism::from(self.mechanism).name().to_ascii_lowercase();
         let spec = json!({"authentication": {"type": mechanism}});
-        let text = document(home, "KafkaUser", ("userName", &self.user), spec)?;
+        let text = document(cluster, "KafkaUser", ("userName", &self.user), spec)?;
         Ok(Report::default().with_text(text))
     }
 }
@@ -301,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_is_one_line() {
+    fn reads_password_from_first_line() {
         assert!(read_password(&mut &b"a b \r\nmore"[..]).unwrap().is("a b "));
         assert!(read_password(&mut "\u{feff}a\r\n".as_bytes()).unwrap().is("a"));
         assert_eq!(read_password(&mut &b"\n"[..]).unwrap_err().exit_code(), 2);

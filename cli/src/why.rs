@@ -35,8 +35,8 @@ fn resource(text: &str) -> std::result::Result<(ApiKind, String), String> {
     let is_match = |(one, short): &&(ApiKind, &str)| {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
-    let known = "kind must be kafkacluster, kafkatopic, kafkauser or kafkatenant";
-    let (kind, _) = KINDS.iter().find(is_match).ok_or(known)?;
+    let invalid_kind = "kind must be kafkacluster, kafkatopic, kafkauser or kafkatenant";
+    let (kind, _) = KINDS.iter().find(is_match).ok_or(invalid_kind)?;
     if name.is_empty() || name.contains('/') {
         return Err("expected a single resource, e.g. kafkatopic/orders".to_owned());
     }
@@ -106,12 +106,12 @@ fn summarize(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bo
     lines.push(match ready {
         None => format!("{title} has not been reconciled: is an operator watching this namespace?"),
         Some(ready) => {
-            let is = match ready["status"].as_str() {
+            let readiness = match ready["status"].as_str() {
                 Some("True") => "is ready",
                 Some("False") => "is not ready",
                 _ => "has unknown readiness",
             };
-            format!("{title} {is}: {}", text(ready, "message"))
+            format!("{title} {readiness}: {}", text(ready, "message"))
         }
     });
     if let Some(stalled) = condition("Stalled") {
@@ -127,8 +127,8 @@ fn summarize(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bo
     if object.metadata.deletion_timestamp.is_some() {
         lines.push("The resource is being deleted.".to_owned());
     }
-    let seen = status["observedGeneration"].as_i64();
-    if seen.is_some() && seen < object.metadata.generation {
+    let observed = status["observedGeneration"].as_i64();
+    if observed.is_some() && observed < object.metadata.generation {
         lines.push("The operator has not observed the latest spec yet.".to_owned());
     }
     lines.extend(certificate(status, now));
@@ -171,14 +171,14 @@ fn nodes(cluster: &Value) -> Table {
 fn unhealthy(metadata: &Metadata) -> Table {
     let topics = metadata.topics.iter();
     let all = topics.flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)));
-    let leads = |id: i32| metadata.brokers.contains_key(&id);
+    let is_online = |id: i32| metadata.brokers.contains_key(&id);
     let mut unhealthy: Vec<_> = all
-        .filter(|(_, it)| !leads(it.leader_id) || it.isr_nodes.len() < it.replica_nodes.len())
+        .filter(|(_, it)| !is_online(it.leader_id) || it.isr_nodes.len() < it.replica_nodes.len())
         .collect();
-    unhealthy.sort_by_key(|(_, it)| leads(it.leader_id));
+    unhealthy.sort_by_key(|(_, it)| is_online(it.leader_id));
     let mut table = Table::new(&["topic", "partition", "leader", "replicas", "inSync"]);
     for (topic, it) in unhealthy.into_iter().take(SHOWN_MAX) {
-        let leader = leads(it.leader_id).then_some(it.leader_id);
+        let leader = is_online(it.leader_id).then_some(it.leader_id);
         table.push([
             json!(topic),
             json!(it.partition_index),
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn conditions_become_sentences() {
+    fn summarizes_conditions() {
         let stalled = json!({"type": "Stalled", "status": "True", "reason": "PodRefused"});
         let now = Timestamp::UNIX_EPOCH;
         let (text, is_ready) = summarize("KafkaCluster events", &object("False", &stalled), now);
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn only_nodes_that_need_attention_are_shown() {
+    fn omits_healthy_nodes() {
         let cluster = json!({"status": {"nodes": [
             {"id": 0, "pod": "p-0", "state": "Running"},
             {"id": 1, "pod": "p-1", "state": "Failed"},
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_events_come_first() {
+    fn sorts_events_newest_first() {
         let events = vec![
             json!({"lastTimestamp": "2026-01-01T00:00:01Z", "reason": "a"}),
             json!({"eventTime": "2026-01-01T00:00:03.5Z", "lastTimestamp": null, "reason": "b"}),

@@ -83,17 +83,17 @@ pub(super) fn operation(name: &str) -> Result<i8, String> {
     code_of(&OPERATIONS, name)
 }
 
-fn code_of(known: &[(&str, i8)], name: &str) -> Result<i8, String> {
-    let found = known.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+fn code_of(table: &[(&str, i8)], name: &str) -> Result<i8, String> {
+    let found = table.iter().find(|(entry, _)| entry.eq_ignore_ascii_case(name));
     found.map(|(_, code)| *code).ok_or_else(|| {
-        let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
+        let names: Vec<&str> = table.iter().map(|(name, _)| *name).collect();
         format!("expected one of {}", names.join(", "))
     })
 }
 
 /// Returns the name of a protocol code.
-pub(super) fn name_of<'a>(known: &[(&'a str, i8)], code: i8) -> &'a str {
-    known.iter().find(|(_, known)| *known == code).map_or("unknown", |(name, _)| *name)
+pub(super) fn name_of<'a>(table: &[(&'a str, i8)], code: i8) -> &'a str {
+    table.iter().find(|(_, entry)| *entry == code).map_or("unknown", |(name, _)| *name)
 }
 
 #[cfg(test)]
@@ -118,13 +118,13 @@ mod tests {
     #[test]
     fn codes_match_the_broker() {
         for (name, code) in OPERATIONS {
-            let known = format!("{:?}", AclOperation::from_code(code).unwrap());
-            let plain = known.trim_start_matches("Only(").trim_end_matches(')').to_lowercase();
+            let variant = format!("{:?}", AclOperation::from_code(code).unwrap());
+            let plain = variant.trim_start_matches("Only(").trim_end_matches(')').to_lowercase();
             assert_eq!(plain, name.replace('-', ""));
         }
         for (name, code) in RESOURCES {
-            let known = format!("{:?}", ResourceType::from_code(code).unwrap());
-            assert_eq!(known.to_lowercase(), name.replace('-', ""));
+            let variant = format!("{:?}", ResourceType::from_code(code).unwrap());
+            assert_eq!(variant.to_lowercase(), name.replace('-', ""));
         }
         assert_eq!(PatternType::from_code(PREFIXED), Some(PatternType::Prefixed));
     }

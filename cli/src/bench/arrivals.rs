@@ -9,7 +9,7 @@ use barnabas_records::{Codec, Record};
 use tokio::time::Instant;
 
 use super::tally::Tally;
-use super::writer::{due_us, since};
+use super::writer::{due_us, elapsed_us};
 use crate::error::{Error, Result};
 
 /// Counts consumed records and measures their latency.
@@ -34,7 +34,7 @@ impl Sink for Arrivals<'_> {
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        let now_us = since(self.started);
+        let now_us = elapsed_us(self.started);
         let value = record.value.unwrap_or_default();
         let size = value.len() + record.key.map_or(0, <[u8]>::len);
         let mut tally = self.tally.borrow_mut();

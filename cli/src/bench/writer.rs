@@ -42,7 +42,7 @@ pub(super) fn value(size: usize) -> Vec<u8> {
 }
 
 /// Returns the elapsed time in µs.
-pub(super) fn since(started: Instant) -> u64 {
+pub(super) fn elapsed_us(started: Instant) -> u64 {
     u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX)
 }
 
@@ -67,7 +67,7 @@ impl Writer<'_> {
     async fn lane(&self, partitions: impl Iterator<Item = i32>) -> Result<()> {
         let max_records = (BATCH_BYTES / self.value.len()).clamp(1, BATCH_RECORDS);
         for partition in partitions {
-            let now_us = since(self.started);
+            let now_us = elapsed_us(self.started);
             let first_us = self.schedule.borrow_mut().take(now_us, u64::MAX);
             let Some(first_us) = first_us else { return Ok(()) };
             // After a sleep, measure from the wake-up: timer delay is not broker latency.
@@ -75,7 +75,7 @@ impl Writer<'_> {
             if is_early {
                 sleep_until(self.started + Duration::from_micros(first_us)).await;
             }
-            let now_us = since(self.started);
+            let now_us = elapsed_us(self.started);
             let start = |due_us: u64| if is_early { now_us } else { due_us };
             let mut starts = vec![start(first_us)];
             while starts.len() < max_records
@@ -85,7 +85,7 @@ impl Writer<'_> {
             }
             let batch = self.batch(&starts);
             self.cluster.produce(self.topic, partition, batch, self.acks).await?;
-            let now_us = since(self.started);
+            let now_us = elapsed_us(self.started);
             let mut tally = self.tally.borrow_mut();
             for start_us in starts {
                 tally.add(self.value.len(), Some(now_us.saturating_sub(start_us)));

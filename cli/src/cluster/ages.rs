@@ -108,9 +108,9 @@ impl Cluster {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);
                     let Some(from) = unread.remove(&partition) else { continue };
-                    let first = first(&data, from, now_ms);
-                    has_advanced |= first != Some(FirstRecord::From(from));
-                    match first {
+                    let first_record = first_record(&data, from, now_ms);
+                    has_advanced |= first_record != Some(FirstRecord::From(from));
+                    match first_record {
                         Some(FirstRecord::Age(age)) => ages.insert(partition, age),
                         Some(FirstRecord::From(next)) => unread.insert(partition, next),
                         None => None,
@@ -149,7 +149,7 @@ fn request(unread: &PartitionValues) -> FetchRequest {
 
 /// Finds the first record at or after `from`. Returns `None` on a partition error, or if the record
 /// is corrupt or has no timestamp.
-fn first(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRecord> {
+fn first_record(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRecord> {
     if !data.error_code.is_none() {
         return None;
     }
@@ -214,31 +214,38 @@ mod tests {
         for codec in [Codec::None, Codec::Gzip] {
             let options = BatchOptions { codec, ..BatchOptions::default() };
             let data = partition_data(options, &[10_000, 70_500, 90_000]);
-            assert_eq!(first(&data, START + 1, NOW_MS), Some(FirstRecord::Age(29)), "{codec:?}");
+            assert_eq!(
+                first_record(&data, START + 1, NOW_MS),
+                Some(FirstRecord::Age(29)),
+                "{codec:?}"
+            );
         }
     }
 
     #[test]
     fn future_timestamp_has_age_zero() {
         let data = partition_data(BatchOptions::default(), &[NOW_MS + 5_000]);
-        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
+        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
     fn skips_transaction_markers() {
         let options = BatchOptions { control: true, ..BatchOptions::default() };
         let mut data = partition_data(options, &[10_000]);
-        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
+        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
         data.high_watermark = START + 1;
-        assert_eq!(first(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
+        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
     }
 
     #[test]
     fn errors_and_missing_timestamps_have_no_age() {
         let error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         let rejected = PartitionData { error_code, ..PartitionData::default() };
-        assert_eq!(first(&rejected, START, NOW_MS), None);
-        assert_eq!(first(&partition_data(BatchOptions::default(), &[-1]), START, NOW_MS), None);
+        assert_eq!(first_record(&rejected, START, NOW_MS), None);
+        assert_eq!(
+            first_record(&partition_data(BatchOptions::default(), &[-1]), START, NOW_MS),
+            None
+        );
     }
 
     /// Mock brokers 1 and 2. Broker 2 never responds to Fetch.

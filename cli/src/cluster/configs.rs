@@ -95,22 +95,22 @@ impl Cluster {
     /// Returns all configs of a resource, including defaults.
     pub(crate) async fn configs(
         &self,
-        of: &Resource,
+        target: &Resource,
     ) -> Result<Vec<DescribeConfigsResourceResult>> {
         let resource = DescribeConfigsResource {
-            resource_type: of.kind.code(),
-            resource_name: of.wire_name(),
+            resource_type: target.kind.code(),
+            resource_name: target.wire_name(),
             configuration_keys: None,
         };
         let request = DescribeConfigsRequest {
             resources: vec![resource],
             ..DescribeConfigsRequest::default()
         };
-        of.validate_broker_id()?;
+        target.validate_broker_id()?;
         let response = self.admin(request).await?;
         let mut configs = Vec::new();
         for result in response.results {
-            Rejection::check(of, result.error_code, result.error_message)?;
+            Rejection::check(target, result.error_code, result.error_message)?;
             configs.extend(result.configs);
         }
         configs.sort_by(|a, b| a.name.cmp(&b.name));
@@ -120,21 +120,21 @@ impl Cluster {
     /// Alters configs, or only validates the change if `dry_run` is set.
     pub(crate) async fn change_configs(
         &self,
-        of: &Resource,
+        target: &Resource,
         change: &ConfigChange,
         dry_run: bool,
     ) -> Result<()> {
         let resource = AlterConfigsResource {
-            resource_type: of.kind.code(),
-            resource_name: of.wire_name(),
+            resource_type: target.kind.code(),
+            resource_name: target.wire_name(),
             configs: change.operations(),
         };
         let request =
             IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: dry_run };
-        of.validate_broker_id()?;
+        target.validate_broker_id()?;
         let response = self.admin(request).await?;
         for result in response.responses {
-            Rejection::check(of, result.error_code, result.error_message)?;
+            Rejection::check(target, result.error_code, result.error_message)?;
         }
         Ok(())
     }

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_keep_their_text_and_order() {
+    fn preserves_member_text_and_order() {
         let object = Raw::parse(r#" { "b" : 1e999,"a":[ 1 , "]" ] , "b":"\",:" ,"é":null} "#);
         let members = object.unwrap().members().unwrap();
         let found: Vec<_> = members.map(|(name, value)| [name.text(), value.text()]).collect();
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn compacting_leaves_strings_alone() {
+    fn compact_preserves_strings() {
         let raw = Raw::parse(r#"{ "a b" : "c \" d \\" , "e" : [ 1.0 ] }"#).unwrap();
         assert_eq!(raw.compact(), r#"{"a b":"c \" d \\","e":[1.0]}"#);
     }

@@ -25,7 +25,7 @@ type Targets = Vec<(String, u16)>;
 /// Maps brokers to local ports.
 pub(super) struct Nodes {
     dialer: Arc<dyn Dialer>,
-    known: Mutex<BTreeMap<i32, ForwardedPort>>,
+    ports: Mutex<BTreeMap<i32, ForwardedPort>>,
 }
 
 struct ForwardedPort {
@@ -36,7 +36,7 @@ struct ForwardedPort {
 
 impl Nodes {
     pub(super) fn new(dialer: Arc<dyn Dialer>) -> Self {
-        Self { dialer, known: Mutex::default() }
+        Self { dialer, ports: Mutex::default() }
     }
 
     /// Forwards a loopback port to `targets`. Returns the bound port.
@@ -47,9 +47,9 @@ impl Nodes {
     /// Returns the local port of a broker, opening it on first use.
     fn local(self: &Arc<Self>, id: i32, host: &str, port: i32) -> Result<u16, String> {
         let port = u16::try_from(port).map_err(|error| error.to_string())?;
-        let mut known = self.known.lock().unpoisoned();
+        let mut ports = self.ports.lock().unpoisoned();
         let target = vec![(host.to_owned(), port)];
-        if let Some(node) = known.get(&id) {
+        if let Some(node) = ports.get(&id) {
             *node.target.lock().unpoisoned() = target;
             return Ok(node.local);
         }
@@ -57,7 +57,7 @@ impl Nodes {
         let local = self.forward(0, Arc::clone(&target));
         let local =
             local.map_err(|error| format!("failed to open a port for broker {id}: {error}"))?;
-        known.insert(id, ForwardedPort { local, target });
+        ports.insert(id, ForwardedPort { local, target });
         Ok(local)
     }
 

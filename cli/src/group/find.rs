@@ -33,10 +33,10 @@ impl Cluster {
 
 /// Whether the group does not exist with this type, or the type is unsupported. Some brokers report
 /// an unsupported type only in the response.
-fn is_missing(found: &Result<Group>) -> bool {
-    let none = [ErrorCode::GROUP_ID_NOT_FOUND, ErrorCode::UNSUPPORTED_VERSION];
-    match found {
-        Err(Error::Rejected(rejection)) => none.contains(&rejection.code),
+fn is_missing(result: &Result<Group>) -> bool {
+    let missing_codes = [ErrorCode::GROUP_ID_NOT_FOUND, ErrorCode::UNSUPPORTED_VERSION];
+    match result {
+        Err(Error::Rejected(rejection)) => missing_codes.contains(&rejection.code),
         Err(Error::Unsupported(_)) => true,
         _ => false,
     }
@@ -94,11 +94,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn old_brokers_have_classic_groups_only() {
+    async fn falls_back_to_classic_groups_on_old_brokers() {
         let cluster = Cluster::plaintext(Arc::new(OldBrokers), &["b:9092".to_owned()]).unwrap();
         let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
-        let found = cluster.group(&broker, "old").await.unwrap();
-        assert_eq!((found.kind, found.state.as_str()), ("classic", "Empty"));
+        let result = cluster.group(&broker, "old").await.unwrap();
+        assert_eq!((result.kind, result.state.as_str()), ("classic", "Empty"));
         let error = cluster.group(&broker, "ghost").await.unwrap_err();
         assert_eq!(error.exit_code(), 3, "{error}");
     }

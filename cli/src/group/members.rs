@@ -76,7 +76,7 @@ pub(super) fn not_found(name: &str) -> Error {
 
 fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
     let (state, members) = (group.group_state, group.members.len());
-    let mut found = Group { kind: "consumer", state, members, ..Group::default() };
+    let mut description = Group { kind: "consumer", state, members, ..Group::default() };
     for member in group.members {
         let owner = GroupMember {
             client: member.client_id,
@@ -86,16 +86,16 @@ fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
         for topic in member.assignment.topic_partitions {
             let partitions = topic.partitions.into_iter();
             let partitions = partitions.map(|index| (topic.topic_name.clone(), index));
-            found.owners.extend(partitions.map(|partition| (partition, owner.clone())));
+            description.owners.extend(partitions.map(|partition| (partition, owner.clone())));
         }
     }
-    found
+    description
 }
 
 fn from_classic_group(group: classic::DescribedGroup) -> Group {
     let are_consumers = group.protocol_type == "consumer";
     let (state, members) = (group.group_state, group.members.len());
-    let mut found = Group { kind: "classic", state, members, ..Group::default() };
+    let mut description = Group { kind: "classic", state, members, ..Group::default() };
     for member in group.members {
         let owner = GroupMember {
             client: member.client_id,
@@ -103,9 +103,9 @@ fn from_classic_group(group: classic::DescribedGroup) -> Group {
             member: member.member_id,
         };
         let assigned = if are_consumers { assigned(member.member_assignment) } else { Vec::new() };
-        found.owners.extend(assigned.into_iter().map(|partition| (partition, owner.clone())));
+        description.owners.extend(assigned.into_iter().map(|partition| (partition, owner.clone())));
     }
-    found
+    description
 }
 
 /// Decodes a member's assignment. Clients encode it, so malformed data is ignored.
@@ -153,9 +153,9 @@ mod tests {
             members: vec![member(encoder.into_bytes()), member(Bytes::from_static(b"\0"))],
             ..classic::DescribedGroup::default()
         };
-        let found = from_classic_group(group.clone());
-        assert_eq!((found.state.as_str(), found.members), ("Stable", 2));
-        let read: Vec<&Partition> = found.owners.keys().collect();
+        let description = from_classic_group(group.clone());
+        assert_eq!((description.state.as_str(), description.members), ("Stable", 2));
+        let read: Vec<&Partition> = description.owners.keys().collect();
         assert_eq!(read, [&("t".to_owned(), 0), &("t".to_owned(), 2)]);
         let other = classic::DescribedGroup { protocol_type: "connect".to_owned(), ..group };
         assert!(from_classic_group(other).owners.is_empty());

@@ -17,12 +17,13 @@ impl Cluster {
         coordinator: &PeerAddress,
         group: &str,
     ) -> Result<BTreeMap<Partition, i64>> {
-        let of = OffsetFetchRequestGroup {
+        let request_group = OffsetFetchRequestGroup {
             group_id: group.to_owned(),
             topics: None,
             ..OffsetFetchRequestGroup::default()
         };
-        let request = OffsetFetchRequest { groups: vec![of], ..OffsetFetchRequest::default() };
+        let request =
+            OffsetFetchRequest { groups: vec![request_group], ..OffsetFetchRequest::default() };
         retry(|| async {
             // Later versions identify topics by ID.
             let response = self.send_in(coordinator, 8, 9, request.clone()).await?;
@@ -31,8 +32,8 @@ impl Cluster {
                 Rejection::check(group, response.error_code, None)?;
                 for topic in response.topics {
                     for partition in topic.partitions {
-                        let what = format!("{}-{}", topic.name, partition.partition_index);
-                        Rejection::check(what, partition.error_code, None)?;
+                        let resource = format!("{}-{}", topic.name, partition.partition_index);
+                        Rejection::check(resource, partition.error_code, None)?;
                         let key = (topic.name.clone(), partition.partition_index);
                         committed.insert(key, partition.committed_offset);
                     }
@@ -59,8 +60,8 @@ impl Cluster {
         // Later versions identify topics by ID.
         for topic in self.send_in(coordinator, 2, 9, request).await?.topics {
             for partition in topic.partitions {
-                let what = format!("{}-{}", topic.name, partition.partition_index);
-                Rejection::check(what, partition.error_code, None)?;
+                let resource = format!("{}-{}", topic.name, partition.partition_index);
+                Rejection::check(resource, partition.error_code, None)?;
             }
         }
         Ok(())

@@ -29,7 +29,7 @@ impl Cluster {
         let response = self.send(coordinator, request).await?;
         let group = response.groups.into_iter().next().ok_or_else(|| not_found(name))?;
         Rejection::check(name, group.error_code, group.error_message.clone())?;
-        Ok(found(group))
+        Ok(from_share_group(group))
     }
 
     /// Returns a group's committed offsets. For a share group, returns the end offset minus the
@@ -58,17 +58,19 @@ impl Cluster {
         coordinator: &PeerAddress,
         name: &str,
     ) -> Result<BTreeMap<Partition, ShareOffset>> {
-        let of = DescribeShareGroupOffsetsRequestGroup { group_id: name.to_owned(), topics: None };
-        let request = DescribeShareGroupOffsetsRequest { groups: vec![of] };
+        let request_group =
+            DescribeShareGroupOffsetsRequestGroup { group_id: name.to_owned(), topics: None };
+        let request = DescribeShareGroupOffsetsRequest { groups: vec![request_group] };
         retry(|| async {
             let response = self.send(coordinator, request.clone()).await?;
             let mut share_offsets = BTreeMap::new();
             for group in response.groups {
                 Rejection::check(name, group.error_code, group.error_message)?;
                 for topic in group.topics {
-                    let known = topic.partitions.iter();
-                    let known = known.filter(|it| it.error_code.is_none() && it.start_offset >= 0);
-                    share_offsets.extend(known.map(|it| {
+                    let initialized = topic.partitions.iter();
+                    let initialized =
+                        initialized.filter(|it| it.error_code.is_none() && it.start_offset >= 0);
+                    share_offsets.extend(initialized.map(|it| {
                         let partition = (topic.topic_name.clone(), it.partition_index);
                         (partition, (it.start_offset, it.lag))
                     }));
@@ -86,7 +88,7 @@ fn offset((start, lag): ShareOffset, end: Option<i64>) -> i64 {
     end.map_or(start, |end| end.saturating_sub(lag).max(start))
 }
 
-fn found(group: DescribedGroup) -> Group {
+fn from_share_group(group: DescribedGroup) -> Group {
     let (state, members) = (group.group_state, group.members.len());
     let share_members = group.members.into_iter().map(|member| {
         let topics = member.assignment.topic_partitions.into_iter();
@@ -95,12 +97,12 @@ fn found(group: DescribedGroup) -> Group {
             topic.partitions.into_iter().map(move |index| (name.clone(), index))
         });
         let partitions = partitions.collect();
-        let reader = GroupMember {
+        let identity = GroupMember {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,
         };
-        (reader, partitions)
+        (identity, partitions)
     });
     Group { kind: KIND, state, members, share_members: share_members.collect(), ..Group::default() }
 }
@@ -120,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn members_can_have_the_same_partition() {
+    fn allows_overlapping_assignments() {
         let member = |id: &str| {
             let all = TopicPartitions {
                 topic_name: "t".to_owned(),
@@ -131,14 +133,14 @@ mod tests {
             Member { member_id: id.to_owned(), assignment, ..Member::default() }
         };
         let members = vec![member("a"), member("b")];
-        let found = found(DescribedGroup { members, ..DescribedGroup::default() });
+        let group = from_share_group(DescribedGroup { members, ..DescribedGroup::default() });
         let both = [("t".to_owned(), 0), ("t".to_owned(), 1)];
-        let shared: Vec<_> = found
+        let shared: Vec<_> = group
             .share_members
             .iter()
             .map(|(it, partitions)| (&it.member[..], &partitions[..]))
             .collect();
         assert_eq!(shared, [("a", &both[..]), ("b", &both[..])]);
-        assert_eq!((found.kind, found.members), ("share", 2));
+        assert_eq!((group.kind, group.members), ("share", 2));
     }
 }

@@ -26,25 +26,25 @@ impl Cluster {
         let response = self.send(coordinator, request).await?;
         let group = response.groups.into_iter().next().ok_or_else(|| not_found(name))?;
         Rejection::check(name, group.error_code, group.error_message.clone())?;
-        let mut found = found(group);
+        let mut description = from_streams_group(group);
         // The largest topic determines the task count, so drop partitions that do not exist.
-        let metadata = self.metadata(Some(&topics(found.owners.keys()))).await?;
-        found.owners.retain(|(topic, number), _| {
+        let metadata = self.metadata(Some(&topics(description.owners.keys()))).await?;
+        description.owners.retain(|(topic, number), _| {
             !metadata.leader(topic, *number).is_err_and(|error| error.is_not_found())
         });
-        Ok(found)
+        Ok(description)
     }
 }
 
 /// Converts a group description. The result may include partitions that do not exist.
-fn found(group: DescribedGroup) -> Group {
+fn from_streams_group(group: DescribedGroup) -> Group {
     let subtopologies = group.topology.and_then(|it| it.subtopologies).unwrap_or_default();
     let read: BTreeMap<String, Vec<String>> =
         subtopologies.into_iter().map(source_topics).collect();
     let (state, members) = (group.group_state, group.members.len());
-    let mut found = Group { kind: "streams", state, members, ..Group::default() };
+    let mut description = Group { kind: "streams", state, members, ..Group::default() };
     for member in group.members {
-        let reader = GroupMember {
+        let owner = GroupMember {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,
@@ -52,11 +52,11 @@ fn found(group: DescribedGroup) -> Group {
         for task in member.assignment.active_tasks {
             for topic in read.get(&task.subtopology_id).into_iter().flatten() {
                 let partitions = task.partitions.iter().map(|index| (topic.clone(), *index));
-                found.owners.extend(partitions.map(|partition| (partition, reader.clone())));
+                description.owners.extend(partitions.map(|partition| (partition, owner.clone())));
             }
         }
     }
-    found
+    description
 }
 
 /// Returns a subtopology's ID and source topics.
@@ -75,11 +75,11 @@ mod tests {
 
     #[test]
     fn maps_active_tasks_to_source_partitions() {
-        let again = TopicInfo { name: "again".to_owned(), ..TopicInfo::default() };
+        let repartition = TopicInfo { name: "again".to_owned(), ..TopicInfo::default() };
         let subtopology = Subtopology {
             subtopology_id: "0".to_owned(),
             source_topics: vec!["words".to_owned()],
-            repartition_source_topics: vec![again],
+            repartition_source_topics: vec![repartition],
             ..Subtopology::default()
         };
         let task = |id: &str| TaskIds { subtopology_id: id.to_owned(), partitions: vec![1] };
@@ -88,12 +88,13 @@ mod tests {
             standby_tasks: vec![TaskIds { partitions: vec![0], ..task("0") }],
             ..Assignment::default()
         };
-        let found = found(DescribedGroup {
+        let description = from_streams_group(DescribedGroup {
             topology: Some(Topology { epoch: 0, subtopologies: Some(vec![subtopology]) }),
             members: vec![Member { assignment, ..Member::default() }],
             ..DescribedGroup::default()
         });
-        let read: Vec<_> = found.owners.keys().map(|(topic, index)| (&topic[..], *index)).collect();
+        let read: Vec<_> =
+            description.owners.keys().map(|(topic, index)| (&topic[..], *index)).collect();
         assert_eq!(read, [("again", 1), ("words", 1)]);
     }
 }

@@ -71,8 +71,8 @@ pub(crate) struct Namespace {
 
 impl Namespace {
     pub(crate) async fn get(&self, kind: ApiKind, name: &str) -> Result<DynamicObject> {
-        let found = self.api(kind).get(name).await;
-        found.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
+        let response = self.api(kind).get(name).await;
+        response.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
     }
 
     /// Sets or removes an annotation, optionally as a server-side dry run.
@@ -92,8 +92,9 @@ impl Namespace {
     /// Lists an object's Events. A failure only prints a note, because RBAC may allow reading the
     /// object but not its Events.
     pub(crate) async fn events(&self, kind: ApiKind, name: &str) -> Vec<Value> {
-        let about = format!("involvedObject.kind={},involvedObject.name={name}", kind.name);
-        match self.api(EVENT).list(&ListParams::default().fields(&about)).await {
+        let field_selector =
+            format!("involvedObject.kind={},involvedObject.name={name}", kind.name);
+        match self.api(EVENT).list(&ListParams::default().fields(&field_selector)).await {
             Ok(list) => list.items.into_iter().map(|event| event.data).collect(),
             Err(error) => {
                 print_note(&failed("failed to list Events", &error).to_string());
@@ -114,15 +115,17 @@ impl Namespace {
     /// Lists all objects of a kind, without a limit.
     pub(crate) async fn list_unlimited(&self, kind: ApiKind) -> Result<Vec<DynamicObject>> {
         let (api, all) = (self.api(kind), ListParams::default());
-        let found = Box::pin(api.list(&all)).await;
-        Ok(found.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?.items)
+        let response = Box::pin(api.list(&all)).await;
+        Ok(response
+            .map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?
+            .items)
     }
 
     /// Lists the objects that refer to the KafkaCluster `cluster` in this namespace.
     pub(crate) async fn list_of(&self, kind: ApiKind, cluster: &str) -> Result<Vec<DynamicObject>> {
-        let mut found = self.list(kind, None).await?;
-        found.retain(|it| belongs_to(&it.data, cluster, &self.name));
-        Ok(found)
+        let mut response = self.list(kind, None).await?;
+        response.retain(|it| belongs_to(&it.data, cluster, &self.name));
+        Ok(response)
     }
 
     /// Lists the objects that match a label selector across all namespaces.
@@ -142,14 +145,14 @@ impl Namespace {
         container: &str,
         previous: bool,
     ) -> Result<String> {
-        let part = LogParams {
+        let params = LogParams {
             container: Some(container.to_owned()),
             previous,
             tail_lines: Some(LINES_MAX),
             limit_bytes: Some(LOG_MAX),
             ..LogParams::default()
         };
-        let log = Box::pin(self.pods(pod).logs(&pod.name_any(), &part)).await;
+        let log = Box::pin(self.pods(pod).logs(&pod.name_any(), &params)).await;
         log.map_err(|error| failed("failed to read logs", &error))
     }
 
@@ -180,11 +183,12 @@ async fn list_limited(
 ) -> Result<Vec<DynamicObject>> {
     let mut params = ListParams::default().limit(OBJECTS_MAX);
     params.label_selector = labels.map(str::to_owned);
-    let found = Box::pin(api.list(&params)).await;
-    let found = found.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?;
-    if found.metadata.continue_.is_some_and(|next| !next.is_empty()) {
+    let response = Box::pin(api.list(&params)).await;
+    let response =
+        response.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?;
+    if response.metadata.continue_.is_some_and(|next| !next.is_empty()) {
         let name = kind.name;
         print_note(&format!("list truncated to the first {OBJECTS_MAX} {name}s"));
     }
-    Ok(found.items)
+    Ok(response.items)
 }

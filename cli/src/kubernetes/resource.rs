@@ -35,15 +35,15 @@ fn port(listener: &Value) -> Option<u16> {
 pub(super) fn belongs_to(object: &Value, cluster: &str, namespace: &str) -> bool {
     let cluster_ref = &object["spec"]["clusterRef"];
     cluster_ref["name"] == cluster
-        && cluster_ref["namespace"].as_str().is_none_or(|named| named == namespace)
+        && cluster_ref["namespace"].as_str().is_none_or(|name| name == namespace)
 }
 
 /// Name and namespace of a tenant's KafkaCluster; `None` if the cluster is in the resource's own
 /// `namespace`.
 pub(super) fn shared_cluster<'a>(object: &'a Value, namespace: &str) -> Option<(&'a str, &'a str)> {
     let cluster_ref = &object["spec"]["clusterRef"];
-    let home = cluster_ref["namespace"].as_str().filter(|named| *named != namespace)?;
-    Some((cluster_ref["name"].as_str()?, home))
+    let cluster_namespace = cluster_ref["namespace"].as_str().filter(|name| *name != namespace)?;
+    Some((cluster_ref["name"].as_str()?, cluster_namespace))
 }
 
 /// Whether `address` is a Service DNS name, which only pods can resolve.
@@ -91,10 +91,10 @@ pub(crate) fn nodes(cluster: &Value) -> Vec<Node<'_>> {
         .filter(is_controller)
         .filter_map(|pool| pool["name"].as_str())
         .collect();
-    let of_controllers =
+    let is_controller_pool =
         |pool: &&Value| pool["name"].as_str().is_some_and(|name| controllers.contains(name));
     let controller_ids: BTreeSet<i64> = items(&status["nodePools"])
-        .filter(of_controllers)
+        .filter(is_controller_pool)
         .flat_map(|pool| items(&pool["nodeIds"]).filter_map(Value::as_i64))
         .collect();
     let nodes = items(&status["nodes"]).filter_map(|node| {
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn only_open_listeners_need_no_user() {
+    fn finds_unauthenticated_plaintext_port() {
         let listeners = json!([
             {"name": "a", "port": 9093, "tls": true},
             {"name": "b", "port": 9094, "tls": true, "authentication": {"type": "tls"}},

@@ -64,8 +64,9 @@ async fn load(file: Option<&Path>, context: Option<String>) -> std::result::Resu
 }
 
 /// Whether `host` is this pod's API server. A CI pod, for example, may target another cluster.
-fn is_in_cluster(host: &str, own: Option<&str>) -> bool {
-    own.is_some_and(|own| host == own || host.starts_with(IN_CLUSTER_HOST))
+fn is_in_cluster(host: &str, service_host: Option<&str>) -> bool {
+    service_host
+        .is_some_and(|service_host| host == service_host || host.starts_with(IN_CLUSTER_HOST))
 }
 
 /// Matches `NO_PROXY` like kubectl: `*`, domains with their subdomains, IP addresses and CIDRs.
@@ -88,12 +89,12 @@ fn bypasses_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
 
 /// Whether `address` is in a CIDR. Returns `None` if the CIDR is invalid or of another IP family.
 fn is_in_cidr(address: IpAddr, network: &str, bits: &str) -> Option<bool> {
-    let same = match (address, network.parse().ok()?) {
+    let common_bits = match (address, network.parse().ok()?) {
         (IpAddr::V4(it), IpAddr::V4(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
         (IpAddr::V6(it), IpAddr::V6(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
         _ => return None,
     };
-    Some(same >= bits.parse().ok()?)
+    Some(common_bits >= bits.parse().ok()?)
 }
 
 #[cfg(test)]
@@ -102,12 +103,14 @@ mod tests {
 
     #[test]
     fn detects_in_cluster_api_server() {
-        let own = Some("10.96.0.1");
+        let service_host = Some("10.96.0.1");
         assert!(
-            is_in_cluster("10.96.0.1", own)
-                && is_in_cluster("kubernetes.default.svc.cluster.local", own)
+            is_in_cluster("10.96.0.1", service_host)
+                && is_in_cluster("kubernetes.default.svc.cluster.local", service_host)
         );
-        assert!(!is_in_cluster("other.example.com", own) && !is_in_cluster("10.96.0.1", None));
+        assert!(
+            !is_in_cluster("other.example.com", service_host) && !is_in_cluster("10.96.0.1", None)
+        );
     }
 
     #[test]

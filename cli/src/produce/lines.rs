@@ -43,8 +43,8 @@ pub(super) fn from_file(path: &Path, options: &InputOptions) -> Result<Receiver<
     Ok(lines)
 }
 
-/// Reads records from stdin on a blocking thread, up to the first error. With `checks_first`, a
-/// regular file yields no record unless all its lines are valid.
+/// Reads records from stdin on a blocking thread and stops at the first error. If `checks_first` is
+/// set and stdin is a regular file, validates the whole file first.
 pub(super) fn from_stdin(options: InputOptions, checks_first: bool) -> Receiver<Result<Line>> {
     let (sender, lines) = mpsc::channel(QUEUE_CAPACITY);
     std::thread::spawn(move || {
@@ -77,7 +77,7 @@ fn check(mut file: &File, options: &InputOptions) -> std::result::Result<(), Str
     Ok(())
 }
 
-/// Passes records to `take` until it returns false. `note` gets each kind of note once.
+/// Passes records to `take` until it returns false. Calls `note` once per kind of warning.
 fn read(
     mut input: impl BufRead,
     options: &InputOptions,

@@ -24,7 +24,9 @@ impl Separator {
             }
         }
         if bytes.is_empty() || bytes.contains(&b'\n') {
-            return Err("expected text within a line, such as : or \\t".to_owned());
+            return Err(
+                "separator must be non-empty and contain no newline, e.g. : or \\t".to_owned()
+            );
         }
         Ok(Self(bytes))
     }
@@ -41,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn escapes_are_resolved_and_other_backslashes_are_literal() {
+    fn decodes_only_supported_escapes() {
         let cases = [
             (r"\t", "\t"),
             ("\t", "\t"),

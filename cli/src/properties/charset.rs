@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_rejected_credentials_are_retried_and_only_once() {
+    async fn falls_back_once_on_rejected_credentials() {
         let cases = [
             (None, [2, 0]),
             (Some(SaslFailure::Rejected), [1, 2]),

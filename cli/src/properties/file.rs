@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn the_jaas_file_supplies_a_missing_login() {
+    fn falls_back_to_jaas_file() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let options = format!("-Xmx1g -Djava.security.auth.login.config={}", file.path().display());
         let read = |text: &str| Properties::parse(text).unwrap().or_jaas_file(&options);

@@ -58,8 +58,8 @@ impl Properties {
         Ok(Some(all.iter().map(Vec::as_slice).map(pem).collect::<Vec<_>>().join("\n")))
     }
 
-    /// Gives another user's configs the same trust and TLS parameters. JKS and PKCS#12 stores are
-    /// copied as PEM text: their password often protects this user's key, too.
+    /// Copies the trust store and TLS settings to `other`. JKS and PKCS#12 stores are converted to
+    /// PEM, because their password often also protects the current user's private key.
     pub(super) fn share_tls(&self, mut other: Self) -> Result<Self> {
         for name in SHARED {
             // Keep empty values: they disable hostname verification.
@@ -93,16 +93,16 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), store).unwrap();
         let path = file.path().display().to_string();
-        let own = Properties::default()
+        let source = Properties::default()
             .with(TRUST_LOCATION, format!("{path} "))
             .with("ssl.truststore.password", "secret".to_owned())
             .with("ssl.keystore.location", path.clone())
             .with("ssl.endpoint.identification.algorithm", String::new());
-        (own.share_tls(Properties::default()).unwrap(), path)
+        (source.share_tls(Properties::default()).unwrap(), path)
     }
 
     #[test]
-    fn another_user_gets_the_trust_store_file() {
+    fn shares_trust_store_path() {
         let (other, path) = shared(&pem(&[0x30, 0]));
         let expected = [
             ("ssl.endpoint.identification.algorithm", ""),
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn another_user_gets_no_key_from_the_trust_store() {
+    fn does_not_share_private_key() {
         let certificate = pem(&[0x30, 0]);
         let key = certificate.replace("CERTIFICATE", "PRIVATE KEY");
         let (other, _) = shared(&format!("{key}\n{certificate}\n"));

@@ -31,7 +31,7 @@ pub(super) async fn read(
         let port = port.ok_or_else(|| io::Error::other("the pod has no port `http`"))?;
         scrape(namespace.connect(pod, port).await?).await
     });
-    let found = timeout(SCRAPE_TIMEOUT, read).await.unwrap_or_else(|late| Err(late.into()));
+    let found = timeout(SCRAPE_TIMEOUT, read).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
     found.map_err(|error| Error::Failed(format!("failed to scrape metrics: {error}")))
 }
 
@@ -96,9 +96,9 @@ mod tests {
         let lines = "a 123456\n".repeat(1 << 20);
         let response = format!("HTTP/1.0 200 OK\r\ncontent-length: {}\r\n\r\n{lines}", lines.len());
         let read = scrape_mock(response).await.unwrap();
-        let kept = read.strip_suffix(TRUNCATED).unwrap();
-        assert!(lines.starts_with(kept) && kept.ends_with('\n'));
-        assert_eq!(kept.len().div_ceil(1 << 20), 8);
+        let body = read.strip_suffix(TRUNCATED).unwrap();
+        assert!(lines.starts_with(body) && body.ends_with('\n'));
+        assert_eq!(body.len().div_ceil(1 << 20), 8);
     }
 
     #[tokio::test]

@@ -15,13 +15,13 @@ const SENSITIVE: [&str; 5] = ["password", "secret", "jaas", "token", "keystore.k
 
 /// Returns the redacted metadata, spec and status of a custom resource.
 pub(super) fn custom_resource(object: &DynamicObject) -> Value {
-    let mut shown = json!({
+    let mut redacted = json!({
         "metadata": metadata(object),
         "spec": object.data["spec"],
         "status": object.data["status"],
     });
-    redact(&mut shown);
-    shown
+    redact(&mut redacted);
+    redacted
 }
 
 pub(super) fn pod(pod: &DynamicObject) -> Value {
@@ -38,11 +38,12 @@ pub(super) fn pod(pod: &DynamicObject) -> Value {
 
 pub(super) fn event(event: &DynamicObject) -> Value {
     let fields = ["type", "reason", "message", "count", "firstTimestamp", "lastTimestamp"];
-    let mut shown = select_fields(&event.data, &fields);
-    shown["eventTime"] = event.data["eventTime"].clone();
-    shown["series"] = event.data["series"].clone();
-    shown["about"] = select_fields(&event.data["involvedObject"], &["kind", "namespace", "name"]);
-    shown
+    let mut redacted = select_fields(&event.data, &fields);
+    redacted["eventTime"] = event.data["eventTime"].clone();
+    redacted["series"] = event.data["series"].clone();
+    redacted["about"] =
+        select_fields(&event.data["involvedObject"], &["kind", "namespace", "name"]);
+    redacted
 }
 
 /// Whether an Event concerns a Kafka custom resource or an object created for `cluster`.
@@ -128,10 +129,10 @@ mod tests {
             },
             "status": {"secretName": "events-app"},
         }));
-        let shown = custom_resource(&cluster);
-        assert!(!shown.to_string().contains("hunter2"), "{shown}");
-        assert_eq!(shown["spec"]["config"]["log.retention.ms"], 5);
-        assert_eq!(shown["status"]["secretName"], "events-app");
+        let redacted = custom_resource(&cluster);
+        assert!(!redacted.to_string().contains("hunter2"), "{redacted}");
+        assert_eq!(redacted["spec"]["config"]["log.retention.ms"], 5);
+        assert_eq!(redacted["status"]["secretName"], "events-app");
     }
 
     #[test]
@@ -146,9 +147,9 @@ mod tests {
                 {"name": "broker", "restartCount": 2}, {"name": "proxy", "restartCount": 0},
             ]},
         }));
-        let shown = pod(&shown_pod);
-        assert!(!shown.to_string().contains("hunter2"), "{shown}");
-        assert_eq!(shown["spec"]["containers"][0]["image"], "i");
+        let redacted = pod(&shown_pod);
+        assert!(!redacted.to_string().contains("hunter2"), "{redacted}");
+        assert_eq!(redacted["spec"]["containers"][0]["image"], "i");
         let found: Vec<_> = containers(&shown_pod, &["broker"]).collect();
         assert_eq!(found, [("broker", 2)]);
     }

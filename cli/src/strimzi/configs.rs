@@ -18,10 +18,10 @@ const CIPHER_SUITES: &str = "ssl.cipher.suites";
 /// Minimum segment size in bytes. Kafka allowed smaller segments before 4.0.
 const SEGMENT_MIN: i64 = 1 << 20;
 
-/// Converts the configs at `path` that are in `known`, and reports the others.
-pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, ValueType)]) -> Value {
+/// Converts the configs at `path` that are in `supported`, and reports the others.
+pub(super) fn configs(object: &mut Object, path: &str, supported: &[(&str, ValueType)]) -> Value {
     let Value::Object(given) = object.take(path) else { return Value::Null };
-    let mut taken = Map::new();
+    let mut converted = Map::new();
     for (name, value) in given {
         let value = match value {
             Value::Null => continue,
@@ -30,7 +30,7 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, ValueType
             value if value.is_i64() => value,
             value => json!(text(&value)),
         };
-        let Some((_, kind)) = known.iter().find(|(known, _)| *known == name) else {
+        let Some((_, kind)) = supported.iter().find(|(key, _)| *key == name) else {
             // The value may be a password.
             let text = "left out: this config is unsupported or managed by the operator";
             object.note(&format!("{path}/{name}"), &Value::Null, text);
@@ -39,16 +39,16 @@ pub(super) fn configs(object: &mut Object, path: &str, known: &[(&str, ValueType
         if let Some(reason) = rejection(&name, *kind, &value) {
             object.note(&format!("{path}/{name}"), &value, &reason);
         } else {
-            taken.insert(name, value);
+            converted.insert(name, value);
         }
     }
-    if !has_usable_suite(&taken) {
-        let value = taken.remove(CIPHER_SUITES).unwrap_or_default();
+    if !has_usable_suite(&converted) {
+        let value = converted.remove(CIPHER_SUITES).unwrap_or_default();
         let text = "left out: the operator's certificates need a TLS 1.3 suite, or ECDHE_ECDSA \
                     with GCM or CHACHA20 for TLS 1.2";
         object.note(&format!("{path}/{CIPHER_SUITES}"), &value, text);
     }
-    if taken.is_empty() { Value::Null } else { Value::Object(taken) }
+    if converted.is_empty() { Value::Null } else { Value::Object(converted) }
 }
 
 /// Normalizes a string value to the form that the CRDs accept. Kafka's booleans are
@@ -110,13 +110,13 @@ mod tests {
     #[test]
     fn drops_unsupported_values_of_limited_configs() {
         for name in LIMITED.into_iter().chain(["group.share.assignors"]) {
-            let (_, kind) = broker::CONFIGS.iter().find(|(known, _)| *known == name).unwrap();
+            let (_, kind) = broker::CONFIGS.iter().find(|(key, _)| *key == name).unwrap();
             assert!(rejection(name, *kind, &json!("com.example.Custom")).is_some(), "{name}");
         }
     }
 
     #[test]
-    fn cipher_suites_are_imported_only_if_clients_could_connect() {
+    fn drops_unusable_cipher_suites() {
         let cases = [
             ("TLSv1.2", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", false),
             ("TLSv1.2", "TLS_AES_256_GCM_SHA384", false),
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_become_integers_or_strings() {
+    fn converts_values_to_integers_or_strings() {
         let given = json!({
             "cleanup.policy": ["compact", "delete"],
             "min.cleanable.dirty.ratio": 0.1,

@@ -18,17 +18,17 @@ pub(super) fn listeners(kafka: &mut Object, is_authorized: bool) -> Vec<Value> {
     converted
 }
 
-fn listener(kafka: &mut Object, at: &str, is_authorized: bool) -> Value {
-    let path = format!("{at}/name");
+fn listener(kafka: &mut Object, base: &str, is_authorized: bool) -> Value {
+    let path = format!("{base}/name");
     let mut name = kafka.text(&path).unwrap_or_default();
     if RESERVED.contains(&name.as_str()) || !name.starts_with(|it: char| it.is_ascii_lowercase()) {
         let given = json!(name);
         name = format!("l-{name}");
         kafka.note(&path, &given, &format!("becomes {name}"));
     }
-    let mut listener = json!({"name": name, "port": kafka.take(&format!("{at}/port"))});
-    let authentication = authentication(kafka, at, is_authorized);
-    let path = format!("{at}/tls");
+    let mut listener = json!({"name": name, "port": kafka.take(&format!("{base}/port"))});
+    let authentication = authentication(kafka, base, is_authorized);
+    let path = format!("{base}/tls");
     let given = kafka.take(&path);
     if authentication.is_some() && given != true {
         kafka.note(&path, &given, "becomes true, since authentication requires TLS");
@@ -39,16 +39,16 @@ fn listener(kafka: &mut Object, at: &str, is_authorized: bool) -> Value {
     if let Some(kind) = authentication {
         listener["authentication"] = json!({"type": kind});
     }
-    set_type(kafka, at, &mut listener);
-    put(&mut listener, "networkPolicy", network_policy(kafka, at));
-    certificate(kafka, at, &mut listener);
+    set_type(kafka, base, &mut listener);
+    put(&mut listener, "networkPolicy", network_policy(kafka, base));
+    certificate(kafka, base, &mut listener);
     listener
 }
 
 /// Chooses the authentication type. Anonymous clients have full access in Barnabas, but none in a
 /// Strimzi cluster with authorization, so such a cluster always gets authentication.
-fn authentication(kafka: &mut Object, at: &str, is_authorized: bool) -> Option<&'static str> {
-    let path = format!("{at}/authentication/type");
+fn authentication(kafka: &mut Object, base: &str, is_authorized: bool) -> Option<&'static str> {
+    let path = format!("{base}/authentication/type");
     let given = kafka.text(&path);
     match given.as_deref() {
         Some("tls") => return Some("tls"),
@@ -64,8 +64,8 @@ fn authentication(kafka: &mut Object, at: &str, is_authorized: bool) -> Option<&
 
 /// Sets the listener type. The listener stays internal if a prerequisite for external access is
 /// missing.
-fn set_type(kafka: &mut Object, at: &str, listener: &mut Value) {
-    let path = format!("{at}/type");
+fn set_type(kafka: &mut Object, base: &str, listener: &mut Value) {
+    let path = format!("{base}/type");
     let given = kafka.text(&path).unwrap_or_default();
     let kind = match given.as_str() {
         "" | "internal" | "cluster-ip" => return,
@@ -79,7 +79,7 @@ fn set_type(kafka: &mut Object, at: &str, listener: &mut Value) {
         return;
     }
     if kind == "sni" {
-        let configuration = format!("{at}/configuration");
+        let configuration = format!("{base}/configuration");
         let host = kafka.text(&format!("{configuration}/bootstrap/host")).unwrap_or_default();
         let Some((_, domain)) = host.split_once('.') else {
             let text =
@@ -104,9 +104,9 @@ fn set_type(kafka: &mut Object, at: &str, listener: &mut Value) {
 }
 
 /// Builds a `networkPolicy` that allows no more peers than Strimzi did.
-fn network_policy(kafka: &mut Object, at: &str) -> Value {
-    let peers = format!("{at}/networkPolicyPeers");
-    let balancer = format!("{at}/configuration/loadBalancerSourceRanges");
+fn network_policy(kafka: &mut Object, base: &str) -> Value {
+    let peers = format!("{base}/networkPolicyPeers");
+    let balancer = format!("{base}/configuration/loadBalancerSourceRanges");
     let (given, ranges) = (items(kafka.take(&peers)), items(kafka.take(&balancer)));
     // An empty list of peers allows all clients, like an absent list.
     if given.is_empty() && ranges.is_empty() {
@@ -118,12 +118,12 @@ fn network_policy(kafka: &mut Object, at: &str) -> Value {
         kafka.note(&balancer, &Value::Null, text);
         return Value::Array(ranges);
     }
-    let mut named: Vec<Value> = given.iter().filter_map(peer).collect();
+    let mut allowed: Vec<Value> = given.iter().filter_map(peer).collect();
     // Clients of a load balancer must also be in its source ranges.
-    named.retain(|name| ranges.is_empty() || !is_range(name) || ranges.contains(name));
+    allowed.retain(|name| ranges.is_empty() || !is_range(name) || ranges.contains(name));
     let is_complete = [
-        (peers, named.len() == given.len()),
-        (balancer, ranges.iter().all(|range| named.contains(range))),
+        (peers, allowed.len() == given.len()),
+        (balancer, ranges.iter().all(|range| allowed.contains(range))),
     ];
     for (path, _) in is_complete.iter().filter(|(_, is_complete)| !is_complete) {
         let text = format!(
@@ -132,10 +132,10 @@ fn network_policy(kafka: &mut Object, at: &str) -> Value {
         );
         kafka.note(path, &Value::Null, &text);
     }
-    if named.is_empty() || !ranges.is_empty() && !named.iter().any(is_range) {
-        named.push(json!(DENY_ALL));
+    if allowed.is_empty() || !ranges.is_empty() && !allowed.iter().any(is_range) {
+        allowed.push(json!(DENY_ALL));
     }
-    Value::Array(named)
+    Value::Array(allowed)
 }
 
 fn items(list: Value) -> Vec<Value> {
@@ -162,8 +162,8 @@ fn peer(given: &Value) -> Option<Value> {
 }
 
 /// Sets the listener's certificate if its Secret uses the keys `tls.crt` and `tls.key`.
-fn certificate(kafka: &mut Object, at: &str, listener: &mut Value) {
-    let path = format!("{at}/configuration/brokerCertChainAndKey");
+fn certificate(kafka: &mut Object, base: &str, listener: &mut Value) {
+    let path = format!("{base}/configuration/brokerCertChainAndKey");
     let has_certificate = kafka.take_if(&format!("{path}/certificate"), "tls.crt");
     if has_certificate && kafka.take_if(&format!("{path}/key"), "tls.key") {
         let secret = kafka.take(&format!("{path}/secretName"));

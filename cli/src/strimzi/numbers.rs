@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn floats_without_a_fraction_become_integers() {
+    fn converts_integral_floats_to_integers() {
         let longest = 9_223_372_036_854_776_000_u64;
         let mut value =
             json!({"a": [6.048e8, -1.0, 0.5, 1e30], "b": {"c": i64::MAX as f64, "d": longest}});

@@ -196,8 +196,8 @@ fn report_remaining(value: &Value, path: &str, texts: &mut Vec<String>) {
                 report_remaining(item, &format!("{path}[{index}]"), texts);
             }
         }
-        (value, known) => {
-            texts.push(line(path, value, known.unwrap_or("left out: Barnabas has no such field")));
+        (value, hint) => {
+            texts.push(line(path, value, hint.unwrap_or("left out: Barnabas has no such field")));
         }
     }
 }
@@ -216,7 +216,7 @@ fn is_consumed(value: &Value) -> bool {
 mod tests {
     use super::*;
 
-    fn left(mut object: Object, taken: &[&str]) -> Vec<String> {
+    fn remaining_notes(mut object: Object, taken: &[&str]) -> Vec<String> {
         for path in taken {
             object.take(path);
         }
@@ -233,13 +233,13 @@ mod tests {
         };
         let text = "left out: Barnabas has no such field";
         let all = [format!("K n: spec.a=1: {text}"), format!("K n: spec.b[0].c=\"x\": {text}")];
-        assert_eq!(left(object(), &[]), all);
-        assert_eq!(left(object(), &["/spec/a"]), all[1..]);
-        assert!(left(object(), &["/spec/a", "/spec/b/0/c"]).is_empty());
+        assert_eq!(remaining_notes(object(), &[]), all);
+        assert_eq!(remaining_notes(object(), &["/spec/a"]), all[1..]);
+        assert!(remaining_notes(object(), &["/spec/a", "/spec/b/0/c"]).is_empty());
     }
 
     #[test]
-    fn resources_with_the_same_note_share_a_line() {
+    fn groups_resources_by_note() {
         let mut notes = Notes::default();
         notes.add("KafkaTopic", "a", "text");
         notes.add("KafkaUser", "a", "text");
@@ -257,6 +257,9 @@ mod tests {
             Object::read(json!({"kind": "K", "metadata": {"name": "n"}, "spec": spec}));
         let found = ["a", "b", "c", "d"].map(|it| object.number(&format!("/spec/{it}"), 1, 9));
         assert_eq!(found, [json!(1), json!(3), json!(7), Value::Null]);
-        assert_eq!(left(object, &[]), ["K n: spec.a=0: becomes 1", "K n: spec.b=2.5: becomes 3"]);
+        assert_eq!(
+            remaining_notes(object, &[]),
+            ["K n: spec.a=0: becomes 1", "K n: spec.b=2.5: becomes 3"]
+        );
     }
 }

@@ -96,8 +96,8 @@ fn node_pool(object: &mut Object, at: &str, name: &str, common: &Value) -> Optio
         ("resources", resources(object, &format!("{at}/resources"))),
         ("template", template(object, &format!("{at}/template/pod"))),
     ];
-    for (part, own) in parts {
-        put(&mut pool, part, if own.is_null() { common[part].clone() } else { own });
+    for (part, custom) in parts {
+        put(&mut pool, part, if custom.is_null() { common[part].clone() } else { custom });
     }
     Some(pool)
 }
@@ -110,7 +110,7 @@ fn storage(object: &mut Object, at: &str) -> Value {
         paths.push(at.to_owned());
     }
     object.take_if(&format!("{at}/type"), "jbod");
-    let (mut sizes, mut classes, mut is_kept) = (Vec::new(), Vec::new(), false);
+    let (mut sizes, mut classes, mut is_retained) = (Vec::new(), Vec::new(), false);
     for path in &paths {
         for name in ["id", "kraftMetadata"] {
             object.take(&format!("{path}/{name}"));
@@ -123,7 +123,7 @@ fn storage(object: &mut Object, at: &str) -> Value {
             );
         } else {
             classes.push(object.take(&format!("{path}/class")));
-            is_kept |= object.take(&format!("{path}/deleteClaim")) != true;
+            is_retained |= object.take(&format!("{path}/deleteClaim")) != true;
         }
         object.take_if(&format!("{path}/type"), "persistent-claim");
         let size = if is_ephemeral { "sizeLimit" } else { "size" };
@@ -141,7 +141,7 @@ fn storage(object: &mut Object, at: &str) -> Value {
     }
     let mut storage = json!({"size": size});
     put(&mut storage, "class", classes.into_iter().find(Value::is_string).unwrap_or_default());
-    if !is_kept {
+    if !is_retained {
         storage["deleteClaim"] = json!(true);
     }
     storage
@@ -208,13 +208,17 @@ fn template(object: &mut Object, at: &str) -> Value {
         let path = format!("{at}/metadata/{part}");
         let Value::Object(given) = object.take(&path) else { continue };
         let is_reserved = |name: &str| RESERVED.iter().any(|start| name.starts_with(start));
-        let (reserved, own): (Map<String, Value>, Map<String, Value>) =
+        let (reserved, custom): (Map<String, Value>, Map<String, Value>) =
             given.into_iter().partition(|(name, _)| is_reserved(name));
         for (name, value) in reserved {
             let path = format!("{path}/{}", name.replace('/', "~1"));
             object.note(&path, &value, "left out: the operator sets it");
         }
-        put(&mut metadata, part, if own.is_empty() { Value::Null } else { Value::Object(own) });
+        put(
+            &mut metadata,
+            part,
+            if custom.is_empty() { Value::Null } else { Value::Object(custom) },
+        );
     }
     put(&mut template, "metadata", metadata);
     template
@@ -231,10 +235,10 @@ mod tests {
             let kind = "persistent-claim";
             json!({"type": kind, "size": "1Gi", "class": class, "deleteClaim": delete})
         };
-        let (fast, kept) = (disk("fast", Some(true)), disk("fast", Some(false)));
+        let (fast, retained) = (disk("fast", Some(true)), disk("fast", Some(false)));
         let cases = [
             ([fast.clone(), fast.clone()], true, false),
-            ([fast.clone(), kept], false, false),
+            ([fast.clone(), retained], false, false),
             ([fast.clone(), disk("slow", None)], false, true),
             ([json!({"type": "ephemeral"}), fast], true, false),
         ];
@@ -251,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_of_disks_add_up() {
+    fn sums_volume_sizes() {
         let sum = |sizes: &[&str]| {
             total(&sizes.iter().map(|size| (*size).to_owned()).collect::<Vec<_>>())
         };

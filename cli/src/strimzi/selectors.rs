@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_that_may_mean_other_pods_are_kept_with_a_note() {
+    fn keeps_and_reports_ambiguous_labels() {
         let selector = |values: [&str; 2]| {
             let name = json!({"key": "app.kubernetes.io/name", "operator": "In", "values": values});
             json!({"matchExpressions": [name, {"key": "team", "operator": "Exists"}]})

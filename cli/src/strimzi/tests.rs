@@ -23,11 +23,11 @@ fn failures(outcome: &Conversion) -> String {
 
 #[test]
 fn converts_cluster_topics_and_users_to_valid_resources() {
-    let found = imported(&[CLUSTER, TOPICS, USERS]);
-    assert_eq!(found.resources, ["cluster", "topics", "users"].map(accepted).concat());
-    assert_eq!(failures(&found), "");
-    let printed: Vec<String> = found.resources.iter().map(yaml::text).collect();
-    assert_eq!(documents::read(&printed.join("---\n")).unwrap(), found.resources);
+    let converted = imported(&[CLUSTER, TOPICS, USERS]);
+    assert_eq!(converted.resources, ["cluster", "topics", "users"].map(accepted).concat());
+    assert_eq!(failures(&converted), "");
+    let printed: Vec<String> = converted.resources.iter().map(yaml::text).collect();
+    assert_eq!(documents::read(&printed.join("---\n")).unwrap(), converted.resources);
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn only_super_users_get_full_access() {
     all.extend(users.map(|(name, kind)| {
         resource("KafkaUser", name, json!({"authentication": {"type": kind}}))
     }));
-    let found = convert(all).unwrap().resources;
-    assert_eq!(found.len(), users.len());
-    let privileged = found.iter().filter(|user| user["spec"]["acls"].is_array());
+    let converted = convert(all).unwrap().resources;
+    assert_eq!(converted.len(), users.len());
+    let privileged = converted.iter().filter(|user| user["spec"]["acls"].is_array());
     let names: Vec<&Value> = privileged.map(|user| &user["metadata"]["name"]).collect();
     assert_eq!(names, ["a", "b", "d"]);
 }
@@ -90,33 +90,34 @@ spec:
 ";
 
 #[test]
-fn numbers_that_helm_prints_as_floats_are_integers() {
-    let found = imported(&[RENDERED]).resources;
+fn converts_helm_floats_to_integers() {
+    let converted = imported(&[RENDERED]).resources;
     let broker = json!({"auto.create.topics.enable": "false", "message.max.bytes": 10_485_760});
-    assert_eq!(found[0]["spec"]["config"], broker);
+    assert_eq!(converted[0]["spec"]["config"], broker);
     let topic = json!({
         "max.compaction.lag.ms": i64::MAX,
         "retention.ms": 604_800_000,
         "segment.bytes": 1_073_741_824,
     });
-    assert_eq!(found[1]["spec"]["config"], topic);
+    assert_eq!(converted[1]["spec"]["config"], topic);
 }
 
 #[test]
-fn an_anti_affinity_keeps_the_new_brokers_apart() {
-    let found = imported(&[RENDERED]);
-    let affinity = found.resources[0]["spec"]["nodePools"][0]["template"]["affinity"].to_string();
+fn translates_anti_affinity_labels() {
+    let converted = imported(&[RENDERED]);
+    let affinity =
+        converted.resources[0]["spec"]["nodePools"][0]["template"]["affinity"].to_string();
     assert!(affinity.contains(r#"{"app.kubernetes.io/name":"barnabas"}"#), "{affinity}");
-    let notes = found.notes.lines().join("\n");
+    let notes = converted.notes.lines().join("\n");
     assert!(notes.contains("pod.affinity: app.kubernetes.io/name=kafka becomes"), "{notes}");
     assert!(!notes.contains("Kafka events, events"), "{notes}");
 }
 
 #[test]
 fn replaces_zookeeper_with_controllers() {
-    let found = imported(&[OLDER]);
-    assert_eq!(found.resources, accepted("older-cluster"));
-    let notes = found.notes.lines().join("\n");
+    let converted = imported(&[OLDER]);
+    assert_eq!(converted.resources, accepted("older-cluster"));
+    let notes = converted.notes.lines().join("\n");
     let expected = [
         "Kafka legacy: spec.kafka.listeners[2].configuration.brokers: left out",
         "KafkaUser partner: has full access, as in Strimzi",
@@ -166,18 +167,18 @@ fn reports_omitted_and_changed_fields() {
     }
     let unknown: Vec<&String> =
         notes.iter().filter(|note| note.contains("no such field")).collect();
-    assert_eq!(unknown.len(), 1, "only a field of a pod template: {unknown:#?}");
+    assert_eq!(unknown.len(), 1, "expected exactly one unknown field: {unknown:#?}");
 }
 
 #[test]
-fn fields_of_later_versions_are_listed() {
+fn reports_unknown_fields() {
     let mut all: Vec<Value> =
         [CLUSTER, TOPICS, USERS].iter().flat_map(|text| documents::read(text).unwrap()).collect();
-    let places = ["/spec", "/spec/kafka", "/spec/kafka/listeners/0", "/spec/authentication"];
+    let pointers = ["/spec", "/spec/kafka", "/spec/kafka/listeners/0", "/spec/authentication"];
     let mut added = 0;
     for document in &mut all {
-        for place in places {
-            if let Some(Value::Object(fields)) = document.pointer_mut(place) {
+        for pointer in pointers {
+            if let Some(Value::Object(fields)) = document.pointer_mut(pointer) {
                 fields.insert(format!("later{added}"), json!(true));
                 added += 1;
             }
@@ -195,21 +196,21 @@ fn rejects_cluster_without_valid_pools() {
     // These fields are ignored once node pools are enabled.
     kafka[0]["spec"]["kafka"]["replicas"] = json!(3);
     kafka[0]["spec"]["zookeeper"] = json!({"replicas": 3});
-    let found = convert(kafka).unwrap();
-    assert!(found.resources.is_empty());
-    assert!(failures(&found).contains("its KafkaNodePools have to be in the input"));
+    let converted = convert(kafka).unwrap();
+    assert!(converted.resources.is_empty());
+    assert!(failures(&converted).contains("its KafkaNodePools have to be in the input"));
     let two = CLUSTER.replacen("replicas: 3", "replicas: 2", 1);
-    let found = imported(&[two.as_str()]);
-    assert!(found.resources.is_empty());
-    assert!(failures(&found).starts_with("Kafka events: has 2 controllers"));
+    let converted = imported(&[two.as_str()]);
+    assert!(converted.resources.is_empty());
+    assert!(failures(&converted).starts_with("Kafka events: has 2 controllers"));
 }
 
 #[test]
 fn skips_pools_and_users_without_their_kafka() {
     let without = CLUSTER.replace("kind: Kafka\n", "kind: KafkaConnect\n");
-    let found = imported(&[without.as_str(), USERS]);
-    assert!(found.resources.is_empty());
-    let notes = found.notes.lines().join("\n");
+    let converted = imported(&[without.as_str(), USERS]);
+    assert!(converted.resources.is_empty());
+    let notes = converted.notes.lines().join("\n");
     for all in ["KafkaNodePool controllers, brokers", "KafkaUser orders-app, billing, admin"] {
         let note = format!("{all}: left out: its Kafka is not in the input");
         assert!(notes.contains(&note), "{notes}");
@@ -217,14 +218,14 @@ fn skips_pools_and_users_without_their_kafka() {
 }
 
 #[test]
-fn other_resources_are_listed_and_left_out() {
+fn skips_and_reports_unsupported_kinds() {
     let text = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaConnect\nmetadata: {name: a}\n---\n\
                 apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\n---\n\
                 apiVersion: core.strimzi.io/v1\nkind: StrimziPodSet\nmetadata: {name: d}\n---\n\
                 apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {name: c}\n";
-    let found = imported(&[text]);
-    assert!(found.resources.is_empty());
-    let notes = found.notes.lines();
+    let converted = imported(&[text]);
+    assert!(converted.resources.is_empty());
+    let notes = converted.notes.lines();
     let starts = ["ConfigMap b: left out", "KafkaConnect a: left out", "KafkaTopic c: left out"];
     assert_eq!(notes.len(), starts.len());
     assert!(notes.iter().zip(starts).all(|(note, start)| note.starts_with(start)), "{notes:?}");

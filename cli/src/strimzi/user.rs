@@ -130,15 +130,15 @@ fn acls(user: &mut Object) -> Result<Value, String> {
     let mut rules: Vec<AclItem> = Vec::new();
     for index in 0..user.count("/spec/authorization/acls") {
         let Some(rule) = rule(user, &format!("/spec/authorization/acls/{index}")) else { continue };
-        let same = rules.iter_mut().find(|other| {
+        let existing = rules.iter_mut().find(|other| {
             let has_capacity = other.names.len() < ITEMS_MAX && !rule.field.is_empty();
             has_capacity && other.field == rule.field && other.acl == rule.acl
         });
-        match same {
-            Some(same) => {
-                let new = rule.names.into_iter().filter(|name| !same.names.contains(name));
+        match existing {
+            Some(existing) => {
+                let new = rule.names.into_iter().filter(|name| !existing.names.contains(name));
                 let new: Vec<String> = new.collect();
-                same.names.extend(new);
+                existing.names.extend(new);
             }
             None => rules.push(rule),
         }
@@ -171,13 +171,14 @@ fn rule(user: &mut Object, at: &str) -> Option<AclItem> {
         Value::Array(several) => several,
         _ => vec![single],
     };
-    let Some(&(_, field, resource_type, known)) = KINDS.iter().find(|(it, ..)| *it == kind) else {
+    let Some(&(_, field, resource_type, supported)) = KINDS.iter().find(|(it, ..)| *it == kind)
+    else {
         user.note(&format!("{at}/resource/type"), &json!(kind), "left out: unknown resource type");
         return None;
     };
     let mut operations: Vec<Value> = Vec::new();
     for operation in given {
-        if !known.split(' ').any(|it| operation == it) {
+        if !supported.split(' ').any(|it| operation == it) {
             let text = format!("left out: unsupported operation for a {kind}");
             user.note(&format!("{at}/operations"), &operation, &text);
         } else if !operations.contains(&operation) {

@@ -79,7 +79,7 @@ fn usages<'a>(tenant: &'a DynamicObject) -> Vec<Usage<'a>> {
     let limits = &tenant.data["spec"]["limits"];
     // Only the status has quantities such as `10Gi` as numbers.
     let effective = &tenant.data["status"]["effectiveGrant"]["limits"];
-    let of_namespace = |it: &'a Value| {
+    let namespace_usages = |it: &'a Value| {
         RESOURCES.map(|resource| Usage {
             namespace: &it["name"],
             tenant: tenant.metadata.name.as_deref(),
@@ -88,7 +88,7 @@ fn usages<'a>(tenant: &'a DynamicObject) -> Vec<Usage<'a>> {
             limit: effective[resource].as_i64().or_else(|| limits[resource].as_i64()),
         })
     };
-    let all = items(&tenant.data["status"]["namespaces"]).flat_map(of_namespace);
+    let all = items(&tenant.data["status"]["namespaces"]).flat_map(namespace_usages);
     all.filter(|it| it.used > 0 || it.limit.is_some()).collect()
 }
 
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_come_from_the_effective_grant() {
+    fn reads_limits_from_effective_grant() {
         let tenant: DynamicObject = serde_json::from_value(json!({
             "metadata": {"name": "teams"},
             "spec": {"limits": {"partitions": 8, "storageBytes": "1Ki"}},

@@ -134,17 +134,17 @@ async fn destination_exists(
 ) -> Result<bool> {
     let (from, to) = (&copy.from, &copy.to);
     let metadata = target.metadata(Some(std::slice::from_ref(to))).await?;
-    let found = match metadata.topic(to).map_err(Error::from) {
+    let destination = match metadata.topic(to).map_err(Error::from) {
         Err(error) if error.exit_code() == 3 => return Ok(false),
-        found => found?,
+        destination => destination?,
     };
-    if found.name == source.name && found.topic_id == source.topic_id {
+    if destination.name == source.name && destination.topic_id == source.topic_id {
         return Err(Error::Usage(format!("cannot copy {to} to itself: specify another topic")));
     }
-    let (has, needs) = (found.partitions.len(), source.partitions.len());
-    if has != needs {
+    let (actual, expected) = (destination.partitions.len(), source.partitions.len());
+    if actual != expected {
         let text =
-            format!("{to} has {has} partitions, but {from} has {needs}: specify a new topic");
+            format!("{to} has {actual} partitions, but {from} has {expected}: specify a new topic");
         return Err(Error::Failed(text));
     }
     if !copy.append {

@@ -12,14 +12,14 @@ const NAME_MAX: usize = 249;
 
 impl Create {
     /// Renders a KafkaTopic manifest for each topic.
-    pub(crate) fn manifests(&self, home: ManifestCluster<'_>) -> Result<Report> {
+    pub(crate) fn manifests(&self, manifest_cluster: ManifestCluster<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
             if name.len() > NAME_MAX || name.starts_with("__") || matches!(&name[..], "." | "..") {
                 let text = "must be at most 249 characters, must not start with __, and must not \
                      be . or ..";
                 return Err(Error::Usage(format!("invalid topic name {name}: {text}")));
             }
-            document(home, "KafkaTopic", ("topicName", name), self.spec())
+            document(manifest_cluster, "KafkaTopic", ("topicName", name), self.spec())
         });
         let documents: Vec<String> = documents.collect::<Result<_>>()?;
         Ok(Report::default().with_text(documents.join("---\n")))

@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_unquoted_scalars_become_booleans_and_numbers() {
+    fn infers_types_only_for_unquoted_scalars() {
         let yaml = "é: [yes, Off, 1_000, 1.2.3, _1]\r\n1: ['yes', \"n\", '1_000', !!str on]\r\n";
         let expected =
             json!({"é": [true, false, 1000, "1.2.3", "_1"], "1": ["yes", "n", "1_000", "on"]});

@@ -63,7 +63,7 @@ fn ignores_boms_line_endings_and_blank_lines() {
 }
 
 #[test]
-fn every_plain_line_is_a_record() {
+fn parses_one_record_per_line() {
     assert_eq!(
         records("\u{feff}a\r\n\nb\rc\nlast", &InputOptions::default()),
         ["=a", "=", "=b\rc", "=last"]
@@ -76,14 +76,14 @@ fn every_plain_line_is_a_record() {
 }
 
 #[test]
-fn a_flag_keeps_carriage_returns() {
+fn keep_cr_preserves_carriage_returns() {
     let options = InputOptions { keeps_cr: true, ..keyed(",") };
     assert_eq!(records("1,a\r\n\r\n2,b\r", &options), ["1=a\r", "2=b\r"]);
     assert_eq!(records("1,a\r2,b", &options), ["1=a\r2,b"]);
 }
 
 #[test]
-fn the_first_separator_ends_the_key() {
+fn splits_key_at_first_separator() {
     assert_eq!(records("a::b::c", &keyed("::")), ["a=b::c"]);
     assert_eq!(records("a\tb\n", &keyed("\\t")), ["a=b"]);
     let error = parse(b"a::b\n\na:b\n", &keyed("::")).unwrap_err();
@@ -107,7 +107,7 @@ fn reports_unsupported_encodings_and_line_endings() {
 }
 
 #[test]
-fn delimited_values_keep_their_bytes_with_one_note() {
+fn preserves_suspicious_values_and_warns_once() {
     let cases: [(&[u8], &[u8], &str); 8] = [
         (b"1,Zo\xeb\n2,Bj\xf6rn\n", b"Zo\xeb", "ISO 8859-1"),
         (b"\xff\xfe,a\x00\n", b"a\x00", "not UTF-8"),
@@ -126,7 +126,7 @@ fn delimited_values_keep_their_bytes_with_one_note() {
 }
 
 #[test]
-fn timestamps_and_partitions_are_kept_or_reported() {
+fn keeps_or_warns_about_timestamps_and_partitions() {
     let line = br#"{"partition": 2, "timestamp": 7, "value": "a"}"#;
     let partition_and_time = |entry: &Entry| (entry.partition, entry.timestamp_ms);
     let (entries, notes) = parse(line, &json()).unwrap();
@@ -145,7 +145,7 @@ fn timestamps_and_partitions_are_kept_or_reported() {
 }
 
 #[test]
-fn unknown_members_give_one_note() {
+fn warns_once_about_unknown_members() {
     let input = b"{\"value\": 1, \"id\": 1}\n{\"value\": 2, \"unit\": 2}\n";
     let (entries, notes) = parse(input, &json()).unwrap();
     assert_eq!(entries.len(), 2);
@@ -153,17 +153,17 @@ fn unknown_members_give_one_note() {
 }
 
 #[test]
-fn skipped_lines_count_but_are_not_parsed() {
+fn counts_skipped_lines_without_parsing() {
     let options = InputOptions { skipped_lines: 2, ..keyed(",") };
     assert_eq!(records("title\n1,a\n2,b\n", &options), ["2=b"]);
     assert!(parse(b"title\n1,a\nb\n", &options).unwrap_err().starts_with("line 3: "));
 }
 
 #[test]
-fn a_regular_file_is_checked_and_rewound() {
-    let named = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(named.path(), format!("title\n{CSV}")).unwrap();
-    let mut file = named.reopen().unwrap();
+fn validates_and_rewinds_regular_file() {
+    let temp_file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(temp_file.path(), format!("title\n{CSV}")).unwrap();
+    let mut file = temp_file.reopen().unwrap();
     assert!(check(&file, &keyed(",")).unwrap_err().starts_with("line 1: "));
     file.seek(SeekFrom::Start(6)).unwrap();
     assert_eq!(check(&file, &keyed(",")), Ok(()));

@@ -144,8 +144,8 @@ fn fetched() -> FetchResponse {
     let batch = |base_offset: i64, transactional: bool, control: bool| {
         let id = if transactional { 7 } else { -1 };
         let producer = ProducerFields { id, epoch: 0, base_sequence: 0 };
-        let own = BatchOptions { base_offset, producer, ..BatchOptions::default() };
-        let mut batch = BatchBuilder::new(BatchOptions { transactional, control, ..own });
+        let options = BatchOptions { base_offset, producer, ..BatchOptions::default() };
+        let mut batch = BatchBuilder::new(BatchOptions { transactional, control, ..options });
         let value = format!("value {base_offset}");
         let headers: [(&[u8], Option<&[u8]>); 1] = [(b"source", None)];
         batch.append_with_headers(100 - base_offset, Some(b"k"), Some(value.as_bytes()), &headers);

@@ -108,11 +108,11 @@ impl Queue {
         let headers: Vec<(&[u8], Option<&[u8]>)> =
             record.headers().map(|header| (header.key, header.value)).collect();
         let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
-        let of_headers = headers.iter().map(|(key, value)| key.len() + length(*value));
+        let header_sizes = headers.iter().map(|(key, value)| key.len() + length(*value));
         let size = RECORD_OVERHEAD
             + length(record.key)
             + length(record.value)
-            + of_headers.map(|size| size + HEADER_OVERHEAD).sum::<usize>();
+            + header_sizes.map(|size| size + HEADER_OVERHEAD).sum::<usize>();
         let fits = |(open, batch): &(Codec, BatchBuilder)| {
             *open == codec && batch.uncompressed_size() + size <= batch_bytes
         };
