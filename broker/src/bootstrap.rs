@@ -69,23 +69,23 @@ impl Bootstrap {
         let version = metadata_version(release, levels.remove(METADATA_VERSION))?;
         check_kraft_version(levels.remove(KRAFT_VERSION), version, is_dynamic)?;
         let mut finalized = vec![(METADATA_VERSION, version.level())];
-        for known in FEATURES {
-            let name = known.name;
-            let level = levels.remove(name).unwrap_or_else(|| known.default_level(version));
-            let (min, max) = (known.min_level, known.max_level);
+        for definition in FEATURES {
+            let name = definition.name;
+            let level = levels.remove(name).unwrap_or_else(|| definition.default_level(version));
+            let (min, max) = (definition.min_level, definition.max_level);
             if !(min..=max).contains(&level) {
                 return Err(format!("{name} has no level {level}: expected {min} to {max}"));
             }
-            if !known.allows(level, version) {
+            if !definition.allows(level, version) {
                 return Err(format!(
                     "{name}={level} needs {METADATA_VERSION} {} or later, not {version}",
-                    known.requires
+                    definition.requires
                 ));
             }
             finalized.extend((level > 0).then_some((name, level)));
         }
         if let Some((unknown, _)) = levels.pop_first() {
-            let names: Vec<&str> = FEATURES.iter().map(|known| known.name).collect();
+            let names: Vec<&str> = FEATURES.iter().map(|definition| definition.name).collect();
             return Err(format!(
                 "unknown feature {unknown}: expected one of {}, {KRAFT_VERSION}, \
                  {METADATA_VERSION}",
@@ -99,8 +99,8 @@ impl Bootstrap {
     }
 }
 
-/// Rejects the metadata of a later release before any file changes: a log with its
-/// `metadata.version`, or bootstrap records that a controller would append and fail to replay.
+/// Rejects metadata written by a newer release before any file is modified. Checks the log's
+/// `metadata.version` and the bootstrap records, which a controller would fail to replay.
 pub(crate) fn check_supported(config: &BrokerConfig) -> Result<(), StartError> {
     let dir = &config.metadata_log_dir;
     check_metadata_version(&RealDisk, dir)?;
@@ -127,7 +127,7 @@ fn is_supported(name: &str, level: i16) -> bool {
     match name {
         METADATA_VERSION => MetadataVersion::from_level(level).is_some(),
         KRAFT_VERSION => true,
-        _ => level <= feature(name).map_or(0, |known| known.max_level),
+        _ => level <= feature(name).map_or(0, |definition| definition.max_level),
     }
 }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_sets_the_defaults_and_features_override_them() {
+    fn feature_flags_override_release_defaults() {
         let latest = Bootstrap::new(&BootstrapArguments::default(), true).unwrap();
         assert_eq!(latest.records, Bootstrap::default().records);
         for release in ["3.9", "3.9.1", "3.9-IV0", "3.9-iv0"] {
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_levels_are_rejected_with_the_valid_ones() {
+    fn rejects_invalid_feature_levels() {
         for (release, feature, expected) in [
             (Some("4.4"), "group.version=1", "expected 3.3-IV3 to 4.3-IV0"),
             (Some("4.0"), "metadata.version=25", "not both"),

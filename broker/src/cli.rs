@@ -154,8 +154,7 @@ pub(crate) struct DevArguments {
     /// Address for /livez, /readyz and /metrics. Disabled by default.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) http: Option<SocketAddr>,
-    /// Port of the localhost web page that shows topics, records and groups. Defaults to 9080, or
-    /// to a free port if 9080 is in use.
+    /// Port of the local web UI. Defaults to 9080, or to a free port if 9080 is in use.
     #[arg(long, value_name = "PORT")]
     pub(crate) page_port: Option<u16>,
     /// Override a property. Can be repeated.
@@ -191,7 +190,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn clap_definition_is_valid() {
         Cli::command().debug_assert();
     }
 

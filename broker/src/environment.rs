@@ -139,7 +139,7 @@ impl Container {
             None => settings.apply_java_options(&java_options).map(|()| Vec::new())?,
         };
         let apache = settings_with(&[root.join(MOUNTED)], variables, root)?;
-        existing_data::keep(&mut settings, &apache, root)?;
+        existing_data::keep_formatted_dirs(&mut settings, &apache, root)?;
         let config = BrokerConfig::new(settings)?;
         let is_dynamic = config.quorum.voters.is_empty();
         let is_new = !existing_data::is_formatted(root, &config.metadata_log_dir);
@@ -168,7 +168,7 @@ pub(crate) fn variables() -> Variables {
     std::env::vars_os().filter_map(text).collect()
 }
 
-/// The options that a JVM of Apache Kafka would get. Later ones take precedence.
+/// Returns the JVM options that Apache Kafka would use. Later options take precedence.
 pub(crate) fn java_options(variables: &Variables) -> String {
     let options = ["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"].map(|name| non_empty(variables, name));
     options.into_iter().flatten().collect::<Vec<_>>().join(" ")
@@ -181,7 +181,7 @@ fn settings(variables: &Variables, root: &Path) -> Result<Settings, SettingsErro
     settings_with(&files, variables, root)
 }
 
-/// The settings of the first of `files` that exists and of the plain `KAFKA_` variables.
+/// Loads the first existing file in `files`, then applies the plain `KAFKA_` variables.
 fn settings_with(
     files: &[PathBuf],
     variables: &Variables,

@@ -133,8 +133,8 @@ pub(crate) fn prepare_with(
     }
     MetaProperties::check(&formatted, cluster_id, config.node_id)?;
     // A directory added to a formatted node joins the cluster of the others.
-    let known = formatted.first().map(|(_, meta)| meta.cluster_id.clone());
-    let cluster_id = cluster_id.map(str::to_owned).or(known);
+    let stored_id = formatted.first().map(|(_, meta)| meta.cluster_id.clone());
+    let cluster_id = cluster_id.map(str::to_owned).or(stored_id);
     if cluster_id.is_some() && missing.contains(&config.metadata_log_dir) {
         check_voters(voters)?;
     }
@@ -153,7 +153,7 @@ pub(crate) fn prepare_with(
     if !formatted.iter().any(|(dir, _)| config.log_dirs.contains(dir)) {
         return Err(StartError::NoLogDir);
     }
-    let order = |dir: &PathBuf| config.log_dirs.iter().position(|known| known == dir);
+    let order = |dir: &PathBuf| config.log_dirs.iter().position(|path| path == dir);
     formatted.sort_by_key(|(dir, _)| order(dir).unwrap_or(usize::MAX));
     Ok(formatted.into_iter().map(|(path, meta)| FormattedDir { path, meta }).collect())
 }

@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn dual_stack_host_listens_on_ipv4() {
         let parse = |texts: &[&str]| -> Vec<SocketAddr> {
-            texts.iter().map(|text| text.parse().expect("an address")).collect()
+            texts.iter().map(|text| text.parse().expect("address should be valid")).collect()
         };
         let both = parse(&["[::1]:9092", "127.0.0.1:9092", "127.0.0.2:9092"]);
         assert_eq!(preferred(&both), Some(both[1]));

@@ -46,10 +46,10 @@ mod tests {
 
     /// Writes each string to a file in a temporary directory.
     fn files(contents: &[&str]) -> (TempDir, Vec<PathBuf>) {
-        let dir = tempfile::tempdir().expect("a directory");
+        let dir = tempfile::tempdir().expect("temp dir should be created");
         let write = |(index, text): (usize, &&str)| {
             let file = dir.path().join(index.to_string());
-            fs::write(&file, text).expect("a file");
+            fs::write(&file, text).expect("path should be writable");
             file
         };
         let files = contents.iter().enumerate().map(write).collect();
@@ -74,7 +74,7 @@ mod tests {
         let late = files[0].clone();
         tokio::spawn(async move {
             sleep(WAIT_MAX / 2).await;
-            fs::write(late, "zone-c").expect("a file");
+            fs::write(late, "zone-c").expect("path should be writable");
         });
         assert_eq!(wait("rack", &files).await.as_deref(), Some("zone-c"));
     }

@@ -65,9 +65,9 @@ const LEVELS: [(LogLevel, LevelFilter); 6] = [
 ];
 
 fn level_filter(level: LogLevel) -> LevelFilter {
-    LEVELS.iter().find(|(known, _)| *known == level).map_or(LevelFilter::OFF, |(_, filter)| *filter)
+    LEVELS.iter().find(|(entry, _)| *entry == level).map_or(LevelFilter::OFF, |(_, filter)| *filter)
 }
 
 fn level_of(filter: LevelFilter) -> LogLevel {
-    LEVELS.iter().find(|(_, known)| *known == filter).map_or(LogLevel::Fatal, |(level, _)| *level)
+    LEVELS.iter().find(|(_, entry)| *entry == filter).map_or(LogLevel::Fatal, |(level, _)| *level)
 }

@@ -22,7 +22,7 @@ use barnabas_wire::api::controller_registration::Listener as ControllerListener;
 use crate::error::StartError;
 use crate::format::FormattedDir;
 
-/// How long a graceful shutdown of the quorum waits for a successor, ms.
+/// How long a resigning quorum leader waits for a new leader at shutdown.
 const QUORUM_SHUTDOWN_MS: u64 = 5_000;
 
 /// Builds the options of the metadata thread.
@@ -81,7 +81,7 @@ pub(crate) fn lifecycle(
     })
 }
 
-/// How long a failed log directory may stay unknown to the controller.
+/// The timeout for reporting a failed log directory to the controller.
 pub(crate) fn dir_failure_timeout(config: &BrokerConfig) -> Result<Duration, SettingsError> {
     config.settings().number("log.dir.failure.timeout.ms").map(Duration::from_millis)
 }

@@ -61,20 +61,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_container_advertises_the_address_of_its_host() {
+    fn advertises_localhost_only_for_wildcard_address() {
         for (listen, expected) in [("0.0.0.0", "localhost"), ("::1", "::1")] {
-            let listen = listen.parse().expect("an address");
+            let listen = listen.parse().expect("address should be valid");
             let (dir, overrides) = ("data".into(), Vec::new());
             let arguments =
                 DevArguments { dir, listen, port: 9092, http: None, page_port: None, overrides };
             let config = dev(&arguments);
-            let advertised = config.expect("valid").advertised;
+            let advertised = config.expect("config should be valid").advertised;
             assert_eq!((advertised[0].host.as_str(), advertised[0].port), (expected, 9092));
         }
     }
 
     #[test]
-    fn the_preset_is_valid_and_can_be_overridden() {
+    fn applies_overrides_to_preset() {
         let arguments = DevArguments {
             dir: "data".into(),
             listen: Ipv4Addr::LOCALHOST.into(),
@@ -83,7 +83,7 @@ mod tests {
             page_port: None,
             overrides: vec!["num.partitions=3".to_owned()],
         };
-        let config = dev(&arguments).expect("valid");
+        let config = dev(&arguments).expect("config should be valid");
         assert_eq!(config.listeners.first().map(|listener| listener.port), Some(9999));
         assert_eq!(config.log_dirs, [Path::new("data")]);
         assert_eq!(config.settings().integer("num.partitions").ok(), Some(3));
@@ -101,7 +101,7 @@ mod tests {
                 page_port: None,
                 overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
             };
-            dev(&arguments).expect("valid")
+            dev(&arguments).expect("config should be valid")
         };
         assert!(is_open(&with(&[])));
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";

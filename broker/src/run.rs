@@ -70,7 +70,7 @@ pub(crate) fn dev(
     let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
     let config = preset::dev(arguments)?;
     let cluster_id = match format::cluster_of(&RealDisk, &config)? {
-        Some(known) => known,
+        Some(stored_id) => stored_id,
         None => format::new_id().to_string(),
     };
     let dir = arguments.dir.display().to_string();

@@ -39,7 +39,7 @@ pub enum AddScramError {
 pub(crate) fn record(argument: &Secret) -> Result<MetadataRecord, AddScramError> {
     let (mechanism, body) =
         argument.reveal().trim().split_once('=').ok_or(AddScramError::Syntax)?;
-    let mechanism = ScramMechanism::ALL.into_iter().find(|known| known.name() == mechanism);
+    let mechanism = ScramMechanism::ALL.into_iter().find(|candidate| candidate.name() == mechanism);
     let mechanism = mechanism.ok_or(AddScramError::Syntax)?;
     let body = body.strip_prefix('[').and_then(|body| body.strip_suffix(']'));
     let mut parts = parts(body.ok_or(AddScramError::Syntax)?)?;
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_become_credentials() {
+    fn derives_credentials_from_passwords() {
         let plain = "SCRAM-SHA-256=[name=alice,password=\"p=q\",salt=c2FsdA==,iterations=8192]";
         let record = credential(plain).unwrap();
         assert_eq!((record.name.as_str(), record.mechanism), ("alice", 1));

@@ -73,8 +73,8 @@ impl Service {
         stop: impl Future<Output = ()>,
     ) -> Result<Option<Self>, StartError> {
         let tls = Arc::new(NodeTls::new(config)?);
-        let own = OwnTokens::new(&config.sasl.token_endpoints, machine)?;
-        let tokens = (TokenKeysReader::open(config.sasl.token_keys(), machine)?, own);
+        let own_tokens = OwnTokens::new(&config.sasl.token_endpoints, machine)?;
+        let tokens = (TokenKeysReader::open(config.sasl.token_keys(), machine)?, own_tokens);
         let bound = bind_all(machine.network.as_ref(), &config.listeners, config.buffers, &tls)?;
         let node = Arc::new(node(config, &dirs, machine, tls)?);
         let started = tokio::select! {
@@ -210,7 +210,7 @@ impl Service {
         tracing::info!("stopping");
         self.lifecycle.leave().await;
         let epoch = self.lifecycle.broker_epoch();
-        // A leader of the quorum resigns while its voters can still reach it.
+        // Resign quorum leadership while the other voters can still reach this node.
         self.lifecycle.stop().await;
         self.node.coordinators.groups.stop();
         self.node.coordinators.transactions.stop();
@@ -245,10 +245,10 @@ impl Service {
 
 /// Fetches the JWKS and this node's OAuth tokens, and spawns their refresh tasks.
 async fn start_oauth(tasks: &mut JoinSet<()>, tokens: (TokenKeysReader, OwnTokens)) {
-    let (mut keys, mut own) = tokens;
-    tokio::join!(keys.fetch_initial(), own.fetch_initial());
+    let (mut keys, mut own_tokens) = tokens;
+    tokio::join!(keys.fetch_initial(), own_tokens.fetch_initial());
     tasks.spawn(inherit(keys.run()));
-    tasks.spawn(inherit(own.run()));
+    tasks.spawn(inherit(own_tokens.run()));
 }
 
 /// Closes the logs after a failed or cancelled startup, to avoid recovery at the next start.

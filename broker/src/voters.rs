@@ -43,9 +43,9 @@ impl InitialVoters {
         }
         if !initial {
             let is_explicit = *no_initial_controllers || !initial_controllers.is_empty();
-            let known = !config.quorum.voters.is_empty();
+            let has_static_voters = !config.quorum.voters.is_empty();
             let is_controller = config.roles.controller;
-            return Ok(if is_explicit || known || !is_controller {
+            return Ok(if is_explicit || has_static_voters || !is_controller {
                 Self::Known
             } else {
                 Self::Unspecified
@@ -57,7 +57,7 @@ impl InitialVoters {
             let voter = parse(text, &listener).ok_or_else(|| {
                 StartError::Voters(format!("{text}: expected ID@HOST:PORT:DIRECTORY-ID"))
             })?;
-            if voters.iter().any(|known| known.key.id == voter.key.id) {
+            if voters.iter().any(|other| other.key.id == voter.key.id) {
                 return invalid(&format!("{} is given twice", voter.key.id));
             }
             voters.push(voter);
@@ -87,11 +87,13 @@ fn listener(config: &BrokerConfig) -> String {
 
 fn standalone(config: &BrokerConfig, directory_id: Uuid) -> VoterSet {
     let listener = listener(config);
-    let own = config.controller_endpoints.iter().find(|endpoint| endpoint.name == listener);
-    let own = own.filter(|endpoint| !endpoint.host.is_empty() && endpoint.port != 0);
-    let own = own.map(|endpoint| (endpoint.host.clone(), endpoint.port));
+    let local_endpoint =
+        config.controller_endpoints.iter().find(|endpoint| endpoint.name == listener);
+    let local_endpoint =
+        local_endpoint.filter(|endpoint| !endpoint.host.is_empty() && endpoint.port != 0);
+    let local_endpoint = local_endpoint.map(|endpoint| (endpoint.host.clone(), endpoint.port));
     // Any bootstrap server works, because this node is the only controller.
-    let address = own.or_else(|| config.quorum.bootstrap_servers.first().cloned());
+    let address = local_endpoint.or_else(|| config.quorum.bootstrap_servers.first().cloned());
     let endpoints = address.map(|(host, port)| Endpoint { listener, host, port });
     VoterSet::new([voter(config.node_id, directory_id, endpoints)])
 }
@@ -126,7 +128,8 @@ mod tests {
 
     #[test]
     fn parses_kafka_voter_syntax() {
-        let voter = parse("3@[::1]:9093:J8aAPcfLQt2bqs1JT_rMgQ", "CONTROLLER").expect("valid");
+        let voter =
+            parse("3@[::1]:9093:J8aAPcfLQt2bqs1JT_rMgQ", "CONTROLLER").expect("voter should parse");
         assert_eq!(voter.key.id, NodeId(3));
         assert_eq!(voter.endpoint("CONTROLLER").map(|at| at.host.as_str()), Some("::1"));
         for bad in ["", "3@h:1", "h:1:J8aAPcfLQt2bqs1JT_rMgQ", "3@:1:J8aAPcfLQt2bqs1JT_rMgQ"] {

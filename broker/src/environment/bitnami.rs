@@ -48,8 +48,8 @@ const LISTENERS: [&str; 5] = [
 pub(super) struct Bitnami<'a> {
     variables: Variables,
     root: &'a Path,
-    /// Whether these variables define the node. Otherwise the image's defaults do not apply, since
-    /// they would move the data or change TLS of a node that is configured in another way.
+    /// Whether the node is configured primarily by Bitnami variables. If not, Bitnami's defaults
+    /// are skipped, because they could change the node's log directories or TLS settings.
     is_primary: bool,
 }
 
@@ -92,7 +92,7 @@ impl<'a> Bitnami<'a> {
         Ok(Some(Self { variables, root, is_primary }))
     }
 
-    /// Adds the settings that the variables give, and returns the SCRAM users of a new cluster.
+    /// Applies the variables to `settings` and returns the initial SCRAM users.
     pub(super) fn apply(
         &self,
         settings: &mut Settings,
@@ -182,7 +182,7 @@ impl<'a> Bitnami<'a> {
         DEFAULTS.into_iter().try_for_each(|(name, value)| set_default(settings, name, value))
     }
 
-    /// Sets a config from a variable that is not named after it, unless the config is set.
+    /// Sets config `name` from the variable `from`, unless it is already set.
     fn derive(&self, settings: &mut Settings, name: &str, from: &str) -> Result<(), SettingsError> {
         match self.text(from) {
             Some(value) if !settings.values().contains_key(name) => {
@@ -215,7 +215,7 @@ fn is_security_config(name: &str) -> bool {
     name != "advertised.listeners" && SECURITY.iter().any(|part| name.contains(part))
 }
 
-/// Malformed entries are skipped here. The check of the whole configuration reports them.
+/// Parses the listeners. Skips malformed entries, which config validation reports later.
 fn listeners(settings: &Settings) -> Result<Vec<Listener>, SettingsError> {
     let mut protocols = BTreeMap::new();
     for pair in settings.list(PROTOCOL_MAP)? {

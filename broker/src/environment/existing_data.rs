@@ -1,6 +1,7 @@
-//! Keeps a node on its existing data when Bitnami's variables or files name empty directories.
+//! Keeps using a node's existing log directories if the Bitnami settings point to empty
+//! directories.
 //!
-//! Releases up to 0.2.0 ignored those sources, so their data is where Apache's image has it.
+//! Releases up to 0.2.0 ignored Bitnami settings and stored data in the Apache image's location.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +15,7 @@ const METADATA_LOG_DIR: &str = "metadata.log.dir";
 
 /// Replaces unformatted directories in `settings` with the formatted ones of `apache`, the
 /// settings without Bitnami's sources.
-pub(super) fn keep(
+pub(super) fn keep_formatted_dirs(
     settings: &mut Settings,
     apache: &Settings,
     root: &Path,
@@ -24,7 +25,7 @@ pub(super) fn keep(
     } else if apache.values().contains_key("process.roles") {
         log_dirs(apache)?
     } else {
-        // These settings alone never started a node.
+        // An earlier release could not have started with these settings, so there is no data.
         return Ok(());
     };
     let has_data = |dirs: &[String]| dirs.iter().any(|dir| is_formatted(root, Path::new(dir)));
@@ -34,7 +35,7 @@ pub(super) fn keep(
     let metadata_dir = settings.text(METADATA_LOG_DIR)?;
     let is_moved = apache.text(METADATA_LOG_DIR)?.is_none()
         && metadata_dir.is_some_and(|dir| !is_formatted(root, Path::new(dir)));
-    let has_log = |dir: &&String| below(root, Path::new(dir)).join(METADATA_DIR).exists();
+    let has_log = |dir: &&String| under_root(root, Path::new(dir)).join(METADATA_DIR).exists();
     match previous.first().filter(has_log) {
         Some(dir) if is_moved => replace(settings, METADATA_LOG_DIR, dir),
         _ => Ok(()),
@@ -43,10 +44,10 @@ pub(super) fn keep(
 
 /// Whether a log directory of the container at `root` has a `meta.properties`.
 pub(super) fn is_formatted(root: &Path, dir: &Path) -> bool {
-    below(root, dir).join("meta.properties").exists()
+    under_root(root, dir).join("meta.properties").exists()
 }
 
-fn below(root: &Path, dir: &Path) -> PathBuf {
+fn under_root(root: &Path, dir: &Path) -> PathBuf {
     match dir.strip_prefix("/") {
         Ok(relative) if !dir.starts_with(root) => root.join(relative),
         _ => dir.to_owned(),

@@ -123,8 +123,8 @@ fn reads_stores_and_passwords_from_secrets_dir() {
         assert_eq!(settings.values()["ssl.keystore.location"], location);
         assert_eq!(settings.values()["ssl.keystore.password"], "pw");
     }
-    let own = load(&format!("{by_map} KAFKA_SSL_KEYSTORE_LOCATION=/b")).unwrap();
-    assert_eq!(own.values()["ssl.keystore.location"], "/b");
+    let overridden = load(&format!("{by_map} KAFKA_SSL_KEYSTORE_LOCATION=/b")).unwrap();
+    assert_eq!(overridden.values()["ssl.keystore.location"], "/b");
     let error = load(&format!("{by_name} KAFKA_SSL_KEY_CREDENTIALS=absent")).unwrap_err();
     assert!(error.to_string().contains("secrets/absent"), "{error}");
 }
@@ -135,7 +135,7 @@ fn unconfigured_container_uses_defaults() {
     for variables in
         [variables_from(&[]), variables_from(&[service, ("KAFKA_HEAP_OPTS", "-Xmx1g")])]
     {
-        let config = config(&variables).expect("valid");
+        let config = config(&variables).expect("config should be valid");
         assert_eq!(config.advertised[0].host, "127.0.0.1");
         assert_eq!(start(&variables).unwrap().cluster_id, CLUSTER_ID);
     }
@@ -148,7 +148,7 @@ fn compose_example_is_valid_and_binds_to_loopback() {
     assert!(example.contains(&image) && example.contains("- 127.0.0.1:9092:9092\n"));
     let lines = example.lines().filter_map(|line| line.trim().split_once(": "));
     let variables: Vec<_> = lines.filter(|(name, _)| name.starts_with(PREFIX)).collect();
-    let config = config(&variables_from(&variables)).expect("valid");
+    let config = config(&variables_from(&variables)).expect("config should be valid");
     assert_eq!(config.settings().inert().next(), None);
     let advertised = config.advertised.iter().map(|it| (it.host.as_str(), it.port));
     assert_eq!(advertised.collect::<Vec<_>>(), [("127.0.0.1", 9092), ("kafka", 19092)]);
@@ -157,12 +157,12 @@ fn compose_example_is_valid_and_binds_to_loopback() {
 #[test]
 fn error_names_the_invalid_variable() {
     let variables = variables_from(&[("KAFKA_NUM_PARTITIONS", "many")]);
-    let error = config(&variables).expect_err("no number").to_string();
+    let error = config(&variables).expect_err("non-numeric value should be rejected").to_string();
     assert!(error.starts_with("KAFKA_NUM_PARTITIONS: "), "{error}");
 }
 
 #[test]
-fn kafka_opts_names_a_jaas_file() {
+fn reads_jaas_file_from_kafka_opts() {
     let jaas = "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required \
         username=a password=b user_a=b; };";
     let root = mount(&[("jaas.conf", jaas)]);
@@ -196,7 +196,7 @@ fn storage_format_args_apply_to_empty_directories() {
 }
 
 #[test]
-fn bitnami_variables_configure_a_node_with_data_in_its_volume() {
+fn bitnami_node_uses_bitnami_volume() {
     let root = mount(&[("bitnami/kafka/data/file", "")]);
     let variables = bitnami_node("KAFKA_KRAFT_CLUSTER_ID=abc KAFKA_CFG_NUM_PARTITIONS=");
     let container = start_in(&root, &variables).unwrap();
@@ -246,7 +246,7 @@ fn incomplete_bitnami_security_settings_fail_closed() {
 }
 
 #[test]
-fn bitnami_stores_are_found_and_client_certificates_are_required_by_default() {
+fn bitnami_tls_loads_stores_and_requires_client_auth() {
     let root = mount(&[
         ("bitnami/kafka/config/certs/kafka.keystore.jks", ""),
         ("bitnami/kafka/config/certs/kafka.truststore.jks", ""),
@@ -266,7 +266,7 @@ fn bitnami_stores_are_found_and_client_certificates_are_required_by_default() {
 }
 
 #[test]
-fn bitnami_sources_never_move_a_node_away_from_its_data() {
+fn bitnami_settings_keep_existing_log_dirs() {
     let dirs = |files: &[(&str, &str)], variables: &Variables| {
         let config = start_in(&mount(files), variables).unwrap().config;
         (config.log_dirs[0].display().to_string(), config.metadata_log_dir.display().to_string())
@@ -289,7 +289,7 @@ fn bitnami_sources_never_move_a_node_away_from_its_data() {
 }
 
 #[test]
-fn leftover_variables_do_not_stop_a_node() {
+fn ignores_leftover_variables() {
     let tls_to_controllers = "KAFKA_PROCESS_ROLES=broker KAFKA_NODE_ID=2 \
         KAFKA_LISTENERS=CLIENT://:9092 \
         KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:PLAINTEXT,CONTROLLER:SSL \

@@ -84,7 +84,7 @@ fn acls_propagate_to_all_brokers() {
 
 #[test]
 fn forwarded_request_is_authorized_as_original_user() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     write_certificates(dir.path());
     let nodes = TestCluster::with_user("node", &settings_with_users(dir.path()));
     let creation = AclCreation { operation: CREATE, ..grant("app-") };

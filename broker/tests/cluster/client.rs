@@ -38,7 +38,7 @@ impl Client {
     }
 
     pub(crate) fn call<R: Request>(&mut self, version: i16, request: &R) -> R::Response {
-        self.try_call(version, request).expect("a response")
+        self.try_call(version, request).expect("response should arrive")
     }
 
     /// Fails if the node exits.
@@ -55,21 +55,22 @@ impl Client {
     pub(crate) fn call_all<R: Request, const N: usize>(
         &mut self,
         version: i16,
-        all: &[R; N],
+        requests: &[R; N],
     ) -> [R::Response; N] {
-        let frames = all.each_ref().map(|request| encode(version, request));
-        self.stream.write_all(&frames.concat()).expect("sends");
-        [(); N].map(|()| self.receive::<R>(version).expect("a response"))
+        let frames = requests.each_ref().map(|request| encode(version, request));
+        self.stream.write_all(&frames.concat()).expect("request should be sent");
+        [(); N].map(|()| self.receive::<R>(version).expect("response should arrive"))
     }
 
     fn receive<R: Request>(&mut self, version: i16) -> io::Result<R::Response> {
         let mut size = [0; 4];
         self.stream.read_exact(&mut size)?;
-        let mut frame = vec![0; usize::try_from(i32::from_be_bytes(size)).expect("a size")];
+        let mut frame =
+            vec![0; usize::try_from(i32::from_be_bytes(size)).expect("value should be in range")];
         self.stream.read_exact(&mut frame)?;
         let mut decoder = Decoder::new(frame.into());
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("has a header");
-        Ok(R::Response::decode(&mut decoder, version).expect("is a response"))
+        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+        Ok(R::Response::decode(&mut decoder, version).expect("response should decode"))
     }
 
     pub(crate) fn create(&mut self, topic: &str) -> ErrorCode {
@@ -106,11 +107,10 @@ impl Client {
         self.metadata().brokers.len()
     }
 
-    /// The leader of a topic's only partition; none while it has none, or this node does not know
-    /// the topic yet.
+    /// Returns the leader of partition 0, or `None` if the topic is unknown or has no leader.
     pub(crate) fn leader(&mut self, topic: &str) -> Option<i32> {
         let topics = self.metadata().topics;
-        let topic = topics.into_iter().find(|known| known.name.as_deref() == Some(topic))?;
+        let topic = topics.into_iter().find(|entry| entry.name.as_deref() == Some(topic))?;
         Some(topic.partitions[0].leader_id).filter(|leader| *leader >= 0)
     }
 
@@ -126,5 +126,8 @@ impl Client {
 }
 
 fn encode(version: i16, request: &impl Request) -> Vec<u8> {
-    encode_request(version, 1, Some("cluster"), request).expect("encodes").bytes.to_vec()
+    encode_request(version, 1, Some("cluster"), request)
+        .expect("request should encode")
+        .bytes
+        .to_vec()
 }

@@ -84,23 +84,23 @@ fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
 }
 
 #[test]
-fn committed_offsets_survive_each_coordinator_that_is_killed() {
+fn committed_offsets_survive_coordinator_failover() {
     let mut nodes = TestCluster::start("min.insync.replicas=2\noffsets.topic.num.partitions=1\n");
     assert_eq!(nodes.client(0).create(TOPIC), ErrorCode::NONE);
-    let mut known = -1;
+    let mut stored_offset = -1;
     for _ in 0..3 {
         let mut victim = None;
         eventually(TIMEOUT, || {
             victim = coordinator(&mut nodes.client(0));
             victim.is_some_and(|id| committed(&mut nodes.client(id)).is_ok_and(|at| at.is_some()))
         });
-        let victim = victim.expect("found");
-        let (client, acked) = (nodes.client(victim), AtomicI64::new(known));
+        let victim = victim.expect("group should have a coordinator");
+        let (client, acked) = (nodes.client(victim), AtomicI64::new(stored_offset));
         let last = std::thread::scope(|scope| {
-            let committer = scope.spawn(|| commit(client, known + 1, &acked));
-            eventually(TIMEOUT, || acked.load(Ordering::SeqCst) >= known + COMMITS);
+            let committer = scope.spawn(|| commit(client, stored_offset + 1, &acked));
+            eventually(TIMEOUT, || acked.load(Ordering::SeqCst) >= stored_offset + COMMITS);
             nodes.kill(victim);
-            committer.join().expect("commits")
+            committer.join().expect("committer should not panic")
         });
         let start = Instant::now();
         let mut survivor = nodes.client((victim + 1) % 3);
@@ -113,10 +113,13 @@ fn committed_offsets_survive_each_coordinator_that_is_killed() {
         let took = start.elapsed();
         // broker.session.timeout.ms is 9 s.
         assert!(took < Duration::from_secs(6), "the group had no coordinator for {took:?}");
-        known = found.expect("found");
-        assert!(known == last || known == last + 1, "committed {last}, found {known}");
+        stored_offset = found.expect("committed offset should be loaded");
+        assert!(
+            stored_offset == last || stored_offset == last + 1,
+            "committed {last}, found {stored_offset}"
+        );
         nodes.run(victim);
-        let mut back = nodes.client(victim);
-        eventually(TIMEOUT, || back.brokers() == 3);
+        let mut restarted = nodes.client(victim);
+        eventually(TIMEOUT, || restarted.brokers() == 3);
     }
 }

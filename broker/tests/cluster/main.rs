@@ -51,8 +51,8 @@ fn forwards_through_any_node_and_survives_controller_failure() {
     assert_ne!(other.leader_id, leader);
 
     nodes.run(leader);
-    let mut back = nodes.client(leader);
-    nodes::eventually(TIMEOUT, || back.topics().contains(&"after".to_owned()));
+    let mut restarted = nodes.client(leader);
+    nodes::eventually(TIMEOUT, || restarted.topics().contains(&"after".to_owned()));
     nodes::eventually(TIMEOUT, || {
         let quorum = nodes.client(survivor).quorum();
         let end = quorum.high_watermark;
@@ -64,7 +64,7 @@ fn forwards_through_any_node_and_survives_controller_failure() {
 }
 
 #[test]
-fn a_killed_leader_of_partitions_is_replaced_before_its_session_ends() {
+fn replaces_killed_leader_before_session_timeout() {
     let mut nodes = TestCluster::start(LONG_SESSIONS);
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
     let mut victim = None;
@@ -72,21 +72,21 @@ fn a_killed_leader_of_partitions_is_replaced_before_its_session_ends() {
         victim = nodes.client(0).leader("t");
         victim.is_some()
     });
-    let victim = victim.expect("found");
+    let victim = victim.expect("partition should have a leader");
     nodes.kill(victim);
     let mut survivor = nodes.client((victim + 1) % 3);
     nodes::eventually(TIMEOUT, || survivor.leader("t").is_some_and(|leader| leader != victim));
 }
 
 #[test]
-fn a_broker_that_is_killed_and_started_at_once_does_not_wait_for_its_session() {
+fn restarted_broker_registers_before_session_timeout() {
     let mut nodes = TestCluster::start(LONG_SESSIONS);
     let victim = (nodes.client(0).quorum().leader_id + 1) % 3;
     for _ in 0..3 {
         nodes.kill(victim);
         nodes.run(victim);
-        let mut back = nodes.client(victim);
-        nodes::eventually(TIMEOUT, || back.brokers() == 3);
+        let mut restarted = nodes.client(victim);
+        nodes::eventually(TIMEOUT, || restarted.brokers() == 3);
     }
 }
 
@@ -100,7 +100,7 @@ fn all_nodes_stop_concurrently() {
     assert_eq!(nodes.terminate_all(), [Some(0); 3]);
     let took = start.elapsed();
     // Controlled shutdown takes 20 s to time out if no controller responds.
-    assert!(took < Duration::from_secs(12), "it took {took:?}");
+    assert!(took < Duration::from_secs(12), "shutdown took {took:?}");
     for id in 0..3 {
         nodes.run(id);
     }
@@ -108,7 +108,7 @@ fn all_nodes_stop_concurrently() {
 }
 
 #[test]
-fn a_node_with_an_empty_disk_gets_a_snapshot() {
+fn wiped_node_fetches_snapshot() {
     let mut nodes = TestCluster::start("metadata.log.max.record.bytes.between.snapshots=4000\n");
     let leader = nodes.client(0).quorum().leader_id;
     let lost = (leader + 1) % 3;
@@ -119,8 +119,8 @@ fn a_node_with_an_empty_disk_gets_a_snapshot() {
     nodes::eventually(TIMEOUT, || nodes.has_snapshot(leader));
     nodes.wipe(lost);
     nodes.run(lost);
-    let mut back = nodes.client(lost);
-    nodes::eventually(TIMEOUT, || back.topics().len() == 40);
+    let mut restarted = nodes.client(lost);
+    nodes::eventually(TIMEOUT, || restarted.topics().len() == 40);
     assert!(nodes.has_snapshot(lost));
 }
 

@@ -12,17 +12,17 @@ use crate::client::Client;
 use crate::nodes::{CLUSTER, TestCluster, eventually};
 
 fn delete(client: &mut Client, topic: &str) -> ErrorCode {
-    let named = DeleteTopicState { name: Some(topic.to_owned()), ..DeleteTopicState::default() };
+    let state = DeleteTopicState { name: Some(topic.to_owned()), ..DeleteTopicState::default() };
     let request =
-        DeleteTopicsRequest { topics: vec![named], timeout_ms: 30_000, ..Default::default() };
+        DeleteTopicsRequest { topics: vec![state], timeout_ms: 30_000, ..Default::default() };
     client.call(6, &request).responses[0].error_code
 }
 
 #[test]
 fn lagging_node_applies_deletions_from_snapshot() {
-    let short = "metadata.log.max.record.bytes.between.snapshots=3000\n\
+    let short_retention = "metadata.log.max.record.bytes.between.snapshots=3000\n\
                  metadata.max.retention.bytes=6000\n";
-    let mut nodes = TestCluster::start(short);
+    let mut nodes = TestCluster::start(short_retention);
     let mut client = nodes.client(0);
     assert_eq!(client.create("gone"), ErrorCode::NONE);
     assert_eq!(client.create("recreated"), ErrorCode::NONE);
@@ -32,10 +32,10 @@ fn lagging_node_applies_deletions_from_snapshot() {
     for id in 0..3 {
         eventually(TIMEOUT, || nodes.has_snapshot(id));
     }
-    let away = (client.quorum().leader_id + 1) % 3;
-    let stayed = (away + 1) % 3;
-    nodes.kill(away);
-    let mut client = nodes.client(stayed);
+    let lagging = (client.quorum().leader_id + 1) % 3;
+    let survivor = (lagging + 1) % 3;
+    nodes.kill(lagging);
+    let mut client = nodes.client(survivor);
     // From now on, topics are placed on the two others.
     eventually(TIMEOUT, || client.brokers() == 2);
     for topic in ["gone", "recreated"] {
@@ -45,11 +45,13 @@ fn lagging_node_applies_deletions_from_snapshot() {
     for n in 0..40 {
         assert_eq!(client.create_with(&format!("second-{n}"), 2), ErrorCode::NONE);
     }
-    let wanted = client.topics();
-    nodes.run(away);
-    let mut back = nodes.client(away);
-    eventually(TIMEOUT, || back.topics() == wanted);
-    eventually(TIMEOUT, || !nodes.has_log(away, "gone-0") && !nodes.has_log(away, "recreated-0"));
+    let expected_topics = client.topics();
+    nodes.run(lagging);
+    let mut restarted = nodes.client(lagging);
+    eventually(TIMEOUT, || restarted.topics() == expected_topics);
+    eventually(TIMEOUT, || {
+        !nodes.has_log(lagging, "gone-0") && !nodes.has_log(lagging, "recreated-0")
+    });
 }
 
 #[test]
@@ -104,7 +106,7 @@ fn removed_leader_does_not_respond_from_stale_state() {
     let remove = RemoveRaftVoterRequest {
         cluster_id: Some(CLUSTER.to_owned()),
         voter_id: quorum.leader_id,
-        voter_directory_id: leader.expect("the leader votes").replica_directory_id,
+        voter_directory_id: leader.expect("leader should be a voter").replica_directory_id,
     };
     let mut former = nodes.client(quorum.leader_id);
     let mut other = nodes.client((quorum.leader_id + 1) % 3);

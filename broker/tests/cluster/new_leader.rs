@@ -12,13 +12,13 @@ use crate::nodes::{TestCluster, eventually};
 
 /// Waits until the only topic has a leader, and returns its metadata.
 fn topic(client: &mut Client) -> MetadataResponseTopic {
-    let mut known = None;
+    let mut metadata = None;
     eventually(TIMEOUT, || {
         let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
-        known = client.call(12, &request).topics.pop();
-        known.as_ref().is_some_and(|topic| topic.partitions[0].leader_id >= 0)
+        metadata = client.call(12, &request).topics.pop();
+        metadata.as_ref().is_some_and(|topic| topic.partitions[0].leader_id >= 0)
     });
-    known.expect("found")
+    metadata.expect("topic should exist")
 }
 
 fn fetch(topic_id: Uuid) -> FetchRequest {
@@ -44,7 +44,8 @@ fn not_leader_error_includes_leader_endpoint() {
     let topic = topic(&mut nodes.client(0));
     let leader = topic.partitions[0].leader_id;
     let replicas = &topic.partitions[0].replica_nodes;
-    let non_replica = (0..3).find(|id| !replicas.contains(id)).expect("two of three have it");
+    let non_replica =
+        (0..3).find(|id| !replicas.contains(id)).expect("one broker should not be a replica");
     let mut client = nodes.client(non_replica);
     self::topic(&mut client);
 
@@ -52,13 +53,13 @@ fn not_leader_error_includes_leader_endpoint() {
     let rejected = &response.responses[0].partitions[0];
     assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     assert_eq!(rejected.current_leader.leader_id, leader);
-    let at = &response.node_endpoints[0];
-    assert_eq!((at.node_id, at.port), (leader, i32::from(nodes.port(leader))));
+    let endpoint = &response.node_endpoints[0];
+    assert_eq!((endpoint.node_id, endpoint.port), (leader, i32::from(nodes.port(leader))));
 
     let response = client.call(12, &produce("t"));
     let rejected = &response.responses[0].partition_responses[0];
     assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     assert_eq!(rejected.current_leader.leader_id, leader);
-    let at = &response.node_endpoints[0];
-    assert_eq!((at.node_id, at.port), (leader, i32::from(nodes.port(leader))));
+    let endpoint = &response.node_endpoints[0];
+    assert_eq!((endpoint.node_id, endpoint.port), (leader, i32::from(nodes.port(leader))));
 }

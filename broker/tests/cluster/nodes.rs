@@ -56,28 +56,28 @@ impl TestCluster {
         is_static: bool,
         user: Option<&'static str>,
     ) -> Self {
-        let dir = TempDir::new().expect("a directory");
+        let dir = TempDir::new().expect("temp dir should be created");
         let [a, b, c, d, e, f] = [(); 6].map(|()| reserved_address().port());
         let (clients, controllers) = ([a, b, c], [d, e, f]);
         let addresses = controllers.map(|port| format!("127.0.0.1:{port}"));
-        let is = |id: usize, role: &str| roles[id].split(',').any(|known| known == role);
-        let controlling: Vec<usize> = (0..3).filter(|id| is(*id, "controller")).collect();
+        let has_role = |id: usize, role: &str| roles[id].split(',').any(|name| name == role);
+        let controller_ids: Vec<usize> = (0..3).filter(|id| has_role(*id, "controller")).collect();
         let voter = |id: &usize| format!("{id}@{}:{}", addresses[*id], DIRECTORIES[*id]);
-        let voters: Vec<String> = controlling.iter().map(voter).collect();
-        let servers = controlling.iter().map(|id| addresses[*id].clone()).collect::<Vec<_>>();
-        let named: Vec<String> =
-            controlling.iter().map(|id| format!("{id}@{}", addresses[*id])).collect();
+        let voters: Vec<String> = controller_ids.iter().map(voter).collect();
+        let servers = controller_ids.iter().map(|id| addresses[*id].clone()).collect::<Vec<_>>();
+        let static_voters: Vec<String> =
+            controller_ids.iter().map(|id| format!("{id}@{}", addresses[*id])).collect();
         let quorum = if is_static {
-            format!("controller.quorum.voters={}", named.join(","))
+            format!("controller.quorum.voters={}", static_voters.join(","))
         } else {
             format!("controller.quorum.bootstrap.servers={}", servers.join(","))
         };
         for id in 0..3 {
             let mut listeners = Vec::new();
-            if is(id, "broker") {
+            if has_role(id, "broker") {
                 listeners.push(format!("PLAINTEXT://127.0.0.1:{}", clients[id]));
             }
-            if is(id, "controller") {
+            if has_role(id, "controller") {
                 listeners.push(format!("CONTROLLER://{}", addresses[id]));
             }
             let text = format!(
@@ -88,7 +88,8 @@ impl TestCluster {
                 listeners.join(","),
                 dir.path().join(id.to_string()).display(),
             );
-            fs::write(dir.path().join(format!("{id}.properties")), text).expect("writable");
+            fs::write(dir.path().join(format!("{id}.properties")), text)
+                .expect("path should be writable");
         }
         let children = [None, None, None];
         let voters = if is_static { String::new() } else { voters.join(",") };
@@ -97,7 +98,7 @@ impl TestCluster {
             nodes.run(id);
         }
         // Wait for all brokers, because replicas are only assigned to registered brokers.
-        let brokers: Vec<i32> = (0..3).filter(|id| is(index(*id), "broker")).collect();
+        let brokers: Vec<i32> = (0..3).filter(|id| has_role(index(*id), "broker")).collect();
         for id in &brokers {
             let mut client = nodes.client(*id);
             eventually(TIMEOUT, || client.brokers() == brokers.len());
@@ -145,9 +146,9 @@ impl TestCluster {
             .arg(config)
             .env_remove("BARNABAS_LOG")
             .env_remove("BARNABAS_LOG_FORMAT")
-            .stderr(fs::File::create(self.stderr_path(id)).expect("writable"))
+            .stderr(fs::File::create(self.stderr_path(id)).expect("path should be writable"))
             .spawn()
-            .expect("starts");
+            .expect("broker should start");
         self.children[index(id)] = Some(child);
     }
 
@@ -174,13 +175,13 @@ impl TestCluster {
             connected = Client::connect(port).ok();
             connected.is_some()
         });
-        connected.expect("connected")
+        connected.expect("client should be connected")
     }
 
     pub(crate) fn kill(&mut self, id: i32) {
         if let Some(mut child) = self.children[index(id)].take() {
-            child.kill().expect("runs");
-            child.wait().expect("ends");
+            child.kill().expect("broker should be running");
+            child.wait().expect("broker should exit");
         }
     }
 
@@ -199,18 +200,18 @@ impl TestCluster {
     }
 
     fn send_sigterm(&self, id: i32) {
-        let child = self.children[index(id)].as_ref().expect("runs");
-        kill_process(Pid::from_child(child), Signal::TERM).expect("runs");
+        let child = self.children[index(id)].as_ref().expect("broker should be running");
+        kill_process(Pid::from_child(child), Signal::TERM).expect("broker should be running");
     }
 
     fn wait(&mut self, id: i32) -> Option<i32> {
-        let mut child = self.children[index(id)].take().expect("runs");
-        child.wait().expect("ends").code()
+        let mut child = self.children[index(id)].take().expect("broker should be running");
+        child.wait().expect("broker should exit").code()
     }
 
     /// Deletes the data of a stopped node.
     pub(crate) fn wipe(&self, id: i32) {
-        fs::remove_dir_all(self.data(id)).expect("there was data");
+        fs::remove_dir_all(self.data(id)).expect("data directory should exist");
     }
 
     /// Whether the node has a metadata snapshot other than the bootstrap snapshot.
@@ -231,7 +232,8 @@ impl TestCluster {
 
     /// Returns everything that the node has logged since its last start.
     pub(crate) fn stderr(&self, id: i32) -> String {
-        String::from_utf8_lossy(&fs::read(self.stderr_path(id)).expect("readable")).into_owned()
+        String::from_utf8_lossy(&fs::read(self.stderr_path(id)).expect("read should succeed"))
+            .into_owned()
     }
 
     fn stderr_path(&self, id: i32) -> PathBuf {
@@ -252,14 +254,14 @@ impl Drop for TestCluster {
 }
 
 fn index(id: i32) -> usize {
-    usize::try_from(id).expect("an id of a node")
+    usize::try_from(id).expect("node ID should not be negative")
 }
 
 /// Polls until the condition holds.
 pub(crate) fn eventually(timeout: Duration, mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
     while !condition() {
-        assert!(start.elapsed() < timeout, "not within {timeout:?}");
+        assert!(start.elapsed() < timeout, "condition not met within {timeout:?}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }

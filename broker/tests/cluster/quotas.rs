@@ -26,7 +26,7 @@ fn is_set(client: &mut Client) -> bool {
     let entity_type = "client-id".to_owned();
     let component = ComponentData { entity_type, match_type: 1, r#match: None };
     let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-    let entries = client.call(1, &request).entries.expect("no error");
+    let entries = client.call(1, &request).entries.expect("response should have entries");
     let values = entries.iter().flat_map(|entry| &entry.values);
     values.map(|value| (value.key.as_str(), value.value)).eq([(KEY, RATE)])
 }

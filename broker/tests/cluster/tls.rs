@@ -17,22 +17,23 @@ use crate::nodes::{TestCluster, eventually};
 
 /// Writes a CA certificate, and a key and certificate for `CN=node` signed by that CA.
 pub(crate) fn write_certificates(dir: &Path) {
-    let mut params = CertificateParams::new(Vec::new()).expect("no names");
+    let mut params = CertificateParams::new(Vec::new()).expect("CA parameters should be valid");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let key = KeyPair::generate().expect("a key");
-    let ca = CertifiedIssuer::self_signed(params, key).expect("signed");
-    fs::write(dir.join("ca.pem"), ca.pem()).expect("writable");
-    let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("an address");
+    let key = KeyPair::generate().expect("key generation should succeed");
+    let ca = CertifiedIssuer::self_signed(params, key).expect("signing should succeed");
+    fs::write(dir.join("ca.pem"), ca.pem()).expect("path should be writable");
+    let mut params =
+        CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("address should be valid");
     params.distinguished_name.push(DnType::CommonName, "node");
-    let key = KeyPair::generate().expect("a key");
-    let certificate = params.signed_by(&key, &ca).expect("signed");
+    let key = KeyPair::generate().expect("key generation should succeed");
+    let certificate = params.signed_by(&key, &ca).expect("signing should succeed");
     let text = key.serialize_pem() + &certificate.pem();
-    fs::write(dir.join("node.pem"), text).expect("writable");
+    fs::write(dir.join("node.pem"), text).expect("path should be writable");
 }
 
 #[test]
 fn controllers_use_tls_and_reject_plaintext() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     write_certificates(dir.path());
     let nodes = TestCluster::start(&format!(
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n\
@@ -43,12 +44,15 @@ fn controllers_use_tls_and_reject_plaintext() {
     for id in 0..3 {
         assert_eq!(nodes.client(id).create(&format!("through-{id}")), ErrorCode::NONE);
     }
-    let mut plain = TcpStream::connect(("127.0.0.1", nodes.controller_port(0))).expect("listens");
-    plain.set_read_timeout(Some(Duration::from_secs(30))).expect("a time");
+    let mut plain = TcpStream::connect(("127.0.0.1", nodes.controller_port(0)))
+        .expect("connect should succeed");
+    plain.set_read_timeout(Some(Duration::from_secs(30))).expect("read timeout should be set");
     // ApiVersions in version 0.
-    plain.write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xFF, 0xFF]).expect("connected");
+    plain
+        .write_all(&[0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xFF, 0xFF])
+        .expect("client should be connected");
     let mut response = Vec::new();
-    // The connection may end in any way, after a TLS alert (21) at most.
+    // The broker may close or reset the connection, and sends at most a TLS alert (21).
     let _ = plain.read_to_end(&mut response);
     assert!(response.first().is_none_or(|first| *first == 21), "{response:?}");
 }
@@ -57,7 +61,7 @@ fn controllers_use_tls_and_reject_plaintext() {
 fn enables_tls_with_rolling_restarts() {
     const PLAIN: &str = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT";
     const TLS: &str = "PLAINTEXT:SSL,CONTROLLER:SSL";
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     write_certificates(dir.path());
     let mut nodes = TestCluster::start(&format!(
         "ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n",
@@ -82,8 +86,8 @@ fn enables_tls_with_rolling_restarts() {
 }
 
 #[test]
-fn a_node_rejects_tls_configs_that_it_cannot_use() {
-    let dir = TempDir::new().expect("a directory");
+fn rejects_invalid_dynamic_tls_configs() {
+    let dir = TempDir::new().expect("temp dir should be created");
     write_certificates(dir.path());
     let [keys, ca, missing] = ["node.pem", "ca.pem", "missing.pem"]
         .map(|name| dir.path().join(name).display().to_string());

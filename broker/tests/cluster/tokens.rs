@@ -35,8 +35,8 @@ struct Issuer {
 
 impl Issuer {
     fn new() -> Self {
-        let socket = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let port = socket.local_addr().expect("bound").port();
+        let socket = TcpListener::bind("127.0.0.1:0").expect("bind should succeed");
+        let port = socket.local_addr().expect("socket should be bound").port();
         let published: Arc<Mutex<String>> = Arc::default();
         let granted: Arc<Mutex<String>> = Arc::default();
         let (keys, token) = (Arc::clone(&published), Arc::clone(&granted));
@@ -53,7 +53,7 @@ impl Issuer {
                         (end, response) = (FORM, &token);
                     }
                 }
-                let response = response.lock().expect("lock not poisoned").clone();
+                let response = response.lock().expect("lock should not be poisoned").clone();
                 let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", response.len());
                 // The node may have exited.
                 let _ = stream.write_all((head + &response).as_bytes());
@@ -72,18 +72,21 @@ impl Issuer {
             format!(r#"{{"kty": "OKP", "crv": "Ed25519", "kid": "{}", "x": "{x}"}}"#, id(key))
         });
         let keys = format!(r#"{{"keys": [{}]}}"#, keys.join(", "));
-        *self.published.lock().expect("lock not poisoned") = keys;
+        *self.published.lock().expect("lock should not be poisoned") = keys;
     }
 
     /// Replaces the token file atomically, as Kubernetes does.
     fn write_token(&self, file: &Path) {
         let new = file.with_extension("new");
-        fs::write(&new, self.token(LIFETIME_S) + "\n").expect("writable");
-        fs::rename(new, file).expect("replaced");
+        fs::write(&new, self.token(LIFETIME_S) + "\n").expect("path should be writable");
+        fs::rename(new, file).expect("rename should succeed");
     }
 
     fn token(&self, lifetime_s: u64) -> String {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
+        let now = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .expect("clock should be after the Unix epoch")
+            .as_secs();
         let header = format!(r#"{{"alg": "EdDSA", "kid": "{}"}}"#, id(&self.key));
         let claims = format!(
             r#"{{"sub": "node", "aud": ["kafka"], "iat": {now}, "exp": {}}}"#,
@@ -91,7 +94,7 @@ impl Issuer {
         );
         let signed =
             format!("{}.{}", URL_SAFE_NO_PAD.encode(header), URL_SAFE_NO_PAD.encode(claims));
-        let signature = self.key.sign(signed.as_bytes()).expect("signed");
+        let signature = self.key.sign(signed.as_bytes()).expect("signing should succeed");
         format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))
     }
 
@@ -117,12 +120,12 @@ fn id(key: &KeyPair) -> String {
 }
 
 fn new_key() -> KeyPair {
-    KeyPair::generate_for(&PKCS_ED25519).expect("a key")
+    KeyPair::generate_for(&PKCS_ED25519).expect("key generation should succeed")
 }
 
 #[test]
 fn cluster_survives_token_and_key_rotation() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let file = dir.path().join("token");
     let mut issuer = Issuer::new();
     issuer.write_token(&file);
@@ -151,7 +154,7 @@ fn cluster_survives_token_and_key_rotation() {
                 number += 1;
                 thread::sleep(Duration::from_millis(500));
             }
-            replace_key.send(()).expect("the issuer works");
+            replace_key.send(()).expect("issuer thread should be running");
         }
         let mut client = nodes.client(0);
         eventually(TIMEOUT, || client.brokers() == 3);
@@ -159,14 +162,14 @@ fn cluster_survives_token_and_key_rotation() {
 }
 
 #[test]
-fn nodes_get_their_tokens_from_an_oauth_server_that_starts_after_them() {
+fn nodes_wait_for_late_oauth_server() {
     let issuer = Issuer::new();
     let response = format!(r#"{{"access_token": "{}"}}"#, issuer.token(600));
     let granted = Arc::clone(&issuer.granted);
     thread::spawn(move || {
-        // Longer than a node that has a token may take to register.
+        // Longer than `initial.broker.registration.timeout.ms`.
         thread::sleep(Duration::from_secs(6));
-        *granted.lock().expect("lock not poisoned") = response;
+        *granted.lock().expect("lock should not be poisoned") = response;
     });
     let nodes = TestCluster::start(&format!(
         "{}initial.broker.registration.timeout.ms=5000\n\

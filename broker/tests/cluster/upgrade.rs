@@ -38,8 +38,8 @@ fn level(client: &mut Client) -> i16 {
         client_software_version: "1".to_owned(),
     };
     let finalized = client.call(4, &request).finalized_features;
-    let known = finalized.iter().find(|feature| feature.name == KRAFT_VERSION);
-    known.map_or(0, |feature| feature.max_version_level)
+    let kraft = finalized.iter().find(|feature| feature.name == KRAFT_VERSION);
+    kraft.map_or(0, |feature| feature.max_version_level)
 }
 
 /// The voters and their directories.
@@ -67,7 +67,7 @@ fn upgrades_static_quorum_to_dynamic() {
 
     nodes.run(silent);
     eventually(TIMEOUT, || update(&mut client, (1, UPGRADE), true).error_code == ErrorCode::NONE);
-    assert_eq!(level(&mut client), 0, "only validated");
+    assert_eq!(level(&mut client), 0, "validate_only should not change the level");
     assert_eq!(update(&mut client, (1, UPGRADE), false).error_code, ErrorCode::NONE);
     for id in 0..3 {
         let mut client = nodes.client(id);
@@ -75,9 +75,9 @@ fn upgrades_static_quorum_to_dynamic() {
     }
     let rejected = update(&mut client, (0, UNSAFE_DOWNGRADE), false);
     assert_eq!(rejected.error_code, ErrorCode::INVALID_UPDATE_VERSION);
-    let known = voters(&mut client);
-    assert_eq!(known.len(), 3);
-    assert!(known.iter().all(|(_, directory)| !directory.is_zero()));
+    let current_voters = voters(&mut client);
+    assert_eq!(current_voters.len(), 3);
+    assert!(current_voters.iter().all(|(_, directory)| !directory.is_zero()));
 
     remove_and_add_voter(&mut nodes, silent);
     for id in 0..3 {
@@ -90,7 +90,8 @@ fn remove_and_add_voter(nodes: &mut TestCluster, id: i32) {
     let other = (id + 1) % 3;
     let mut client = nodes.client(other);
     let before = voters(&mut client);
-    let (_, directory) = before.iter().copied().find(|known| known.0 == id).expect("a voter");
+    let (_, directory) =
+        before.iter().copied().find(|voter| voter.0 == id).expect("node should be a voter");
     let remove = RemoveRaftVoterRequest {
         cluster_id: Some(CLUSTER.to_owned()),
         voter_id: id,
@@ -105,7 +106,10 @@ fn remove_and_add_voter(nodes: &mut TestCluster, id: i32) {
     }
     let mut client = nodes.client(other);
     assert_eq!(client.create_with("after", 1), ErrorCode::NONE);
-    assert!(voters(&mut client).iter().all(|known| known.0 != id), "the log defines the voters");
+    assert!(
+        voters(&mut client).iter().all(|voter| voter.0 != id),
+        "static config should not restore the voter"
+    );
     assert_eq!(level(&mut client), 1);
     let add = AddRaftVoterRequest {
         cluster_id: Some(CLUSTER.to_owned()),

@@ -44,19 +44,20 @@ struct Connection(TcpStream);
 impl Connection {
     fn send<R: Request>(&self, request: &R) {
         let version = version::<R>();
-        let frame = encode_request(version, 1, Some("app"), request).expect("encodable");
-        (&self.0).write_all(&frame.bytes).expect("sent");
+        let frame =
+            encode_request(version, 1, Some("app"), request).expect("request should encode");
+        (&self.0).write_all(&frame.bytes).expect("request should be sent");
     }
 
     fn receive<R: Request>(&self) -> R::Response {
         let mut size = [0; 4];
-        (&self.0).read_exact(&mut size).expect("a response");
+        (&self.0).read_exact(&mut size).expect("response should arrive");
         let mut body = vec![0; u32::from_be_bytes(size) as usize];
-        (&self.0).read_exact(&mut body).expect("a complete response");
+        (&self.0).read_exact(&mut body).expect("response should arrive");
         let version = version::<R>();
         let mut decoder = Decoder::new(Bytes::from(body));
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-        R::Response::decode(&mut decoder, version).expect("a valid response")
+        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+        R::Response::decode(&mut decoder, version).expect("response should decode")
     }
 
     fn call<R: Request>(&self, request: &R) -> R::Response {
@@ -84,17 +85,18 @@ impl Broker {
             .args(arguments)
             .stdout(Stdio::piped())
             .spawn()
-            .expect("the broker starts");
-        let mut lines = BufReader::new(child.stdout.take().expect("piped")).lines();
+            .expect("broker should start");
+        let mut lines =
+            BufReader::new(child.stdout.take().expect("output should be piped")).lines();
         let address = lines
             .find_map(|line| {
-                let line = line.expect("readable");
+                let line = line.expect("read should succeed");
                 let rest = line.strip_prefix("Barnabas serves Kafka clients on ")?;
                 Some(rest.split(',').next()?.to_owned())
             })
-            .expect("the broker prints its address");
-        let client = TcpStream::connect(address).expect("the broker accepts");
-        client.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+            .expect("broker should print its address");
+        let client = TcpStream::connect(address).expect("connect should succeed");
+        client.set_read_timeout(Some(TIMEOUT)).expect("read timeout should be set");
         Self { child, client: Connection(client), _stdout: lines }
     }
 
@@ -140,19 +142,19 @@ impl Broker {
             }],
             ..OffsetFetchRequest::default()
         };
-        let found = self.call_with_retry(&request, |found| found.groups[0].error_code);
-        found.groups[0].topics[0].partitions[0].committed_offset
+        let response = self.call_with_retry(&request, |response| response.groups[0].error_code);
+        response.groups[0].topics[0].partitions[0].committed_offset
     }
 
     /// Sends SIGTERM and returns the exit code.
     fn terminate(&mut self) -> Option<i32> {
         self.signal(Signal::TERM);
-        self.child.wait().expect("it ends").code()
+        self.child.wait().expect("broker should exit").code()
     }
 
     fn signal(&self, signal: Signal) {
         let pid = Pid::from_child(&self.child);
-        kill_process(pid, signal).expect("the broker runs");
+        kill_process(pid, signal).expect("broker should be running");
     }
 }
 
@@ -210,7 +212,7 @@ fn create_topic(broker: &Broker) -> barnabas_wire::Uuid {
 
 #[test]
 fn membership_survives_broker_crash() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("temp dir should be created");
     let broker = Broker::start(dir.path());
     let topic_id = create_topic(&broker);
     let joined = broker.join();
@@ -249,14 +251,14 @@ fn membership_survives_broker_crash() {
 
 /// Heartbeats on another connection until a rebalance starts.
 fn await_rebalance(broker: &Broker, joined: &JoinGroupResponse) {
-    let address = broker.client.0.peer_addr().expect("connected");
+    let address = broker.client.0.peer_addr().expect("client should be connected");
     let heartbeat = HeartbeatRequest {
         group_id: GROUP.into(),
         generation_id: joined.generation_id,
         member_id: joined.member_id.clone(),
         ..HeartbeatRequest::default()
     };
-    let other = Connection(TcpStream::connect(address).expect("the broker accepts"));
+    let other = Connection(TcpStream::connect(address).expect("connect should succeed"));
     let start = Instant::now();
     while other.call(&heartbeat).error_code != ErrorCode::REBALANCE_IN_PROGRESS {
         assert!(start.elapsed() < TIMEOUT, "no rebalance began");
@@ -265,7 +267,7 @@ fn await_rebalance(broker: &Broker, joined: &JoinGroupResponse) {
 
 #[test]
 fn pending_join_does_not_block_shutdown() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("temp dir should be created");
     let mut broker = Broker::start(dir.path());
     let joined = broker.join();
     assert_eq!(broker.call(&sync_request(&joined)).error_code, ErrorCode::NONE);
@@ -277,13 +279,16 @@ fn pending_join_does_not_block_shutdown() {
     let response = broker.client.receive::<JoinGroupRequest>();
     assert_eq!(response.error_code, ErrorCode::NOT_COORDINATOR);
     let start = Instant::now();
-    assert!(broker.child.wait().expect("it ends").success());
-    assert!(start.elapsed() < Duration::from_secs(9), "it waited for the drain to time out");
+    assert!(broker.child.wait().expect("broker should exit").success());
+    assert!(
+        start.elapsed() < Duration::from_secs(9),
+        "shutdown should not wait for the drain timeout"
+    );
 }
 
 #[test]
-fn a_member_can_leave_while_it_waits_for_others() {
-    let dir = tempfile::tempdir().expect("a directory");
+fn leave_group_completes_pending_join() {
+    let dir = tempfile::tempdir().expect("temp dir should be created");
     let broker = Broker::start(dir.path());
     let joined = broker.join();
     assert_eq!(broker.call(&sync_request(&joined)).error_code, ErrorCode::NONE);

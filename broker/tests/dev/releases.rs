@@ -30,14 +30,16 @@ const TOPIC_RESOURCE: i8 = 2;
 const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
 
 fn unpack(archive: &[u8], dir: &Path) {
-    tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(dir).expect("an archive");
+    tar::Archive::new(flate2::read::GzDecoder::new(archive))
+        .unpack(dir)
+        .expect("archive should unpack");
 }
 
 fn topic(broker: &Broker, name: &str) -> MetadataResponseTopic {
     let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
     let topics = broker.call(&request).topics.into_iter();
     let has_name = |topic: &MetadataResponseTopic| topic.name.as_deref() == Some(name);
-    topics.into_iter().find(has_name).expect("the topic is there")
+    topics.into_iter().find(has_name).expect("topic should exist")
 }
 
 /// One `read_committed` Fetch from `offset`.
@@ -50,7 +52,7 @@ fn fetch(broker: &Broker, name: &str, partition: i32, offset: i64) -> PartitionD
     }];
     let topic_id = topic(broker, name).topic_id;
     let request = FetchRequest {
-        max_wait_ms: i32::try_from(TIMEOUT.as_millis()).expect("small"),
+        max_wait_ms: i32::try_from(TIMEOUT.as_millis()).expect("value should be in range"),
         min_bytes: 1,
         isolation_level: 1,
         topics: vec![FetchTopic { topic_id, partitions, ..FetchTopic::default() }],
@@ -69,12 +71,12 @@ fn values(broker: &Broker, name: &str, partition: i32) -> Vec<String> {
         let fetched = fetch(broker, name, partition, offset);
         let Some(Records::Inline(bytes)) = fetched.records else { panic!("no records") };
         for batch in Batches::new(bytes) {
-            let batch = batch.expect("a batch");
+            let batch = batch.expect("batch should be valid");
             offset = batch.header.next_offset();
-            let payload = batch.decompress(1 << 20).expect("a known codec");
+            let payload = batch.decompress(1 << 20).expect("batch should decompress");
             let records = batch.records(&payload).filter(|_| !batch.header.is_control());
             values.extend(records.map(|record| {
-                let value = record.expect("a record").value.unwrap_or(b"null");
+                let value = record.expect("record should be valid").value.unwrap_or(b"null");
                 String::from_utf8_lossy(value).into_owned()
             }));
         }
@@ -104,12 +106,12 @@ fn committed(broker: &Broker, group: &str) -> Vec<i64> {
         }],
         ..OffsetFetchRequest::default()
     };
-    let found = broker.call_with_retry(&request, |found| found.groups[0].error_code);
-    let topics = found.groups[0].topics.iter();
+    let response = broker.call_with_retry(&request, |response| response.groups[0].error_code);
+    let topics = response.groups[0].topics.iter();
     topics.flat_map(|topic| &topic.partitions).map(|it| it.committed_offset).collect()
 }
 
-/// Checks what the archives of all releases contain.
+/// Checks the data that is common to all release archives.
 fn assert_orders_and_offsets(broker: &Broker, topic_id: &str) {
     let topic = topic(broker, TOPIC);
     assert_eq!((topic.topic_id.to_string().as_str(), topic.partitions.len()), (topic_id, 2));
@@ -123,7 +125,7 @@ fn assert_orders_and_offsets(broker: &Broker, topic_id: &str) {
 
 #[test]
 fn reads_data_of_first_release() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("temp dir should be created");
     unpack(FIRST, dir.path());
     // The second start reads what this release wrote.
     for _ in 0..2 {

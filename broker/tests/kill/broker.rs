@@ -31,7 +31,7 @@ impl Broker {
             .spawn()
             .unwrap();
         let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
-        let line = lines.next().expect("the broker prints its address").unwrap();
+        let line = lines.next().expect("broker should print its address").unwrap();
         let started_in = begin.elapsed();
         let address = line.split_once(" on ").expect(&line).1;
         let address = address.split(',').next().unwrap().parse().expect(&line);

@@ -113,10 +113,10 @@ impl Client {
     /// Every record of a partition, by offset.
     pub(crate) fn read_all(&mut self, topic: &str, partition: i32) -> Vec<(i64, String)> {
         let started = Instant::now();
-        let mut found = Vec::new();
+        let mut values = Vec::new();
         let mut offset = 0;
         loop {
-            let wanted = FetchPartition {
+            let fetch_partition = FetchPartition {
                 partition,
                 fetch_offset: offset,
                 current_leader_epoch: -1,
@@ -129,7 +129,7 @@ impl Client {
                 session_epoch: -1,
                 topics: vec![FetchTopic {
                     topic: topic.into(),
-                    partitions: vec![wanted],
+                    partitions: vec![fetch_partition],
                     ..FetchTopic::default()
                 }],
                 ..FetchRequest::default()
@@ -142,9 +142,9 @@ impl Client {
                 continue;
             }
             let bytes = data.records.as_ref().and_then(|records| records.bytes().cloned());
-            collect(bytes.unwrap_or_default(), &mut offset, &mut found);
+            collect(bytes.unwrap_or_default(), &mut offset, &mut values);
             if offset >= data.high_watermark {
-                return found;
+                return values;
             }
         }
     }
@@ -212,7 +212,7 @@ impl Client {
     }
 }
 
-fn collect(bytes: Bytes, offset: &mut i64, found: &mut Vec<(i64, String)>) {
+fn collect(bytes: Bytes, offset: &mut i64, values: &mut Vec<(i64, String)>) {
     for batch in Batches::new(bytes) {
         let batch = batch.unwrap();
         batch.verify().unwrap();
@@ -220,7 +220,7 @@ fn collect(bytes: Bytes, offset: &mut i64, found: &mut Vec<(i64, String)>) {
         for record in batch.records(&records) {
             let record = record.unwrap();
             let value = String::from_utf8(record.value.unwrap().to_vec()).unwrap();
-            found.push((record.offset, value.trim_end().to_owned()));
+            values.push((record.offset, value.trim_end().to_owned()));
         }
         *offset = batch.header.next_offset();
     }

@@ -131,7 +131,7 @@ fn check(client: &mut Client, acked: &[Acked]) {
         let found = client.read_all(TOPIC, partition);
         let offsets: Vec<i64> = found.iter().map(|(offset, _)| *offset).collect();
         let end = i64::try_from(found.len()).unwrap();
-        assert_eq!(offsets, (0..end).collect::<Vec<_>>(), "every offset once");
+        assert_eq!(offsets, (0..end).collect::<Vec<_>>(), "offsets should be contiguous");
         for record in acked.iter().filter(|record| record.partition == partition) {
             let at = usize::try_from(record.offset).unwrap();
             let value = found.get(at).map(|(_, value)| value.as_str());
@@ -143,7 +143,7 @@ fn check(client: &mut Client, acked: &[Acked]) {
 /// Measures crash recovery time and idle memory with 1,000 partitions. The bounds allow for a debug
 /// build on a busy machine. Prints the measurements.
 #[test]
-fn a_thousand_partitions_restart_quickly() {
+fn restarts_quickly_with_1000_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let broker = Broker::start(dir.path());
     let empty = resident_kib(broker.pid());

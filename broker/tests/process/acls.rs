@@ -55,7 +55,7 @@ impl Client {
         result.matching_acls.len()
     }
 
-    /// The principals that ACLs of a topic name.
+    /// Returns the principals that have ACLs on the topic.
     fn granted(&mut self, topic: &str) -> Vec<String> {
         let request = DescribeAclsRequest {
             resource_type_filter: TOPIC,
@@ -86,7 +86,7 @@ impl Client {
 
 #[test]
 fn enforces_acls_from_creation_to_deletion() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = DevBroker::start_with(&data, &SETTINGS);
     let mut client = Client::new(&dev);
@@ -113,15 +113,15 @@ fn enforces_acls_from_creation_to_deletion() {
 
 #[test]
 fn audits_denials_and_changes() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("a file");
+    let file = std::fs::File::create(&log).expect("path should be writable");
     let mut dev = DevBroker::start_logging(&dir.path().join("data"), &SETTINGS, file.into());
     let mut client = Client::new(&dev);
     assert_eq!(client.grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(client.metadata_error("t"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     assert_eq!(dev.terminate(), Some(0));
-    let log = std::fs::read_to_string(log).expect("text");
+    let log = std::fs::read_to_string(log).expect("log should be readable");
     let has = |parts: &[&str]| log.lines().any(|line| parts.iter().all(|part| line.contains(part)));
     let change = "Allow Read Topic Literal t for User:app from *";
     assert!(has(&["changed", "User:ANONYMOUS", "127.0.0.1", "CreateAcls", change]), "{log}");
@@ -131,16 +131,16 @@ fn audits_denials_and_changes() {
 /// Covers a migration from Apache Kafka that omits the authorizer config.
 #[test]
 fn warns_about_unenforced_acls_at_startup() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = DevBroker::start_with(&data, &SETTINGS);
     assert_eq!(Client::new(&dev).grant("User:app", "t"), ErrorCode::NONE);
     assert_eq!(dev.terminate(), Some(0));
 
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("a file");
+    let file = std::fs::File::create(&log).expect("path should be writable");
     let mut dev = DevBroker::start_logging(&data, &[], file.into());
-    let logged = std::fs::read_to_string(log).expect("text");
+    let logged = std::fs::read_to_string(log).expect("log should be readable");
     assert!(logged.contains("1 ACLs in the metadata are kept, but not enforced"), "{logged}");
     assert_eq!(dev.terminate(), Some(0));
 }

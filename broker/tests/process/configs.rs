@@ -27,20 +27,22 @@ pub(crate) struct Client(TcpStream);
 
 impl Client {
     pub(crate) fn new(dev: &DevBroker) -> Self {
-        Self(TcpStream::connect(dev.kafka).expect("connects"))
+        Self(TcpStream::connect(dev.kafka).expect("connect should succeed"))
     }
 
     pub(crate) fn call<R: Request>(&mut self, request: &R) -> R::Response {
         let version = R::KEY.latest_stable_version();
-        let frame = encode_request(version, 7, Some("test"), request).expect("encodes");
-        self.0.write_all(&frame.bytes).expect("sends");
+        let frame =
+            encode_request(version, 7, Some("test"), request).expect("request should encode");
+        self.0.write_all(&frame.bytes).expect("request should be sent");
         let mut size = [0; 4];
-        self.0.read_exact(&mut size).expect("a response");
-        let mut response = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("small")];
-        self.0.read_exact(&mut response).expect("a response");
+        self.0.read_exact(&mut size).expect("response should arrive");
+        let mut response =
+            vec![0; usize::try_from(u32::from_be_bytes(size)).expect("value should be in range")];
+        self.0.read_exact(&mut response).expect("response should arrive");
         let mut decoder = Decoder::new(response.into());
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-        R::Response::decode(&mut decoder, version).expect("a response")
+        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+        R::Response::decode(&mut decoder, version).expect("response should decode")
     }
 
     fn create(&mut self, topic: &str, config: (&str, &str)) -> (ErrorCode, String) {
@@ -104,7 +106,7 @@ impl Client {
 
 #[test]
 fn alters_validates_and_describes_configs() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = DevBroker::start(&dir.path().join("data"));
     let mut client = Client::new(&dev);
     let (code, message) = client.create("t", ("retention.msec", "1"));
@@ -125,9 +127,9 @@ fn alters_validates_and_describes_configs() {
     assert_ne!(code, ErrorCode::NONE);
     assert!(message.contains("log.dirs"), "{message}");
 
-    let own = client.describe("t", "retention.ms");
-    assert_eq!((own.value.as_deref(), own.config_source), (Some("1000"), 1));
-    assert!(own.documentation.is_some());
+    let config = client.describe("t", "retention.ms");
+    assert_eq!((config.value.as_deref(), config.config_source), (Some("1000"), 1));
+    assert!(config.documentation.is_some());
     assert_eq!(client.alter(topic, DELETE, ("retention.ms", "")).0, ErrorCode::NONE);
     let all = (BROKER, "");
     assert_eq!(client.alter(all, SET, ("log.retention.ms", "2000")).0, ErrorCode::NONE);
@@ -137,46 +139,48 @@ fn alters_validates_and_describes_configs() {
 }
 
 #[test]
-fn log_levels_change_while_the_broker_runs() {
-    let dir = TempDir::new().expect("a directory");
+fn alters_log_levels_at_runtime() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");
-    let file = std::fs::File::create(&log).expect("a file");
+    let file = std::fs::File::create(&log).expect("path should be writable");
     let mut dev = DevBroker::start_logging(&dir.path().join("data"), &[], file.into());
     let mut client = Client::new(&dev);
-    let (own, net) = ((BROKER_LOGGER, "1"), "barnabas_server::net");
-    assert_eq!(client.describe_one(own, net).value.as_deref(), Some("WARN"));
+    let (loggers, net) = ((BROKER_LOGGER, "1"), "barnabas_server::net");
+    assert_eq!(client.describe_one(loggers, net).value.as_deref(), Some("WARN"));
     let cases = [
-        (own, SET, ("nothing", "DEBUG"), ErrorCode::INVALID_CONFIG),
-        (own, SET, (net, "LOUD"), ErrorCode::INVALID_CONFIG),
-        (own, DELETE, ("root", ""), ErrorCode::INVALID_REQUEST),
-        (own, 2, (net, "DEBUG"), ErrorCode::INVALID_REQUEST),
+        (loggers, SET, ("nothing", "DEBUG"), ErrorCode::INVALID_CONFIG),
+        (loggers, SET, (net, "LOUD"), ErrorCode::INVALID_CONFIG),
+        (loggers, DELETE, ("root", ""), ErrorCode::INVALID_REQUEST),
+        (loggers, 2, (net, "DEBUG"), ErrorCode::INVALID_REQUEST),
         ((BROKER_LOGGER, "2"), SET, (net, "DEBUG"), ErrorCode::INVALID_REQUEST),
         ((BROKER_LOGGER, ""), SET, (net, "DEBUG"), ErrorCode::INVALID_REQUEST),
-        (own, SET, (net, "DEBUG"), ErrorCode::NONE),
+        (loggers, SET, (net, "DEBUG"), ErrorCode::NONE),
     ];
     for (resource, operation, change, expected) in cases {
         let (code, message) = client.alter(resource, operation, change);
         assert_eq!(code, expected, "{resource:?} {change:?}: {message}");
     }
-    let net = client.describe_one(own, net);
+    let net = client.describe_one(loggers, net);
     assert_eq!((net.value.as_deref(), net.config_source), (Some("DEBUG"), 6));
     assert_eq!(dev.terminate(), Some(0));
-    let log = std::fs::read_to_string(log).expect("text");
+    let log = std::fs::read_to_string(log).expect("log should be readable");
     assert!(log.contains("connection closed"), "{log}");
 }
 
 #[test]
 fn connection_limit_applies_immediately() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = DevBroker::start(&dir.path().join("data"));
     let mut client = Client::new(&dev);
-    let own = format!("{}:1", dev.kafka.ip());
-    let limits =
-        [("max.connections.per.ip", "1"), ("max.connections.per.ip.overrides", own.as_str())];
+    let ip_override = format!("{}:1", dev.kafka.ip());
+    let limits = [
+        ("max.connections.per.ip", "1"),
+        ("max.connections.per.ip.overrides", ip_override.as_str()),
+    ];
     for limit in limits {
         assert_eq!(client.alter((BROKER, ""), SET, limit).0, ErrorCode::NONE);
-        let mut rejected = TcpStream::connect(dev.kafka).expect("the kernel accepts");
-        assert_eq!(rejected.read(&mut [0; 1]).expect("closed at once"), 0);
+        let mut rejected = TcpStream::connect(dev.kafka).expect("TCP handshake should succeed");
+        assert_eq!(rejected.read(&mut [0; 1]).expect("broker should close the connection"), 0);
         assert_eq!(client.alter((BROKER, ""), DELETE, limit).0, ErrorCode::NONE);
     }
     let host = ("max.connections.per.ip.overrides", "localhost:1");

@@ -15,18 +15,18 @@ fn container(variables: &[(&str, &str)]) -> Command {
 }
 
 #[test]
-fn a_container_is_configured_by_its_environment() {
-    runs_in(CLUSTER, CLUSTER);
+fn reads_config_from_environment() {
+    assert_runs_with_cluster_id(CLUSTER, CLUSTER);
 }
 
 #[test]
 fn accepts_padded_base64_cluster_id() {
-    runs_in(&format!("{CLUSTER}=="), &format!("{CLUSTER}\\=\\="));
+    assert_runs_with_cluster_id(&format!("{CLUSTER}=="), &format!("{CLUSTER}\\=\\="));
 }
 
 /// `stored` is the ID as escaped in a Java properties file.
-fn runs_in(cluster: &str, stored: &str) {
-    let dir = TempDir::new().expect("a directory");
+fn assert_runs_with_cluster_id(cluster: &str, stored: &str) {
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let child = container(&[
         ("CLUSTER_ID", cluster),
@@ -40,21 +40,23 @@ fn runs_in(cluster: &str, stored: &str) {
     ])
     .stderr(Stdio::piped())
     .spawn()
-    .expect("starts");
+    .expect("broker should start");
     let mut node =
         DevBroker { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
-    let stderr = node.child.stderr.take().expect("piped");
+    let stderr = node.child.stderr.take().expect("output should be piped");
     let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.contains("serving")));
     assert_eq!(node.terminate(), Some(0));
-    let meta = std::fs::read_to_string(data.join("meta.properties")).expect("written");
+    let meta =
+        std::fs::read_to_string(data.join("meta.properties")).expect("file should be written");
     assert!(meta.contains(&format!("cluster.id={stored}\n")), "{meta}");
     assert!(meta.contains("node.id=7"), "{meta}");
 }
 
 #[test]
 fn error_names_the_invalid_variable() {
-    let output = container(&[("KAFKA_NUM_PARTITIONS", "many")]).output().expect("it can be run");
+    let output =
+        container(&[("KAFKA_NUM_PARTITIONS", "many")]).output().expect("broker should start");
     let message = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(message.contains("KAFKA_NUM_PARTITIONS: Invalid value many"), "{message}");
 }

@@ -45,8 +45,8 @@ impl DevBroker {
             .stdout(Stdio::piped())
             .stderr(log)
             .spawn()
-            .expect("starts");
-        let stdout = child.stdout.take().expect("piped");
+            .expect("broker should start");
+        let stdout = child.stdout.take().expect("output should be piped");
         let (mut addresses, mut page) = (Vec::new(), None);
         for line in BufReader::new(stdout).lines().map_while(Result::ok) {
             let mut words = line.split([' ', ',', '/']);
@@ -76,21 +76,21 @@ impl DevBroker {
     /// Sends a signal and returns the exit code.
     pub(crate) fn end(&mut self, signal: Signal) -> Option<i32> {
         self.send(signal);
-        self.child.wait().expect("ends").code()
+        self.child.wait().expect("broker should exit").code()
     }
 
     pub(crate) fn send(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).expect("runs");
+        kill_process(Pid::from_child(&self.child), signal).expect("broker should be running");
     }
 }
 
 /// Sends a GET request and returns the raw response.
 pub(crate) fn get(address: SocketAddr, path: &str) -> String {
-    let mut stream = TcpStream::connect(address).expect("connects");
+    let mut stream = TcpStream::connect(address).expect("connect should succeed");
     let request = format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).expect("sends");
+    stream.write_all(request.as_bytes()).expect("request should be sent");
     let mut response = String::new();
-    stream.read_to_string(&mut response).expect("a response");
+    stream.read_to_string(&mut response).expect("response should arrive");
     response
 }
 

@@ -41,19 +41,19 @@ fn partitions(client: &mut Client) -> Vec<Option<Vec<i32>>> {
     let response = client.call(&DescribeLogDirsRequest { topics: None });
     let mut dirs = response.results;
     dirs.sort_by(|a, b| a.log_dir.cmp(&b.log_dir));
-    let held = dirs.into_iter().map(|dir| {
+    let by_dir = dirs.into_iter().map(|dir| {
         let topics = dir.topics.into_iter().filter(|topic| topic.name == TOPIC);
         let partitions = topics.flat_map(|topic| topic.partitions);
-        let here = partitions.filter(|partition| !partition.is_future_key);
-        let here = here.map(|partition| partition.partition_index).collect();
-        (dir.error_code == ErrorCode::NONE).then_some(here)
+        let current = partitions.filter(|partition| !partition.is_future_key);
+        let current = current.map(|partition| partition.partition_index).collect();
+        (dir.error_code == ErrorCode::NONE).then_some(current)
     });
-    held.collect()
+    by_dir.collect()
 }
 
 #[test]
 fn replica_moves_survive_restart() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
     let mut client = Client::new(&dev);
     create(&mut client, 4);
@@ -82,24 +82,24 @@ fn replica_moves_survive_restart() {
 }
 
 #[test]
-fn a_node_starts_without_a_directory_that_cannot_be_read() {
-    let dir = TempDir::new().expect("a directory");
+fn starts_with_unreadable_log_dir() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
     create(&mut Client::new(&dev), 4);
     let spread = partitions(&mut Client::new(&dev));
     assert_eq!(dev.terminate(), Some(0));
     // Replace the directory with a file to simulate a wrong mount.
     let (b, aside) = (dir.path().join("b"), dir.path().join("aside"));
-    fs::rename(&b, &aside).expect("renamed");
-    fs::write(&b, "").expect("written");
+    fs::rename(&b, &aside).expect("rename should succeed");
+    fs::write(&b, "").expect("file should be written");
     let mut dev = start(dir.path());
     let found = partitions(&mut Client::new(&dev));
     assert_eq!(found, [spread[0].clone(), None], "no replica is recreated elsewhere");
     let metrics = dev.get("/metrics");
     assert!(metrics.contains("kafka_log_logmanager_offlinelogdirectorycount 1"), "{metrics}");
     assert_eq!(dev.terminate(), Some(0));
-    fs::remove_file(&b).expect("removed");
-    fs::rename(&aside, &b).expect("renamed");
+    fs::remove_file(&b).expect("file should be removable");
+    fs::rename(&aside, &b).expect("rename should succeed");
     let mut dev = start(dir.path());
     assert_eq!(partitions(&mut Client::new(&dev)), spread);
     assert_eq!(dev.terminate(), Some(0));
@@ -107,42 +107,44 @@ fn a_node_starts_without_a_directory_that_cannot_be_read() {
 
 #[test]
 fn starts_with_unreadable_first_directory() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let dirs = format!("log.dirs={},{}", b.display(), a.display());
     let metadata = format!("metadata.log.dir={}", a.display());
     let start = || DevBroker::start_with(&a, &[&dirs, &metadata]);
     assert_eq!(start().terminate(), Some(0));
-    fs::rename(&b, dir.path().join("aside")).expect("renamed");
-    fs::write(&b, "").expect("written");
+    fs::rename(&b, dir.path().join("aside")).expect("rename should succeed");
+    fs::write(&b, "").expect("file should be written");
     let mut dev = start();
     assert_eq!(partitions(&mut Client::new(&dev)), [Some(vec![]), None]);
     assert_eq!(dev.terminate(), Some(0));
 }
 
 #[test]
-fn a_node_does_not_start_without_its_metadata() {
-    let dir = TempDir::new().expect("a directory");
+fn unreadable_metadata_dir_prevents_startup() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
     assert_eq!(dev.terminate(), Some(0));
-    fs::rename(dir.path().join("a"), dir.path().join("aside")).expect("renamed");
-    fs::write(dir.path().join("a"), "").expect("written");
+    fs::rename(dir.path().join("a"), dir.path().join("aside")).expect("rename should succeed");
+    fs::write(dir.path().join("a"), "").expect("file should be written");
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let dirs = format!("log.dirs={},{}", a.display(), b.display());
-    let at = a.display().to_string();
-    let message = crate::expect_failure(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
+    let data_dir = a.display().to_string();
+    let message =
+        crate::expect_failure(&["dev", "--port", "0", "--dir", &data_dir, "--override", &dirs]);
     assert!(message.contains("meta.properties"), "{message}");
 }
 
 #[test]
 fn reordered_log_dirs_do_not_create_second_metadata_log() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let mut dev = start(dir.path());
     assert_eq!(dev.terminate(), Some(0));
     let (a, new) = (dir.path().join("a"), dir.path().join("new"));
     let dirs = format!("log.dirs={},{}", new.display(), a.display());
-    let at = a.display().to_string();
-    let message = crate::expect_failure(&["dev", "--port", "0", "--dir", &at, "--override", &dirs]);
+    let data_dir = a.display().to_string();
+    let message =
+        crate::expect_failure(&["dev", "--port", "0", "--dir", &data_dir, "--override", &dirs]);
     assert!(message.contains("set metadata.log.dir"), "{message}");
     assert!(!new.join("meta.properties").exists(), "nothing is formatted");
 }

@@ -31,7 +31,7 @@ fn broker(arguments: &[&str]) -> Command {
 }
 
 fn output(arguments: &[&str]) -> Output {
-    broker(arguments).output().expect("the broker can be run")
+    broker(arguments).output().expect("broker should start")
 }
 
 /// Asserts that the command fails, and returns its standard error.
@@ -51,16 +51,16 @@ fn properties(dir: &Path, extra: &str) -> String {
          log.dirs={}\n{extra}",
         dir.join("data").display()
     );
-    std::fs::write(&file, text).expect("writable");
+    std::fs::write(&file, text).expect("path should be writable");
     file.display().to_string()
 }
 
 #[test]
 fn starts_empty_serves_probes_and_stops_cleanly() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = DevBroker::start(&data);
-    TcpStream::connect(dev.kafka).expect("serves");
+    TcpStream::connect(dev.kafka).expect("connect should succeed");
     assert!(dev.get("/livez").starts_with("HTTP/1.1 200"));
     assert!(dev.get("/readyz").starts_with("HTTP/1.1 200"));
     let metrics = dev.get("/metrics");
@@ -75,17 +75,17 @@ fn starts_empty_serves_probes_and_stops_cleanly() {
     assert!(!marker.exists());
     assert_eq!(dev.terminate(), Some(0));
     assert!(marker.exists());
-    let mut again = DevBroker::start(&data);
+    let mut second_run = DevBroker::start(&data);
     assert!(!marker.exists());
-    assert_eq!(again.terminate(), Some(0));
+    assert_eq!(second_run.terminate(), Some(0));
 }
 
 #[test]
 fn serves_developer_page_unless_secured() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let dev = DevBroker::start(&data);
-    let page = dev.page.expect("its address is printed");
+    let page = dev.page.expect("broker should print the web UI address");
     assert!(dev::get(page, "/").contains("<title>Barnabas</title>"));
     assert!(dev::get(page, "/api/topics").contains("\"topics\":[]"));
     drop(dev);
@@ -96,34 +96,34 @@ fn serves_developer_page_unless_secured() {
 }
 
 #[test]
-fn a_broker_that_stops_while_it_waits_for_its_quorum_leaves_its_logs_clean() {
-    let dir = TempDir::new().expect("a directory");
+fn stops_cleanly_while_waiting_for_quorum() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     assert_eq!(DevBroker::start(&data).terminate(), Some(0));
     let marker = data.join(".kafka_cleanshutdown");
-    let before = std::fs::read(&marker).expect("written");
+    let before = std::fs::read(&marker).expect("file should be written");
     // The other voter never responds.
-    let silent = TcpListener::bind("127.0.0.1:0").expect("binds");
-    let other = silent.local_addr().expect("bound");
+    let silent = TcpListener::bind("127.0.0.1:0").expect("bind should succeed");
+    let other = silent.local_addr().expect("socket should be bound");
     let voters = format!("controller.quorum.voters=1@127.0.0.1:0,2@{other}");
     let http = ports::reserved_address();
     let child = broker(&["dev", "--port", "0", "--http", &http.to_string()])
         .args(["--dir", &data.display().to_string(), "--override", &voters])
         .spawn()
-        .expect("starts");
+        .expect("broker should start");
     let mut waiting = DevBroker { child, kafka: ([0; 4], 0).into(), http, page: None };
     while TcpStream::connect(http).is_err() {
-        let ended = waiting.child.try_wait().expect("known");
-        assert_eq!(ended, None, "it did not start");
+        let ended = waiting.child.try_wait().expect("process status should be available");
+        assert_eq!(ended, None, "broker exited during startup");
         std::thread::sleep(Duration::from_millis(10));
     }
     assert_eq!(waiting.terminate(), Some(0));
-    assert_eq!(std::fs::read(&marker).expect("still there"), before);
+    assert_eq!(std::fs::read(&marker).expect("clean shutdown marker should remain"), before);
 }
 
 #[test]
 fn stops_cleanly_on_sighup_and_sigquit() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let marker = data.join(".kafka_cleanshutdown");
     let binary = env!("CARGO_BIN_EXE_barnabas-broker");
@@ -146,21 +146,22 @@ fn stops_cleanly_on_sighup_and_sigquit() {
 }
 
 #[test]
-fn directories_are_formatted_once_and_for_one_cluster() {
-    let dir = TempDir::new().expect("a directory");
+fn rejects_reformat_and_mismatched_ids() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "");
     let run = expect_failure(&["run", "--config", &config]);
     assert!(run.contains("is not formatted") && run.contains("--cluster-id"), "{run}");
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER];
     let first = output(&format);
     assert!(first.status.success(), "{first:?}");
-    let meta = std::fs::read_to_string(dir.path().join("data/meta.properties")).expect("written");
+    let meta = std::fs::read_to_string(dir.path().join("data/meta.properties"))
+        .expect("file should be written");
     assert!(meta.contains(&format!("cluster.id={CLUSTER}")), "{meta}");
     assert!(meta.contains("node.id=1") && meta.contains("version=1"), "{meta}");
     assert!(dir.path().join("data/bootstrap.checkpoint").exists());
     assert!(expect_failure(&format).contains("is already formatted"));
-    let again = output(&[&format[..], &["--ignore-formatted"]].concat());
-    assert!(again.status.success(), "{again:?}");
+    let second_run = output(&[&format[..], &["--ignore-formatted"]].concat());
+    assert!(second_run.status.success(), "{second_run:?}");
 
     let other = expect_failure(&["run", "--config", &config, "--cluster-id", "another"]);
     assert!(other.contains(&format!("belongs to cluster {CLUSTER}")), "{other}");
@@ -178,7 +179,7 @@ fn directories_are_formatted_once_and_for_one_cluster() {
 
 #[test]
 fn repeated_format_warns_that_users_were_not_added() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "");
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER, "--ignore-formatted"];
     let user = ["--add-scram", "SCRAM-SHA-512=[name=alice,password=hunter2]"];
@@ -188,16 +189,19 @@ fn repeated_format_warns_that_users_were_not_added() {
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
-    assert_eq!(stderr_of(&with_user), "", "the first time, the user is added");
-    let again = stderr_of(&with_user);
-    assert!(again.contains("were not added") && again.contains("kafka-configs.sh"), "{again}");
-    assert!(!again.contains("hunter2"), "{again}");
-    assert_eq!(stderr_of(&format), "", "there is no user to warn of");
+    assert_eq!(stderr_of(&with_user), "", "first format should not warn");
+    let second_run = stderr_of(&with_user);
+    assert!(
+        second_run.contains("were not added") && second_run.contains("kafka-configs.sh"),
+        "{second_run}"
+    );
+    assert!(!second_run.contains("hunter2"), "{second_run}");
+    assert_eq!(stderr_of(&format), "", "format without --add-scram should not warn");
 }
 
 #[test]
-fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
-    let dir = TempDir::new().expect("a directory");
+fn starts_standalone_dynamic_quorum() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let voters = "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=localhost:1\n";
     let config = properties(dir.path(), voters);
     let format = ["format", "--config", &config, "--cluster-id", CLUSTER];
@@ -211,10 +215,10 @@ fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
     let child = broker(&["run", "--config", &config, "--log-format", "text"])
         .stderr(Stdio::piped())
         .spawn()
-        .expect("starts");
+        .expect("broker should start");
     let unknown = ([0; 4], 0).into();
     let mut node = DevBroker { child, kafka: unknown, http: unknown, page: None };
-    let stderr = node.child.stderr.take().expect("piped");
+    let stderr = node.child.stderr.take().expect("output should be piped");
     let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.contains("serving")));
     assert_eq!(node.terminate(), Some(0));
@@ -222,7 +226,7 @@ fn a_dynamic_quorum_starts_with_this_node_as_its_voter() {
 
 #[test]
 fn config_errors_report_location_and_remedy() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "log.dris=/x\n");
     let message = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
     assert!(message.contains("server.properties:7:"), "{message}");
@@ -242,9 +246,9 @@ fn config_errors_report_location_and_remedy() {
 
 #[test]
 fn reports_port_in_use() {
-    let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("binds");
-    let port = taken.local_addr().expect("bound").port();
-    let dir = TempDir::new().expect("a directory");
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("bind should succeed");
+    let port = taken.local_addr().expect("socket should be bound").port();
+    let dir = TempDir::new().expect("temp dir should be created");
     let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:0\n");
     let config = properties(dir.path(), &listeners);
     let message = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
@@ -255,8 +259,8 @@ fn reports_port_in_use() {
 }
 
 #[test]
-fn two_brokers_cannot_share_a_directory() {
-    let dir = TempDir::new().expect("a directory");
+fn rejects_locked_log_dir() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let mut dev = DevBroker::start(&data);
     let second = expect_failure(&["dev", "--port", "0", "--dir", &data.display().to_string()]);

@@ -59,10 +59,10 @@ fn start_failure(data: &Path) -> String {
 /// The data directory of a node of [`CLUSTER`].
 fn formatted(dir: &TempDir, node: u8) -> PathBuf {
     let data = dir.path().join(node.to_string());
-    fs::create_dir(&data).expect("writable");
+    fs::create_dir(&data).expect("path should be writable");
     let id = format!("{node}8aAPcfLQt2bqs1JT_rMgQ");
     let meta = format!("version=1\ncluster.id={CLUSTER}\nnode.id={node}\ndirectory.id={id}\n");
-    fs::write(data.join("meta.properties"), meta).expect("writable");
+    fs::write(data.join("meta.properties"), meta).expect("path should be writable");
     data
 }
 
@@ -94,12 +94,13 @@ fn second_broker(command: Command, dir: &TempDir, controller: SocketAddr) -> Dev
 }
 
 fn log_of(node: &mut DevBroker) -> String {
-    io::read_to_string(node.child.stderr.take().expect("piped")).expect("text")
+    io::read_to_string(node.child.stderr.take().expect("output should be piped"))
+        .expect("log should be readable")
 }
 
 #[test]
 fn missing_snapshot_prevents_startup() {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
     let short = [
         "metadata.log.segment.ms=1",
@@ -110,10 +111,10 @@ fn missing_snapshot_prevents_startup() {
     create(&node, "kept");
     eventually("retention", || !data.join(LOG).join(FIRST_SEGMENT).exists());
     assert_eq!(node.terminate(), Some(0));
-    for entry in fs::read_dir(data.join(LOG)).expect("exists") {
-        let path = entry.expect("readable").path();
+    for entry in fs::read_dir(data.join(LOG)).expect("path should exist") {
+        let path = entry.expect("read should succeed").path();
         if path.extension().is_some_and(|extension| extension == "checkpoint") {
-            fs::remove_file(path).expect("removable");
+            fs::remove_file(path).expect("file should be removable");
         }
     }
     let message = start_failure(&data);
@@ -125,31 +126,34 @@ fn missing_snapshot_prevents_startup() {
 #[test]
 fn corruption_prevents_startup_but_torn_tail_does_not() {
     for signal in [Signal::TERM, Signal::KILL] {
-        let dir = TempDir::new().expect("a directory");
+        let dir = TempDir::new().expect("temp dir should be created");
         let data = dir.path().join("data");
         let mut node = DevBroker::start(&data);
         create(&node, "first");
         create(&node, "second");
         node.end(signal);
         let segment = data.join(LOG).join(FIRST_SEGMENT);
-        let mut bytes = fs::read(&segment).expect("exists");
-        let name = bytes.windows(5).position(|window| window == b"first").expect("a record");
+        let mut bytes = fs::read(&segment).expect("path should exist");
+        let name = bytes
+            .windows(5)
+            .position(|window| window == b"first")
+            .expect("segment should contain the topic name");
         bytes[name] ^= 1;
-        fs::write(&segment, &bytes).expect("writable");
+        fs::write(&segment, &bytes).expect("path should be writable");
         let message = start_failure(&data);
         assert!(message.contains(&format!("{} is corrupt", segment.display())), "{message}");
-        assert_eq!(fs::read(&segment).expect("exists"), bytes);
+        assert_eq!(fs::read(&segment).expect("path should exist"), bytes);
 
         bytes[name] ^= 1;
         bytes.extend_from_within(..40);
-        fs::write(&segment, &bytes).expect("writable");
+        fs::write(&segment, &bytes).expect("path should be writable");
         assert_eq!(metadata(&DevBroker::start(&data)).topics.len(), 2);
     }
 }
 
 #[test]
-fn a_static_voter_starts_from_bootstrap_records_in_the_bootstrap_snapshot() {
-    let dir = TempDir::new().expect("a directory");
+fn static_voter_reads_bootstrap_snapshot() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "");
     let user = "SCRAM-SHA-512=[name=alice,password=hunter2]";
     let format =
@@ -157,51 +161,52 @@ fn a_static_voter_starts_from_bootstrap_records_in_the_bootstrap_snapshot() {
     assert!(format.status.success(), "{format:?}");
     // Reproduce the layout of Apache Kafka 4.4.
     let data = dir.path().join("data");
-    fs::create_dir(data.join(LOG)).expect("writable");
+    fs::create_dir(data.join(LOG)).expect("path should be writable");
     let snapshot = data.join(LOG).join("00000000000000000000-0000000000.checkpoint");
-    fs::rename(data.join("bootstrap.checkpoint"), snapshot).expect("movable");
+    fs::rename(data.join("bootstrap.checkpoint"), snapshot).expect("rename should succeed");
     assert_eq!(DevBroker::start(&data).terminate(), Some(0));
-    let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("exists");
+    let log = fs::read(data.join(LOG).join(FIRST_SEGMENT)).expect("path should exist");
     assert!(log.windows(5).any(|window| window == b"alice"));
 }
 
 #[test]
-fn a_directory_of_a_later_release_is_rejected_and_left_unchanged() {
+fn rejects_unsupported_bootstrap_feature_levels() {
     for (name, feature_level) in [("metadata.version", 31), ("later.version", 1)] {
-        let dir = TempDir::new().expect("a directory");
+        let dir = TempDir::new().expect("temp dir should be created");
         let data = formatted(&dir, 1);
         let record = FeatureLevelRecord { name: name.to_owned(), feature_level };
-        write_bootstrap(&RealDisk, &data, vec![record.into()]).expect("writable");
+        write_bootstrap(&RealDisk, &data, vec![record.into()]).expect("path should be writable");
         let message = start_failure(&data);
         assert!(message.contains(&format!("{name} level {feature_level}")), "{message}");
-        assert_eq!(fs::read_dir(&data).expect("exists").count(), 2, "no file was added");
+        assert_eq!(fs::read_dir(&data).expect("path should exist").count(), 2, "no file was added");
     }
 }
 
 #[test]
-fn a_log_that_a_later_release_upgraded_is_rejected_and_left_unchanged() {
+fn rejects_log_with_newer_metadata_version() {
     for file in [FIRST_SEGMENT, "00000000000000000005-0000000001.checkpoint"] {
-        let dir = TempDir::new().expect("a directory");
+        let dir = TempDir::new().expect("temp dir should be created");
         let data = formatted(&dir, 1);
         let name = || "metadata.version".to_owned();
         let levels =
             [30, 31].map(|feature_level| FeatureLevelRecord { name: name(), feature_level });
         // Segments and snapshots are both sequences of batches.
         write_bootstrap(&RealDisk, &data, levels.into_iter().map(Into::into).collect())
-            .expect("writable");
-        fs::create_dir(data.join(LOG)).expect("writable");
-        fs::rename(data.join("bootstrap.checkpoint"), data.join(LOG).join(file)).expect("movable");
+            .expect("path should be writable");
+        fs::create_dir(data.join(LOG)).expect("path should be writable");
+        fs::rename(data.join("bootstrap.checkpoint"), data.join(LOG).join(file))
+            .expect("rename should succeed");
         let message = start_failure(&data);
         assert!(message.contains("metadata.version level 31"), "{message}");
         assert!(message.contains("docs/migration.md"), "{message}");
-        let count = |dir: &Path| fs::read_dir(dir).expect("exists").count();
+        let count = |dir: &Path| fs::read_dir(dir).expect("path should exist").count();
         assert_eq!((count(&data), count(&data.join(LOG))), (2, 1), "no file was added");
     }
 }
 
 #[test]
-fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
-    let dir = TempDir::new().expect("a directory");
+fn starts_with_formatted_feature_levels() {
+    let dir = TempDir::new().expect("temp dir should be created");
     let config = properties(dir.path(), "");
     let levels = ["--release-version", "4.0", "--feature", "transaction.version=1"];
     let format = output(&[&["format", "-c", &config, "-t", CLUSTER][..], &levels].concat());
@@ -220,8 +225,8 @@ fn a_cluster_starts_with_the_feature_levels_that_it_was_formatted_with() {
 }
 
 #[test]
-fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
-    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
+fn broker_exits_on_metadata_log_write_failure() {
+    let (dir, address) = (TempDir::new().expect("temp dir should be created"), reserved_address());
     let first = controller(&dir, address, address);
     let mut limited = Command::new("sh");
     let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" \"$@\"";
@@ -230,18 +235,18 @@ fn a_broker_that_cannot_write_its_metadata_log_is_fenced_and_exits() {
     eventually("two brokers", || metadata(&first).brokers.len() == 2);
     let mut topics = 0..;
     eventually("fencing", || {
-        create(&first, &format!("{:0200}", topics.next().expect("endless")));
+        create(&first, &format!("{:0200}", topics.next().expect("range should be unbounded")));
         metadata(&first).brokers.len() == 1
     });
     let log = log_of(&mut second);
-    assert_eq!(second.child.wait().expect("ends").code(), Some(1));
+    assert_eq!(second.child.wait().expect("broker should exit").code(), Some(1));
     assert!(log.contains("failed to append to the metadata log"), "{log}");
     assert!(log.contains(FIRST_SEGMENT), "{log}");
 }
 
 #[test]
-fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up() {
-    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
+fn fences_broker_while_metadata_is_stalled() {
+    let (dir, address) = (TempDir::new().expect("temp dir should be created"), reserved_address());
     let (proxy, is_blocking) = start_proxy(address);
     let first = controller(&dir, address, proxy);
     let mut second = second_broker(broker(&[]), &dir, proxy);
@@ -262,7 +267,7 @@ fn a_broker_whose_metadata_stalls_is_fenced_and_not_ready_until_it_has_caught_up
 
 #[test]
 fn readiness_reports_missing_quorum_peers() {
-    let (dir, address) = (TempDir::new().expect("a directory"), reserved_address());
+    let (dir, address) = (TempDir::new().expect("temp dir should be created"), reserved_address());
     let http = reserved_address();
     let alone = format!(
         "process.roles=controller\nlisteners=CONTROLLER://{address}\ncontroller.quorum.voters=\n\
@@ -270,18 +275,18 @@ fn readiness_reports_missing_quorum_peers() {
     );
     let config = properties(dir.path(), &alone);
     let run = ["run", "--config", &config, "--cluster-id", CLUSTER, "--no-initial-controllers"];
-    let child = broker(&run).spawn().expect("starts");
+    let child = broker(&run).spawn().expect("broker should start");
     let node = DevBroker { child, kafka: address, http, page: None };
     eventually("the HTTP listener", || TcpStream::connect(http).is_ok());
     eventually("the cause", || node.get("/readyz").contains("no controller to fetch"));
     assert!(node.get("/readyz").starts_with("HTTP/1.1 503"));
 }
 
-/// Forwards connections to a controller. While the flag is set, it closes those of the metadata
-/// quorum and lets heartbeats pass.
+/// Proxies connections to a controller. While the flag is set, closes Raft connections but still
+/// forwards heartbeats.
 fn start_proxy(controller: SocketAddr) -> (SocketAddr, Arc<AtomicBool>) {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("binds");
-    let address = listener.local_addr().expect("bound");
+    let listener = TcpListener::bind("127.0.0.1:0").expect("bind should succeed");
+    let address = listener.local_addr().expect("socket should be bound");
     let is_blocking = Arc::new(AtomicBool::new(false));
     let flag = Arc::clone(&is_blocking);
     thread::spawn(move || {

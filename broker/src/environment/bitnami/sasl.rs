@@ -71,30 +71,32 @@ impl Bitnami<'_> {
 
     fn apply_listener(&self, settings: &mut Settings, name: &str) -> Result<(), SettingsError> {
         let prefix = format!("listener.name.{name}");
-        let own_mechanisms = format!("{prefix}.{ENABLED}");
-        let is_controller = controller_names(settings).iter().any(|known| known == name);
+        let override_key = format!("{prefix}.{ENABLED}");
+        let is_controller = controller_names(settings).iter().any(|controller| controller == name);
         let login = if is_controller {
             Some(CONTROLLER)
         } else {
             inter_broker_listener(settings)?.eq_ignore_ascii_case(name).then_some(INTER_BROKER)
         };
-        let own = login.and_then(|login| mechanisms(settings, login.mechanism).pop());
-        if let Some(own) = own.filter(|_| is_controller && self.is_primary) {
-            set_default(settings, &own_mechanisms, own.name())?;
+        let login_mechanism = login.and_then(|login| mechanisms(settings, login.mechanism).pop());
+        if let Some(login_mechanism) = login_mechanism.filter(|_| is_controller && self.is_primary)
+        {
+            set_default(settings, &override_key, login_mechanism.name())?;
         }
-        let has_own = settings.values().contains_key(&own_mechanisms);
-        let enabled = mechanisms(settings, if has_own { &own_mechanisms } else { ENABLED });
+        let has_override = settings.values().contains_key(&override_key);
+        let enabled = mechanisms(settings, if has_override { &override_key } else { ENABLED });
         let node = login.and_then(|login| self.node_user(login));
         let mut accepted = if is_controller { Vec::new() } else { self.client_users()? };
         accepted.extend(node);
         for mechanism in Mechanism::WITH_PASSWORD {
-            let is_own = own == Some(mechanism);
+            let is_login_mechanism = login_mechanism == Some(mechanism);
             let has_users = mechanism == Mechanism::Plain && enabled.contains(&mechanism);
             let config = format!("{prefix}.{}.sasl.jaas.config", mechanism.name().to_lowercase());
-            if !(is_own || has_users) || settings.values().contains_key(&config) {
+            if !(is_login_mechanism || has_users) || settings.values().contains_key(&config) {
                 continue;
             }
-            let is_complete = if is_own { node.is_some() } else { !accepted.is_empty() };
+            let is_complete =
+                if is_login_mechanism { node.is_some() } else { !accepted.is_empty() };
             if is_complete {
                 set_default(settings, &config, &module(mechanism, node, &accepted))?;
             } else if self.is_primary && !settings.has_jaas_file() {
@@ -157,7 +159,7 @@ fn inter_broker_listener(settings: &Settings) -> Result<&str, SettingsError> {
     Ok(settings.text("inter.broker.listener.name")?.or(by_protocol).unwrap_or_default())
 }
 
-/// Unknown mechanisms are skipped here. The check of the whole configuration reports them.
+/// Parses a mechanism list. Skips unknown names, which config validation reports later.
 fn mechanisms(settings: &Settings, config: &str) -> Vec<Mechanism> {
     let names = settings.values().get(config).into_iter().flat_map(|names| names.split(','));
     names.filter_map(|name| Mechanism::from_name(name.trim())).collect()

@@ -48,7 +48,7 @@ fn reads_directory_of_killed_broker() {
 }
 
 fn assert_intact(name: &str) {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("temp dir should be created");
     unpack(ARCHIVE, dir.path());
     let arguments = SETTINGS.map(|setting| ["--override", setting]).concat();
     // The second start reads what this release wrote.
@@ -78,7 +78,9 @@ fn assert_transactions(broker: &Broker) {
     assert_eq!(values(broker, "ledger", 0), ["committed", "aborted", "open"]);
     // Each record is followed by its marker.
     for offset in [2, 4] {
-        let aborted = fetch(broker, "ledger", 0, offset).aborted_transactions.expect("a list");
+        let aborted = fetch(broker, "ledger", 0, offset)
+            .aborted_transactions
+            .expect("response should list aborted transactions");
         assert!(aborted.iter().any(|it| it.first_offset == offset), "{aborted:?}");
     }
     let aborted = fetch(broker, "ledger", 0, 0).aborted_transactions.unwrap_or_default();
@@ -91,15 +93,15 @@ fn assert_groups(broker: &Broker) {
         ..ConsumerGroupDescribeRequest::default()
     };
     let group =
-        broker.call_with_retry(&request, |found| found.groups[0].error_code).groups.remove(0);
+        broker.call_with_retry(&request, |response| response.groups[0].error_code).groups.remove(0);
     assert_eq!((group.error_code, group.group_state.as_str()), (ErrorCode::NONE, "Empty"));
 
     let group = DescribeShareGroupOffsetsRequestGroup { group_id: "workers".into(), topics: None };
     let request = DescribeShareGroupOffsetsRequest { groups: vec![group] };
-    let error = |found: &DescribeShareGroupOffsetsResponse| {
-        let partitions = found.groups[0].topics.iter().flat_map(|topic| &topic.partitions);
+    let error = |response: &DescribeShareGroupOffsetsResponse| {
+        let partitions = response.groups[0].topics.iter().flat_map(|topic| &topic.partitions);
         let mut errors = partitions.map(|partition| partition.error_code);
-        errors.find(|error| *error != ErrorCode::NONE).unwrap_or(found.groups[0].error_code)
+        errors.find(|error| *error != ErrorCode::NONE).unwrap_or(response.groups[0].error_code)
     };
     let topic = broker.call_with_retry(&request, error).groups.remove(0).topics.remove(0);
     assert_eq!((topic.topic_name.as_str(), topic.partitions.len()), ("orders", 2));
@@ -129,7 +131,10 @@ fn assert_user(broker: &Broker) {
     assert_eq!((resource.resource_name.as_str(), acl.principal.as_str()), ("orders", "User:alice"));
     assert_eq!((acl.operation, acl.permission_type), (READ, ALLOW));
 
-    let quotas = broker.call(&DescribeClientQuotasRequest::default()).entries.expect("entries");
+    let quotas = broker
+        .call(&DescribeClientQuotasRequest::default())
+        .entries
+        .expect("response should have entries");
     assert_eq!(quotas[0].entity[0].entity_name.as_deref(), Some("alice"));
     let quota = &quotas[0].values[0];
     assert_eq!(format!("{}={}", quota.key, quota.value), "producer_byte_rate=1024");
