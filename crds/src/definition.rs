@@ -22,7 +22,7 @@ pub fn definitions() -> Vec<CustomResourceDefinition> {
 fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
     for version in &mut crd.spec.versions {
         let schema = version.schema.as_mut().and_then(|s| s.open_api_v3_schema.take());
-        let mut schema = serde_json::to_value(schema).expect("a schema is JSON");
+        let mut schema = serde_json::to_value(schema).expect("schema should serialize");
         tidy(&mut schema);
         if crd.spec.names.kind == "KafkaTenant" {
             let spec = &mut schema["properties"]["spec"];
@@ -32,7 +32,8 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
         if crd.spec.names.kind == "KafkaCluster" {
             crate::cluster::declare_rejected_fields(&mut schema);
         }
-        let schema: JSONSchemaProps = serde_json::from_value(schema).expect("JSON is a schema");
+        let schema: JSONSchemaProps =
+            serde_json::from_value(schema).expect("schema should deserialize");
         version.schema.get_or_insert_default().open_api_v3_schema = Some(schema);
     }
     crd

@@ -213,10 +213,10 @@ pub struct ClusterRef {
 }
 
 impl ClusterRef {
-    /// The KafkaCluster's namespace, if it differs from `own`.
+    /// The KafkaCluster's namespace, if it differs from `local`.
     #[must_use]
-    pub fn foreign_namespace(&self, own: Option<&str>) -> Option<&str> {
-        self.namespace.as_deref().filter(|namespace| Some(*namespace) != own)
+    pub fn foreign_namespace(&self, local: Option<&str>) -> Option<&str> {
+        self.namespace.as_deref().filter(|namespace| Some(*namespace) != local)
     }
 }
 
@@ -270,7 +270,7 @@ impl KafkaTopic {
     /// The topic's name in Kafka.
     #[must_use]
     pub fn topic_name(&self) -> &str {
-        let own = self.metadata.name.as_deref().unwrap_or_default();
-        self.spec.topic_name.as_deref().unwrap_or(own)
+        let resource_name = self.metadata.name.as_deref().unwrap_or_default();
+        self.spec.topic_name.as_deref().unwrap_or(resource_name)
     }
 }

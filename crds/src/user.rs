@@ -262,17 +262,19 @@ impl KafkaUser {
     /// The user name in Kafka. With several ServiceAccounts, the name of the first.
     #[must_use]
     pub fn user_name(&self) -> Cow<'_, str> {
-        let own = self.metadata.name.as_deref().unwrap_or_default();
-        let name = self.spec.user_name.as_deref().unwrap_or(own);
+        let resource_name = self.metadata.name.as_deref().unwrap_or_default();
+        let name = self.spec.user_name.as_deref().unwrap_or(resource_name);
         if self.spec.authentication.type_ == AuthenticationType::ServiceAccount {
             let first = self.spec.authentication.service_accounts.first();
             return Cow::Owned(self.service_account(first.map_or(name, String::as_str)));
         }
-        let own = self.metadata.namespace.as_deref();
-        if let Some(own) = own.filter(|_| self.spec.cluster_ref.foreign_namespace(own).is_some()) {
+        let namespace = self.metadata.namespace.as_deref();
+        if let Some(namespace) =
+            namespace.filter(|_| self.spec.cluster_ref.foreign_namespace(namespace).is_some())
+        {
             // Namespace names cannot contain dots, so user names of different tenants never
             // collide.
-            return Cow::Owned(format!("{own}.{name}"));
+            return Cow::Owned(format!("{namespace}.{name}"));
         }
         Cow::Borrowed(name)
     }

@@ -95,8 +95,8 @@ impl ValueType {
 
 /// Normalizes the value of config `name`. Values of unknown configs are returned unchanged.
 pub(super) fn canonical_in(configs: &[(&str, ValueType)], name: &str, text: String) -> String {
-    let known = configs.iter().find(|(known, _)| *known == name);
-    match known {
+    let entry = configs.iter().find(|(key, _)| *key == name);
+    match entry {
         Some((_, kind)) => kind.canonical(&text),
         None => text,
     }

@@ -74,13 +74,13 @@ fn managed_rule(managed: &[&str]) -> Value {
 
 fn known_rule(scope: &str, configs: &[(&str, ValueType)], managed: &[&str]) -> Value {
     let names = list(configs.iter().map(|(name, _)| *name));
-    let known = if managed.is_empty() {
+    let is_known = if managed.is_empty() {
         format!("k in {names}")
     } else {
         format!("{} || k in {names}", is_managed(managed))
     };
     rule(
-        &known,
+        &is_known,
         &format!("is not a {scope} config supported by this version: correct or remove the name"),
     )
 }

@@ -54,8 +54,8 @@ impl TenantLimits {
 /// of an object would be dropped under Helm, and leave no limit.
 pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
     let keys = TenantLimits::default().by_key().map(|(key, _)| key);
-    let known = format!("self.all(k, k in ['{}'])", keys.join("', '"));
-    let unknown = format!("limits has an unknown key: use only {}", keys.join(", "));
+    let rule = format!("self.all(k, k in ['{}'])", keys.join("', '"));
+    let message = format!("limits has an unknown key: use only {}", keys.join(", "));
     schemars::json_schema!({
         "type": "object",
         "maxProperties": 8,
@@ -74,7 +74,7 @@ pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
                 "rule": "size(self) > 0",
                 "message": "limits must not be empty: set a limit, or remove the field",
             },
-            {"rule": known, "message": unknown},
+            {"rule": rule, "message": message},
         ],
     })
 }

@@ -82,7 +82,7 @@ impl NamespaceSelector {
         self.match_labels.is_empty() && self.match_expressions.is_empty()
     }
 
-    /// Whether `other` has every requirement of this selector, and so selects nothing more.
+    /// Whether `other` has all requirements of this selector, and therefore selects a subset.
     #[must_use]
     pub fn includes(&self, other: &Self) -> bool {
         self.match_labels.iter().all(|(name, value)| other.match_labels.get(name) == Some(value))
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn expressions_select_as_in_kubernetes() {
+    fn matches_expressions_like_kubernetes() {
         let namespaces = [json!({"team": "shop"}), json!({"team": "bank"}), json!({})];
         let namespaces: [BTreeMap<String, String>; 3] =
             namespaces.map(|labels| serde_json::from_value(labels).unwrap());
@@ -192,14 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn only_a_positive_list_names_namespaces() {
-        let named = |operator: &str, values: &[&str]| {
+    fn extracts_names_only_from_in_operator() {
+        let by_name = |operator: &str, values: &[&str]| {
             let requirement = json!({"key": NAME_LABEL, "operator": operator, "values": values});
             selector(json!({"matchExpressions": [requirement]}))
         };
-        assert_eq!(named("In", &["shop"]).namespace(), Some("shop"));
-        assert_eq!(named("In", &["a", "b"]).namespace(), None);
-        assert_eq!(named("In", &["a", "b"]).names().unwrap(), ["a", "b"]);
-        assert_eq!(named("NotIn", &["shop"]).names(), None);
+        assert_eq!(by_name("In", &["shop"]).namespace(), Some("shop"));
+        assert_eq!(by_name("In", &["a", "b"]).namespace(), None);
+        assert_eq!(by_name("In", &["a", "b"]).names().unwrap(), ["a", "b"]);
+        assert_eq!(by_name("NotIn", &["shop"]).names(), None);
     }
 }

@@ -21,7 +21,7 @@ const RELEASES: [&str; 2] =
 #[test]
 fn rejects_bad_manifests() {
     let crds = barnabas_crds::definitions();
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     let files = yaml_files("tests/bad");
     assert!(files.len() >= 60, "{} files", files.len());
     for file in files {
@@ -34,16 +34,16 @@ fn rejects_bad_manifests() {
                 assert_eq!(support::admission_errors(&crds, before, None), Vec::<String>::new());
                 support::admission_errors(&crds, after, Some(before))
             }
-            _ => panic!("{}: one or two documents", file.display()),
+            _ => panic!("{}: expected one or two documents", file.display()),
         };
         if !admission_errors.iter().any(|error| error.contains(expected)) {
-            wrong.push(format!(
+            mismatches.push(format!(
                 "{}: expected {expected:?}, got {admission_errors:#?}",
                 file.display()
             ));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn null_is_rejected_or_treated_as_absent() {
 
 /// Returns the JSON pointers of all nested values.
 fn paths(value: &Value, at: &str) -> Vec<String> {
-    let within: Vec<(String, &Value)> = match value {
+    let children: Vec<(String, &Value)> = match value {
         Value::Object(fields) => {
             let escaped = |name: &str| name.replace('~', "~0").replace('/', "~1");
             fields.iter().map(|(name, field)| (escaped(name), field)).collect()
@@ -172,7 +172,7 @@ fn paths(value: &Value, at: &str) -> Vec<String> {
         Value::Array(items) => (0..).map(|at: u32| at.to_string()).zip(items).collect(),
         _ => Vec::new(),
     };
-    let paths = within.iter().flat_map(|(name, value)| {
+    let paths = children.iter().flat_map(|(name, value)| {
         let at = format!("{at}/{name}");
         let inner = paths(value, &at);
         std::iter::once(at).chain(inner)

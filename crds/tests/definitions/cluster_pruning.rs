@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use crate::support;
 
-/// Returns the admission errors, after pruning, of a KafkaCluster with `fields` added at `place`.
-fn rejections(place: &str, fields: &Value) -> String {
+/// Returns the admission errors of a pruned KafkaCluster with `fields` added at `pointer`.
+fn rejections(pointer: &str, fields: &Value) -> String {
     let mut cluster = json!({
         "apiVersion": "kafka.barnabas.dev/v1alpha1",
         "kind": "KafkaCluster",
@@ -15,14 +15,14 @@ fn rejections(place: &str, fields: &Value) -> String {
             "listeners": [{"name": "clients", "port": 9092}],
         },
     });
-    let object = cluster.pointer_mut(place).unwrap().as_object_mut().unwrap();
+    let object = cluster.pointer_mut(pointer).unwrap().as_object_mut().unwrap();
     object.extend(fields.as_object().unwrap().clone());
     let crds = barnabas_crds::definitions();
     support::admission_errors(&crds, &support::pruned(&crds, &cluster), None).join("\n")
 }
 
 #[test]
-fn a_listener_that_pruning_would_open_is_rejected() {
+fn rejects_misspelled_listener_security_fields() {
     let expression = json!({"key": "team", "operator": "In", "values": ["shop"]});
     let peers = json!([{"namespaceSelector": {"matchExpressions": [expression]}}]);
     let (scram, ranges) = (json!({"type": "scram-sha-512"}), json!(["10.0.0.0/8"]));
@@ -43,14 +43,14 @@ fn a_listener_that_pruning_would_open_is_rejected() {
         (json!({"ssl": {"enabled": true}}), "must be of type"),
     ];
     for (fields, expected) in cases {
-        let found = rejections("/spec/listeners/0", &fields);
-        assert!(found.contains(expected), "{fields}: {found}");
+        let errors = rejections("/spec/listeners/0", &fields);
+        assert!(errors.contains(expected), "{fields}: {errors}");
     }
     assert_eq!(rejections("/spec/listeners/0", &json!({"comment": "is pruned"})), "");
 }
 
 #[test]
-fn access_control_in_the_wrong_place_is_rejected() {
+fn rejects_misplaced_access_control_fields() {
     let cases = [
         (json!({"authorization": {"type": "simple"}}), "the acls of KafkaUsers"),
         (json!({"authentication": {"type": "tls"}}), "and authentication on the listener"),
@@ -61,13 +61,13 @@ fn access_control_in_the_wrong_place_is_rejected() {
         (json!({"defaultUserQuotas": {"producer_byte_rate": 1024}}), "has no known limit"),
     ];
     for (fields, expected) in cases {
-        let found = rejections("/spec", &fields);
-        assert!(found.contains(expected), "{fields}: {found}");
+        let errors = rejections("/spec", &fields);
+        assert!(errors.contains(expected), "{fields}: {errors}");
     }
 }
 
 #[test]
-fn values_that_restrict_nothing_are_accepted() {
+fn accepts_disabled_or_empty_unsupported_fields() {
     let off = json!({"ssl": false, "networkPolicyPeers": [], "loadBalancerSourceRanges": []});
     assert_eq!(rejections("/spec/listeners/0", &off), "");
     assert_eq!(rejections("/spec", &json!({"tls": false, "networkPolicyPeers": []})), "");

@@ -21,9 +21,9 @@ fn topic_configs_match_broker() {
 fn group_configs_match_broker() {
     assert_eq!(disagreements(Scope::Group, group::CONFIGS), Vec::<String>::new());
     let supported: Vec<&str> = group::CONFIGS.iter().map(|(name, _)| *name).collect();
-    let mut known: Vec<&str> = names(Scope::Group).collect();
-    known.sort_unstable();
-    assert_eq!(supported, known);
+    let mut expected: Vec<&str> = names(Scope::Group).collect();
+    expected.sort_unstable();
+    assert_eq!(supported, expected);
 }
 
 #[test]
@@ -54,8 +54,8 @@ fn canonical_values_match_broker() {
     ];
     for (name, written) in cases {
         let value: ConfigValue = serde_json::from_value(written).unwrap();
-        let known = definition(Scope::Topic, name).unwrap();
-        let described = check(known, name, &value.to_string()).unwrap().to_string();
+        let config = definition(Scope::Topic, name).unwrap();
+        let described = check(config, name, &value.to_string()).unwrap().to_string();
         assert_eq!(topic::canonical(name, &value), described, "{name}: {value}");
     }
 }

@@ -11,8 +11,8 @@ use crate::go;
 #[test]
 #[ignore = "needs Go"]
 fn flux_accepts_example_and_health_follows_conditions() {
-    let own = example().into_iter().filter(|it| it["kind"] != "Namespace");
-    let mut cases: Vec<(Value, &str)> = own.map(|object| (object, "valid")).collect();
+    let objects = example().into_iter().filter(|it| it["kind"] != "Namespace");
+    let mut cases: Vec<(Value, &str)> = objects.map(|object| (object, "valid")).collect();
     assert_eq!(cases.len(), 3, "{cases:?}");
     let (mut misspelt, _) = cases[2].clone();
     misspelt["spec"]["targetNamespaces"] = json!("kafka");
@@ -25,12 +25,16 @@ fn flux_accepts_example_and_health_follows_conditions() {
 
 /// Returns resources with the status that Flux should compute for each.
 fn with_conditions() -> Vec<(Value, &'static str)> {
-    let is = |type_: &str, status: &str| json!({"type": type_, "status": status});
-    let (reconciling, stalled) = (is("Reconciling", "True"), is("Stalled", "True"));
-    let observed =
-        |seen: i64, all: &[&Value]| json!({"observedGeneration": seen, "conditions": all});
-    let (ready, not_ready) = (is("Ready", "True"), is("Ready", "False"));
-    let unknown = is("Ready", "Unknown");
+    let condition = |type_: &str, status: &str| json!({"type": type_, "status": status});
+    let (reconciling, stalled) = (condition("Reconciling", "True"), condition("Stalled", "True"));
+    let observed = |generation: i64, conditions: &[&Value]| {
+        json!({
+            "observedGeneration": generation,
+            "conditions": conditions,
+        })
+    };
+    let (ready, not_ready) = (condition("Ready", "True"), condition("Ready", "False"));
+    let unknown = condition("Ready", "Unknown");
     let cases = [
         // The default status of a new resource.
         (json!({"conditions": [&unknown]}), "InProgress"),

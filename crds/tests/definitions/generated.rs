@@ -14,7 +14,7 @@ fn generated_files_are_up_to_date() {
 /// Client-side `kubectl apply` stores a CRD as compact JSON in an annotation of at most 262,144
 /// bytes.
 #[test]
-fn definitions_fit_into_the_annotation_of_kubectl_apply() {
+fn crds_fit_in_last_applied_annotation() {
     for crd in barnabas_crds::definitions() {
         let size = serde_json::to_string(&crd).unwrap().len();
         assert!(size <= 200_000, "{} has {size} bytes", crd.name_any());
@@ -37,7 +37,7 @@ fn top_level_fields_have_descriptions() {
 }
 
 #[test]
-fn types_of_listeners_are_explained() {
+fn documents_all_listener_types() {
     // An optional enum field gets its description from the enum, not from the field.
     let crds = barnabas_crds::definitions();
     let crd = crds.iter().find(|crd| crd.spec.names.kind == "KafkaCluster").unwrap();
@@ -59,23 +59,23 @@ fn only_keyed_lists_have_item_defaults() {
     for crd in barnabas_crds::definitions() {
         let schema = crd.spec.versions[0].schema.as_ref().unwrap();
         let schema = serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap();
-        let found = unkeyed_defaults(&schema["properties"]["spec"], "spec", true);
-        assert_eq!(found, Vec::<String>::new(), "{}", crd.name_any());
+        let paths = unkeyed_defaults(&schema["properties"]["spec"], "spec", true);
+        assert_eq!(paths, Vec::<String>::new(), "{}", crd.name_any());
     }
 }
 
 /// The fields with a default in lists without keys.
 fn unkeyed_defaults(schema: &Value, path: &str, has_keys: bool) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut paths = Vec::new();
     if !has_keys && !schema["default"].is_null() {
-        found.push(path.to_owned());
+        paths.push(path.to_owned());
     }
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-        found.extend(unkeyed_defaults(field, &format!("{path}.{name}"), has_keys));
+        paths.extend(unkeyed_defaults(field, &format!("{path}.{name}"), has_keys));
     }
     if schema["items"].is_object() {
         let has_keys = has_keys && schema["x-kubernetes-list-type"] == "map";
-        found.extend(unkeyed_defaults(&schema["items"], &format!("{path}[]"), has_keys));
+        paths.extend(unkeyed_defaults(&schema["items"], &format!("{path}[]"), has_keys));
     }
-    found
+    paths
 }

@@ -23,16 +23,16 @@ const SKIPPED: [&str; 6] =
     ["Certificate", "Cluster", "monitoring", "serviceAccountName", "gateway", "ingressClass"];
 
 #[test]
-fn manifests_of_the_manual_are_accepted() {
+fn accepts_manifests_in_docs() {
     let crds = barnabas_crds::definitions();
     let mut checked = 0;
     for page in pages() {
         for (line, block) in manifests(&fs::read_to_string(&page).unwrap()) {
-            let place = format!("{}:{line}", page.display());
-            for object in documents(&block).into_iter().filter_map(|it| complete(it, &place)) {
-                assert_eq!(object["apiVersion"], "kafka.barnabas.dev/v1alpha1", "{place}");
+            let location = format!("{}:{line}", page.display());
+            for object in documents(&block).into_iter().filter_map(|it| complete(it, &location)) {
+                assert_eq!(object["apiVersion"], "kafka.barnabas.dev/v1alpha1", "{location}");
                 let admission_errors = support::admission_errors(&crds, &object, None);
-                assert_eq!(admission_errors, Vec::<String>::new(), "{place}");
+                assert_eq!(admission_errors, Vec::<String>::new(), "{location}");
                 checked += 1;
             }
         }
@@ -50,21 +50,21 @@ fn pages() -> Vec<PathBuf> {
 
 /// Returns the YAML blocks of a page with their starting line numbers.
 fn manifests(page: &str) -> Vec<(usize, String)> {
-    let mut found = Vec::new();
+    let mut blocks = Vec::new();
     let mut open: Option<(usize, String)> = None;
     for (index, line) in page.lines().enumerate() {
         match (line.trim(), &mut open) {
             ("```yaml", None) => open = Some((index + 2, String::new())),
-            ("```", Some(_)) => found.extend(open.take()),
+            ("```", Some(_)) => blocks.extend(open.take()),
             (_, Some((_, text))) => text.extend([line, "\n"]),
             (_, None) => {}
         }
     }
-    found
+    blocks
 }
 
 /// Completes a fragment to a full manifest. Returns `None` for blocks to skip.
-fn complete(part: Value, place: &str) -> Option<Value> {
+fn complete(part: Value, location: &str) -> Option<Value> {
     // Only listeners are shown as a list.
     let part = if part.is_array() { json!({"listeners": part}) } else { part };
     let fields = part.as_object().unwrap();
@@ -83,7 +83,7 @@ fn complete(part: Value, place: &str) -> Option<Value> {
     }
     let (name, value) = spec.as_object().unwrap().iter().next().unwrap();
     let field = FIELDS.iter().find(|(field, _)| field == name);
-    let (_, owner) = field.unwrap_or_else(|| panic!("{place}: no sample for field {name}"));
+    let (_, owner) = field.unwrap_or_else(|| panic!("{location}: no sample for field {name}"));
     let mut object = sample(owner);
     object["spec"][name] = value.clone();
     Some(object)

@@ -54,7 +54,7 @@ fn install_with(manifest: &str, right: &str, wrong: &str) -> Result<Value, Strin
 }
 
 #[test]
-fn the_effective_grant_states_every_field() {
+fn effective_grant_includes_all_fields() {
     let tenant = json!({
         "namespaces": "team=shop,stage notin (test)",
         "topicPrefixes": ["public."],
@@ -81,7 +81,7 @@ fn the_effective_grant_states_every_field() {
 }
 
 #[test]
-fn misspelled_selectors_and_limits_and_strimzi_fields_are_rejected() {
+fn rejects_misspelled_and_strimzi_fields() {
     let selector = "spec.namespaceSelector";
     for (manifest, right, wrong, expected) in [
         (TENANT, "namespaceSelector:", "namespacesSelector:", selector),
@@ -109,7 +109,7 @@ fn misspelled_selectors_and_limits_and_strimzi_fields_are_rejected() {
 }
 
 #[test]
-fn the_status_states_what_a_dropped_field_grants() {
+fn effective_grant_reflects_pruned_fields() {
     let allows = "Allow All from any host on every Topic with the prefix hr.";
     let exact = "Deny All from any host on the Topic named exactly hr.";
     for (manifest, right, wrong, pointer, expected) in [
@@ -132,7 +132,7 @@ fn the_status_states_what_a_dropped_field_grants() {
 }
 
 #[test]
-fn an_empty_selector_still_selects_all_namespaces() {
+fn empty_selector_selects_all_namespaces() {
     for selector in ["{}", "{matchLabels: {}}", "{matchLabels: null}", "{matchExpressions: []}"] {
         let spec = format!(
             "clusterRef: {{name: events}}, topicPrefixes: [a.], namespaceSelector: {selector}"
@@ -143,7 +143,7 @@ fn an_empty_selector_still_selects_all_namespaces() {
 }
 
 #[test]
-fn a_long_acl_is_truncated_after_its_permission_and_host() {
+fn truncated_acl_keeps_permission_and_host() {
     let names: Vec<String> = (0..64).map(|index| format!("{index:x>200}")).collect();
     let grant = install_with(USER, "[orders]", &json!(names).to_string()).unwrap();
     let line = grant["acls"][0].as_str().unwrap();

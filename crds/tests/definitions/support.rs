@@ -18,17 +18,17 @@ pub(crate) fn admission_errors(
         .replace("type(self) in [int]", "string(self) != self")
         .replace("type(self) in [string]", "string(self) == self");
     let schema = serde_json::from_str(&schema).unwrap();
-    let mut found = Vec::new();
-    check(&schema, object, "", &mut found);
-    if found.is_empty()
+    let mut violations = Vec::new();
+    check(&schema, object, "", &mut violations);
+    if violations.is_empty()
         && let Err(errors) = Validator::new().validate(&schema, object, old)
     {
-        found.extend(errors.iter().map(|error| match error.kind {
+        violations.extend(errors.iter().map(|error| match error.kind {
             ErrorKind::EvaluationError => format!("{error}: {}", message_of(&schema, &error.rule)),
             _ => error.to_string(),
         }));
     }
-    found
+    violations
 }
 
 /// Prunes unknown fields, as the API server does for Helm (`fieldValidation=Warn`).
@@ -41,8 +41,8 @@ pub(crate) fn pruned(crds: &[CustomResourceDefinition], object: &Value) -> Value
 fn prune(schema: &Value, value: &mut Value) {
     match value {
         Value::Object(fields) => fields.retain(|name, field| {
-            let Some(known) = field_schema(schema, name) else { return preserves_unknown(schema) };
-            prune(known, field);
+            let Some(nested) = field_schema(schema, name) else { return preserves_unknown(schema) };
+            prune(nested, field);
             !field.is_null()
         }),
         Value::Array(items) => items.iter_mut().for_each(|item| prune(&schema["items"], item)),
@@ -68,7 +68,7 @@ fn preserves_unknown(schema: &Value) -> bool {
 /// The message of a rule; an API server adds it when the rule itself cannot be evaluated.
 fn message_of(schema: &Value, rule: &str) -> String {
     match schema {
-        Value::Object(fields) if fields.get("rule").is_some_and(|found| found == rule) => {
+        Value::Object(fields) if fields.get("rule").is_some_and(|value| value == rule) => {
             fields["message"].as_str().unwrap().to_owned()
         }
         Value::Object(fields) => fields.values().map(|field| message_of(field, rule)).collect(),
@@ -77,7 +77,7 @@ fn message_of(schema: &Value, rule: &str) -> String {
     }
 }
 
-fn check(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
+fn check(schema: &Value, value: &Value, path: &str, violations: &mut Vec<String>) {
     let fits = match schema["type"].as_str() {
         _ if schema["x-kubernetes-int-or-string"] == true => value.is_i64() || value.is_string(),
         Some("object") => value.is_object(),
@@ -89,70 +89,70 @@ fn check(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
         _ => true,
     };
     if !fits {
-        found.push(format!("{path}: must be of type {}", schema["type"]));
+        violations.push(format!("{path}: must be of type {}", schema["type"]));
         return;
     }
     if let Some(values) = schema["enum"].as_array()
         && !values.contains(value)
     {
-        found.push(format!("{path}: unsupported value"));
+        violations.push(format!("{path}: unsupported value"));
     }
     match value {
-        Value::Object(_) => check_object(schema, value, path, found),
-        Value::Array(_) => check_array(schema, value, path, found),
-        Value::String(text) => check_text(schema, text, path, found),
+        Value::Object(_) => check_object(schema, value, path, violations),
+        Value::Array(_) => check_array(schema, value, path, violations),
+        Value::String(text) => check_text(schema, text, path, violations),
         Value::Number(number) => {
             let number = number.as_f64().unwrap();
             let within = schema["minimum"].as_f64().is_none_or(|min| number >= min)
                 && schema["maximum"].as_f64().is_none_or(|max| number <= max);
             if !within {
-                found.push(format!("{path}: out of range"));
+                violations.push(format!("{path}: out of range"));
             }
         }
         _ => {}
     }
 }
 
-fn check_object(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
-    found.extend(key_errors(schema, value, path));
+fn check_object(schema: &Value, value: &Value, path: &str, violations: &mut Vec<String>) {
+    violations.extend(key_errors(schema, value, path));
     if let Some(branches) = schema["anyOf"].as_array()
         && !branches.iter().any(|branch| key_errors(branch, value, path).is_empty())
     {
-        found.push(format!("{path}: must validate at least one schema (anyOf)"));
+        violations.push(format!("{path}: must validate at least one schema (anyOf)"));
     }
     for (name, field) in value.as_object().unwrap() {
         let at = join(path, name);
         match field_schema(schema, name) {
-            Some(schema) => check(schema, field, &at, found),
+            Some(schema) => check(schema, field, &at, violations),
             None if path.is_empty() || path == "metadata" || preserves_unknown(schema) => {}
-            None => found.push(format!("unknown field {at}")),
+            None => violations.push(format!("unknown field {at}")),
         }
     }
 }
 
 /// Violations of `required` and `maxProperties`.
 fn key_errors(schema: &Value, value: &Value, path: &str) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut violations = Vec::new();
     for required in schema["required"].as_array().into_iter().flatten() {
         let name = required.as_str().unwrap();
         if value.get(name).is_none() {
-            found.push(format!("{}: required value", join(path, name)));
+            violations.push(format!("{}: required value", join(path, name)));
         }
     }
     let count = value.as_object().unwrap().len() as u64;
     if schema["maxProperties"].as_u64().is_some_and(|max| count > max) {
-        found.push(format!("{path}: too many"));
+        violations.push(format!("{path}: too many"));
     }
-    found
+    violations
 }
 
-fn check_array(schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
+fn check_array(schema: &Value, value: &Value, path: &str, violations: &mut Vec<String>) {
     let items = value.as_array().unwrap();
     let count = items.len() as u64;
     if schema["minItems"].as_u64().is_some_and(|min| count < min)
         || schema["maxItems"].as_u64().is_some_and(|max| count > max)
     {
-        found.push(format!("{path}: wrong number of items"));
+        violations.push(format!("{path}: wrong number of items"));
     }
     let key = |item: &Value| match schema["x-kubernetes-list-type"].as_str() {
         Some("map") => Some(item[schema["x-kubernetes-list-map-keys"][0].as_str()?].clone()),
@@ -162,23 +162,23 @@ fn check_array(schema: &Value, value: &Value, path: &str, found: &mut Vec<String
     for (index, item) in items.iter().enumerate() {
         let at = format!("{path}[{index}]");
         if key(item).is_some() && items[..index].iter().any(|before| key(before) == key(item)) {
-            found.push(format!("{at}: duplicate value"));
+            violations.push(format!("{at}: duplicate value"));
         }
-        check(&schema["items"], item, &at, found);
+        check(&schema["items"], item, &at, violations);
     }
 }
 
-fn check_text(schema: &Value, text: &str, path: &str, found: &mut Vec<String>) {
+fn check_text(schema: &Value, text: &str, path: &str, violations: &mut Vec<String>) {
     let length = text.chars().count() as u64;
     if schema["minLength"].as_u64().is_some_and(|min| length < min)
         || schema["maxLength"].as_u64().is_some_and(|max| length > max)
     {
-        found.push(format!("{path}: wrong length"));
+        violations.push(format!("{path}: wrong length"));
     }
     if let Some(pattern) = schema["pattern"].as_str()
         && !Regex::new(pattern).unwrap().is_match(text)
     {
-        found.push(format!("{path}: should match '{pattern}'"));
+        violations.push(format!("{path}: should match '{pattern}'"));
     }
 }
 
