@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use clap::{Args, Parser, Subcommand};
 
-/// Runs Kafka clusters in Kubernetes.
+/// Run Kafka clusters in Kubernetes.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas-operator", version)]
 pub struct Cli {
@@ -17,9 +17,9 @@ pub struct Cli {
 /// The operator's subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Reconciles KafkaCluster, KafkaTopic and KafkaUser resources.
+    /// Reconcile KafkaCluster, KafkaTopic and KafkaUser resources.
     Run(Run),
-    /// Removes finalizers so that KafkaTopics and KafkaUsers can be deleted. Run this after
+    /// Remove finalizers so that KafkaTopics and KafkaUsers can be deleted. Run this after
     /// uninstalling the operator.
     ///
     /// Applies to every KafkaTopic with deletionPolicy: Delete and to every KafkaUser. Topics and
@@ -47,8 +47,8 @@ pub struct Run {
     /// Comma-separated namespaces to watch. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
-    /// Further namespaces that hold only KafkaTopics and KafkaUsers, separated by commas. The
-    /// operator runs no KafkaClusters there, and needs no permissions for workloads.
+    /// Additional comma-separated namespaces to watch for KafkaTopics and KafkaUsers only. The
+    /// operator needs no workload permissions in them.
     #[arg(
         long,
         env = "BARNABAS_TENANT_NAMESPACES",
@@ -59,21 +59,21 @@ pub struct Run {
     /// Broker image for KafkaClusters that do not specify one.
     #[arg(long, env = "BARNABAS_BROKER_IMAGE", default_value = crate::BROKER_IMAGE)]
     pub broker_image: String,
-    /// Lets the platform assign the brokers' user and group IDs. Required on OpenShift, which
+    /// Let the platform assign the brokers' user and group IDs. Required on OpenShift, which
     /// rejects IDs outside the namespace's range.
     #[arg(long, env = "BARNABAS_ASSIGNED_USERS")]
     pub assigned_users: bool,
     /// Address of /livez, /readyz and /metrics.
     #[arg(long, env = "BARNABAS_HTTP", default_value = "[::]:8080")]
     pub http: SocketAddr,
-    /// Disables leader election. Safe only if no second operator can run.
+    /// Disable leader election. Only safe with a single operator instance.
     #[arg(long, env = "BARNABAS_NO_LEADER_ELECTION")]
     pub no_leader_election: bool,
     /// Namespace of the lease. Defaults to the operator's namespace.
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
-    /// Namespace of the operator's pods, which the NetworkPolicies of clusters admit to the
-    /// replication port. By default that of the mounted ServiceAccount, or else `POD_NAMESPACE`.
+    /// Operator namespace, allowed by NetworkPolicies to reach the replication port. Defaults to
+    /// the ServiceAccount namespace, then `POD_NAMESPACE`.
     #[arg(long, env = "BARNABAS_POD_NAMESPACE")]
     pub pod_namespace: Option<String>,
     /// Name of the lease. Operators that share a lease elect one leader.
@@ -82,7 +82,7 @@ pub struct Run {
     /// Identity of this process in the lease and in Events. Defaults to the hostname.
     #[arg(long, env = "POD_NAME")]
     pub identity: Option<String>,
-    /// Logs as JSON, one object per line.
+    /// Log as JSON, one object per line.
     #[arg(long, env = "BARNABAS_JSON_LOGS")]
     pub json: bool,
     /// Broker address template, with the placeholders {namespace} and {cluster}.

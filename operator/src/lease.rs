@@ -150,12 +150,12 @@ impl Election {
         let found = self.api.get_opt(&self.name).await?;
         let unchanged = observed.unchanged(found.as_ref(), Instant::now());
         let now = Timestamp::now();
-        let wanted = renewed(found.clone(), &self.name, &self.identity, LEASE_SECONDS, now);
+        let desired = renewed(found.clone(), &self.name, &self.identity, LEASE_SECONDS, now);
         let result = match decide(found.as_ref(), &self.identity, unchanged) {
             LeaseAction::Wait => return Ok(Some(false)),
-            LeaseAction::Create => self.api.create(&PostParams::default(), &wanted).await,
+            LeaseAction::Create => self.api.create(&PostParams::default(), &desired).await,
             LeaseAction::Replace => {
-                self.api.replace(&self.name, &PostParams::default(), &wanted).await
+                self.api.replace(&self.name, &PostParams::default(), &desired).await
             }
         };
         match result {

@@ -500,7 +500,7 @@ mod tests {
     }
 
     #[test]
-    fn a_successor_is_trusted_for_long_before_it_signs() {
+    fn trusts_successor_ca_before_it_signs() {
         let mut all = cas();
         let first = all.certificates();
         let issuer = |all: &CaSet, now: i64| {

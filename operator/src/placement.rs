@@ -74,7 +74,8 @@ impl EligibleBrokers {
         ineligible || rack.is_some_and(elsewhere)
     }
 
-    /// How many of `replicas` are in the rack of a broker; without racks, each broker is one.
+    /// Counts the `replicas` in a broker's rack. A broker without a rack is treated as its own
+    /// rack.
     fn replicas_in_rack(&self, id: i32, replicas: &[i32]) -> usize {
         let rack = |id: &i32| self.brokers.get(id).and_then(Option::as_ref);
         let Some(own) = rack(&id) else { return 0 };
@@ -191,9 +192,9 @@ fn next_broker(
     })
 }
 
-/// The position of the replica to remove. Replicas on brokers that are not eligible or are to leave
-/// go first, then those that are out of sync, then those in the rack with most replicas, then those
-/// on the broker with most. The preferred leader goes last.
+/// Returns the index of the replica to remove. Prefers ineligible or departing brokers, then
+/// out-of-sync replicas, then the most loaded rack, then the most loaded broker. The preferred
+/// leader is removed last.
 fn replica_to_remove(
     replicas: &[i32],
     isr: &[i32],

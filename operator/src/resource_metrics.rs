@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_with_similar_names_have_series_of_their_own() {
+    fn exports_separate_series_for_similar_names() {
         let (store, mut writer) = reflector::store();
         let metrics = Metrics::new().unwrap();
         metrics.resources.watch(store);
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_that_is_not_ready_shows_in_the_metrics() {
+    fn exports_unready_tenant() {
         let (tenants, mut writer) = Tenants::new();
         let metrics = Metrics::new().unwrap();
         metrics.resources.watch(tenants.store.clone());
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_resource_has_no_series() {
+    fn drops_series_of_deleted_resource() {
         let (store, mut writer) = reflector::store();
         let resources = ResourceMetrics::default();
         resources.watch(store);

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_unchanged_until_its_description_changes() {
+    fn description_change_resets_unchanged_time() {
         let admins = AdminClients::new(Arc::new(Connections::new(Box::new(|_| String::new()))));
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let start = Instant::now();

@@ -64,13 +64,13 @@ pub(super) async fn execute(
     context: &Context,
     cluster: &KafkaCluster,
     steps: &[PlanStep],
-    (valid, observed): (&Cluster, &Observed),
+    (spec, observed): (&Cluster, &Observed),
 ) -> Result<StepFailures, Error> {
     let admin = context.admins.get(&key_of(cluster));
     let mut failures = StepFailures::default();
     let mut rejected: Vec<&PlanStep> = Vec::new();
     for step in steps {
-        if rejected.iter().any(|rejected| waits_for(step, rejected, valid, observed)) {
+        if rejected.iter().any(|rejected| waits_for(step, rejected, spec, observed)) {
             continue;
         }
         let result = match step {
@@ -170,7 +170,7 @@ async fn apply_to_kafka(
             (Some(reason), admin.cordon(brokers, *leaving).await)
         }
         AdminRequest::Replicate(topics) | AdminRequest::Drain(topics) => {
-            let rejected = |answers: kafka::ResultsByName<()>| answers.into_values().collect();
+            let rejected = |results: kafka::ResultsByName<()>| results.into_values().collect();
             let drains = matches!(request, AdminRequest::Drain(_));
             let reason = if drains { "DrainingBrokers" } else { "AddingReplicas" };
             (Some(reason), admin.reassign(topics).await.map(rejected))

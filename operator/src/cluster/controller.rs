@@ -33,8 +33,8 @@ pub(crate) fn run(
     namespace: Option<&str>,
     stop: impl Future<Output = ()> + Send + Sync + 'static,
 ) -> impl Future<Output = ()> {
-    let (client, kept) = (&context.client, Arc::clone(&context));
-    let ours = || watcher_config().labels(MANAGED).page_size(100);
+    let (client, eviction_context) = (&context.client, Arc::clone(&context));
+    let managed_only = || watcher_config().labels(MANAGED).page_size(100);
     let (reader, writer) = reflector::store();
     let clusters = watcher(api::<KafkaCluster>(client, namespace), watcher_config())
         .default_backoff()
@@ -42,22 +42,30 @@ pub(crate) fn run(
         .touched_objects()
         .predicate_filter(trigger_hash, PredicateConfig::default());
     Controller::for_stream(clusters, reader)
-        .watches(api::<StatefulSet>(client, namespace), ours(), changed(&context))
-        .watches(api::<ConfigMap>(client, namespace), ours(), changed(&context))
-        .watches(api::<Service>(client, namespace), ours(), changed(&context))
-        .watches(api::<ServiceAccount>(client, namespace), ours(), changed(&context))
-        .watches(api::<NetworkPolicy>(client, namespace), ours(), changed(&context))
-        .watches(api::<PodDisruptionBudget>(client, namespace), ours(), changed(&context))
-        .watches(api::<Pod>(client, namespace), ours(), changed(&context))
-        .watches(api::<PersistentVolumeClaim>(client, namespace), ours(), changed(&context))
+        .watches(api::<StatefulSet>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(api::<ConfigMap>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(api::<Service>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(api::<ServiceAccount>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(api::<NetworkPolicy>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(
+            api::<PodDisruptionBudget>(client, namespace),
+            managed_only(),
+            cluster_mapper(&context),
+        )
+        .watches(api::<Pod>(client, namespace), managed_only(), cluster_mapper(&context))
+        .watches(
+            api::<PersistentVolumeClaim>(client, namespace),
+            managed_only(),
+            cluster_mapper(&context),
+        )
         .with_config(Config::default().debounce(DEBOUNCE).concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop)
-        .run(timed, retry, context)
+        .run(timed_reconcile, retry, context)
         .for_each(move |result| {
             // Without a finalizer, a deletion only shows up as a missing object.
             if let Err(controller::Error::ObjectNotFound(gone)) = result {
                 let namespace = gone.namespace.unwrap_or_default();
-                evict(&kept, &ClusterKey { namespace, cluster: gone.name });
+                evict(&eviction_context, &ClusterKey { namespace, cluster: gone.name });
             }
             std::future::ready(())
         })
@@ -72,7 +80,7 @@ fn trigger_hash(cluster: &KafkaCluster) -> Option<u64> {
 }
 
 /// Returns a mapper from a changed object to its cluster, which also invalidates the cache.
-fn changed<K: Resource>(
+fn cluster_mapper<K: Resource>(
     context: &Arc<Context>,
 ) -> impl Fn(K) -> Option<ObjectRef<KafkaCluster>> + use<K> {
     let context = Arc::clone(context);
@@ -94,7 +102,7 @@ fn cluster_of<K: Resource>(object: &K) -> Option<&str> {
     owner.or_else(|| object.labels().get(labels::CLUSTER)).map(String::as_str)
 }
 
-async fn timed(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next, Error> {
+async fn timed_reconcile(cluster: Arc<KafkaCluster>, context: Arc<Context>) -> Result<Next, Error> {
     let timer = context.metrics.cluster_duration.start_timer();
     let result = reconcile(Arc::clone(&cluster), Arc::clone(&context)).await;
     timer.observe_duration();

@@ -67,7 +67,7 @@ pub(super) async fn load(
 async fn read_state(
     client: &Client,
     cluster: &KafkaCluster,
-    valid: &Cluster,
+    spec: &Cluster,
 ) -> kube::Result<Observed> {
     let namespace = cluster.namespace().unwrap_or_default();
     let sets = sets(client, cluster).await?;
@@ -79,7 +79,7 @@ async fn read_state(
         ..Observed::default()
     };
     observed.objects = external_objects(client, cluster).await?;
-    for (resource, name) in names(valid) {
+    for (resource, name) in names(spec) {
         if observed.objects.contains_key(&(resource.kind.clone(), name.clone())) {
             continue;
         }
@@ -103,12 +103,12 @@ async fn read_state(
     }
     let pods: Api<Pod> = Api::namespaced(client.clone(), &namespace);
     let pods = pods.list(&cluster_selector(cluster)).await?.items.into_iter();
-    let (pods, leaving): (Vec<_>, Vec<_>) = pods.partition(|pod| stays(pod, &sets));
+    let (pods, leaving): (Vec<_>, Vec<_>) = pods.partition(|pod| has_no_foreign_owner(pod, &sets));
     observed.sets = sets;
     observed.pods = pods.into_iter().map(|pod| (pod.name_any(), trimmed(pod))).collect();
     observed.leaving.extend(leaving.iter().map(ResourceExt::name_any));
-    observed.racks = racks(client, &valid.topology_key, observed.pods.values()).await?;
-    if addresses::needs_node_addresses(valid) {
+    observed.racks = racks(client, &spec.topology_key, observed.pods.values()).await?;
+    if addresses::needs_node_addresses(spec) {
         observed.hosts = hosts(client, observed.pods.values()).await?;
     }
     observed.rejected_pods =
@@ -130,19 +130,19 @@ pub(super) async fn placements(
 ) -> kube::Result<Placements> {
     let key = key_of(cluster);
     // Read from the API server's cache, because a drain polls frequently.
-    let every = ListParams::default().match_any();
+    let list_params = ListParams::default().match_any();
     let mut topics = Vec::new();
     if namespaces.is_empty() {
-        topics.extend(Api::<KafkaTopic>::all(client.clone()).list(&every).await?.items);
+        topics.extend(Api::<KafkaTopic>::all(client.clone()).list(&list_params).await?.items);
     }
     for namespace in namespaces {
-        match Api::<KafkaTopic>::namespaced(client.clone(), namespace).list(&every).await {
+        match Api::<KafkaTopic>::namespaced(client.clone(), namespace).list(&list_params).await {
             // Deleting a tenant's namespace also deletes the operator's Role there.
             Err(kube::Error::Api(status)) if status.code == 403 && *namespace != key.namespace => {}
             listed => topics.extend(listed?.items),
         }
     }
-    // Another namespace can name any topic, but gets its id only if a KafkaTenant allows it.
+    // A cross-namespace KafkaTopic gets `status.topicId` only if a KafkaTenant allows it.
     let is_allowed = |topic: &KafkaTopic| {
         !topic.is_cross_namespace() || topic.status.as_ref().is_some_and(|it| it.topic_id.is_some())
     };
@@ -272,7 +272,7 @@ async fn sets(client: &Client, cluster: &KafkaCluster) -> kube::Result<BTreeMap<
 }
 
 /// Whether the object is unowned or owned only by these StatefulSets.
-fn stays<K: Resource>(object: &K, sets: &BTreeMap<String, String>) -> bool {
+fn has_no_foreign_owner<K: Resource>(object: &K, sets: &BTreeMap<String, String>) -> bool {
     object.owner_references().iter().all(|owner| sets.contains_key(&owner.uid))
 }
 
@@ -285,7 +285,9 @@ async fn claims(
     let namespace = cluster.namespace().unwrap_or_default();
     let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &namespace);
     let claims = api.list(&cluster_selector(cluster)).await?.items.into_iter();
-    Ok(claims.partition(|claim| claim.metadata.deletion_timestamp.is_none() && stays(claim, sets)))
+    Ok(claims.partition(|claim| {
+        claim.metadata.deletion_timestamp.is_none() && has_no_foreign_owner(claim, sets)
+    }))
 }
 
 fn cluster_selector(cluster: &KafkaCluster) -> ListParams {

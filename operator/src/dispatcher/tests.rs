@@ -109,7 +109,7 @@ async fn requeues_topics_when_cluster_starts_serving() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_serves_has_a_worker_even_without_resources() {
+async fn starts_worker_for_ready_cluster_without_resources() {
     let mut fixture = Fixture::new();
     let status = KafkaClusterStatus { brokers: Some("1/1".to_owned()), ..Default::default() };
     let cluster = KafkaCluster { status: Some(status), ..crate::cluster::fixtures::resource() };
@@ -164,7 +164,7 @@ fn ignores_own_writes() {
 }
 
 #[test]
-fn a_changed_annotation_requests_a_reconciliation() {
+fn annotation_change_triggers_reconciliation() {
     let mut annotated = topic("a");
     annotated.annotations_mut().insert("example.com/refresh".to_owned(), "1".to_owned());
     assert!(Revision::of(&annotated).has_changed_since(Some(Revision::of(&topic("a")))));

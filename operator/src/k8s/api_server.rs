@@ -175,7 +175,7 @@ mod tests {
             stream.read_line(&mut line).await?;
             let seconds = line.split_once("timeoutSeconds=").map(|(_, rest)| {
                 let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
-                digits.and_then(|digits| digits.parse().ok()).expect("a number")
+                digits.and_then(|digits| digits.parse().ok()).expect("parameter should be a number")
             });
             let is_watch = line.contains("watch=true");
             while line != "\r\n" {
@@ -189,8 +189,10 @@ mod tests {
                 let head = format!("{head}Transfer-Encoding: chunked\r\n\r\n");
                 stream.write_all(head.as_bytes()).await?;
                 stream.flush().await?;
-                tokio::time::sleep(Duration::from_secs(seconds.expect("a watch has a timeout")))
-                    .await;
+                tokio::time::sleep(Duration::from_secs(
+                    seconds.expect("watch should set a timeout"),
+                ))
+                .await;
                 stream.write_all(b"0\r\n\r\n").await?;
             } else {
                 let list = r#"{"metadata": {"resourceVersion": "1"}, "items": []}"#;
@@ -202,7 +204,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watch_without_events_is_not_broken() {
+    async fn idle_watch_does_not_fail() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(async move {

@@ -52,14 +52,14 @@ pub(crate) async fn finalizer<K>(
     api: &Api<K>,
     resource: &K,
     finalizer: &str,
-    wanted: bool,
+    desired: bool,
 ) -> kube::Result<bool>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
 {
     let mut now = resource.clone();
     for attempt in 1.. {
-        let Some(patch) = finalizer_patch(&now, finalizer, wanted) else { break };
+        let Some(patch) = finalizer_patch(&now, finalizer, desired) else { break };
         let patch = json_patch(patch)?;
         match api.patch(&now.name_any(), &PatchParams::default(), &patch).await {
             Err(error) if has_code(&error, UNPROCESSABLE) => match reread(api, resource).await? {
@@ -98,13 +98,13 @@ fn status_patch<K: Resource>(resource: &K, status: &impl Serialize) -> Value {
 }
 
 /// Returns `None` if nothing would change.
-fn finalizer_patch<K: Resource>(resource: &K, finalizer: &str, wanted: bool) -> Option<Value> {
+fn finalizer_patch<K: Resource>(resource: &K, finalizer: &str, desired: bool) -> Option<Value> {
     let found = resource.finalizers();
-    if found.iter().any(|found| found == finalizer) == wanted {
+    if found.iter().any(|found| found == finalizer) == desired {
         return None;
     }
     let others = found.iter().map(String::as_str).filter(|found| *found != finalizer);
-    let finalizers: Vec<&str> = others.chain(wanted.then_some(finalizer)).collect();
+    let finalizers: Vec<&str> = others.chain(desired.then_some(finalizer)).collect();
     let path = "/metadata/finalizers";
     // The API server omits an empty list, which then matches null.
     let before = (!found.is_empty()).then_some(found);
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn preserves_other_finalizers() {
         let finalizers = |names: &[&str]| topic(&json!({"finalizers": names}));
-        let change = |topic: &KafkaTopic, wanted| finalizer_patch(topic, FINALIZER, wanted);
+        let change = |topic: &KafkaTopic, desired| finalizer_patch(topic, FINALIZER, desired);
         let before = finalizers(&["a", FINALIZER]);
         let after = patched(&before, change(&before, false).unwrap()).unwrap();
         assert_eq!(after["metadata"]["finalizers"], json!(["a"]));

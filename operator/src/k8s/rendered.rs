@@ -49,7 +49,7 @@ pub(crate) fn api<K: Resource<DynamicType = ()>>() -> ApiResource {
 /// Serializes an object and records its fingerprint in the [`APPLIED`] annotation.
 #[expect(clippy::expect_used, reason = "Kubernetes types serialize, and callers set a name")]
 pub(crate) fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K) -> Rendered {
-    let text = serde_json::to_string(&object).expect("an object is JSON");
+    let text = serde_json::to_string(&object).expect("object should serialize to JSON");
     object
         .meta_mut()
         .annotations
@@ -57,7 +57,7 @@ pub(crate) fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K)
         .insert(APPLIED.to_owned(), fingerprint::of(&text));
     Rendered {
         api: api::<K>(),
-        name: object.meta().name.clone().expect("an object has a name"),
-        value: serde_json::to_value(&object).expect("an object is JSON"),
+        name: object.meta().name.clone().expect("object should have a name"),
+        value: serde_json::to_value(&object).expect("object should serialize to JSON"),
     }
 }

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_the_holder_are_counted() {
+    fn counts_lease_transitions() {
         let mut first = renewed(None, "lease", "a", 15, at(0));
         first.metadata.resource_version = Some("7".to_owned());
         let kept = renewed(Some(first.clone()), "lease", "a", 15, at(5)).spec.unwrap();

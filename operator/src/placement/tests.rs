@@ -4,12 +4,12 @@ use super::{Brokers, EligibleBrokers, assign_new_partitions, reassign};
 use crate::kafka::{Assignment, Partition};
 
 /// Changes the replication factor without placement constraints.
-fn resize(partitions: &[Partition], wanted: usize, brokers: &Brokers) -> Option<Assignment> {
-    reassign(partitions, wanted, &EligibleBrokers::new(brokers, None, &BTreeSet::new()))
+fn resize(partitions: &[Partition], desired: usize, brokers: &Brokers) -> Option<Assignment> {
+    reassign(partitions, desired, &EligibleBrokers::new(brokers, None, &BTreeSet::new()))
 }
 
 /// Brokers 0 to 5, two in each of three racks: 0 and 3, 1 and 4, 2 and 5.
-fn six() -> Brokers {
+fn six_brokers() -> Brokers {
     (0..6).map(|id| (id, Some(format!("zone-{}", id % 3)))).collect()
 }
 
@@ -26,8 +26,8 @@ fn partitions(all: &[&[i32]]) -> Vec<Partition> {
 }
 
 #[test]
-fn new_replicas_go_to_racks_and_brokers_that_have_fewest() {
-    let brokers = six();
+fn prefers_least_loaded_racks_and_brokers() {
+    let brokers = six_brokers();
     let before = partitions(&[&[0], &[1], &[2], &[3], &[4], &[5]]);
     let after = resize(&before, 3, &brokers).unwrap();
     let mut load = [0; 6];
@@ -45,26 +45,26 @@ fn new_replicas_go_to_racks_and_brokers_that_have_fewest() {
 #[test]
 fn keeps_partitions_with_desired_replica_count() {
     let before = partitions(&[&[0, 1, 2], &[1, 2], &[2, 0, 1]]);
-    let after = resize(&before, 3, &six()).unwrap();
+    let after = resize(&before, 3, &six_brokers()).unwrap();
     assert_eq!(after.keys().copied().collect::<Vec<_>>(), [1]);
 }
 
 #[test]
-fn replicas_out_of_sync_and_in_crowded_racks_go_first() {
+fn removes_out_of_sync_and_same_rack_replicas_first() {
     // 0 and 3 are in one rack.
-    let after = resize(&partitions(&[&[0, 3, 1]]), 2, &six()).unwrap();
+    let after = resize(&partitions(&[&[0, 3, 1]]), 2, &six_brokers()).unwrap();
     assert_eq!(after[&0], [0, 1]);
     let mut lagging = partitions(&[&[0, 1, 2]]);
     lagging[0].isr = vec![0, 2];
-    assert_eq!(resize(&lagging, 2, &six()).unwrap()[&0], [0, 2]);
+    assert_eq!(resize(&lagging, 2, &six_brokers()).unwrap()[&0], [0, 2]);
     let mut leaderless = partitions(&[&[0, 1, 2]]);
     leaderless[0].isr = vec![1, 2];
-    assert_eq!(resize(&leaderless, 1, &six()).unwrap()[&0], [1]);
+    assert_eq!(resize(&leaderless, 1, &six_brokers()).unwrap()[&0], [1]);
 }
 
 #[test]
-fn a_replica_on_a_broker_that_is_gone_goes_first() {
-    let mut brokers = six();
+fn removes_replica_on_missing_broker_first() {
+    let mut brokers = six_brokers();
     brokers.remove(&1);
     assert_eq!(resize(&partitions(&[&[0, 1, 2]]), 2, &brokers).unwrap()[&0], [0, 2]);
 }
@@ -78,19 +78,19 @@ fn without_racks_brokers_are_filled_evenly() {
 }
 
 #[test]
-fn there_cannot_be_more_replicas_than_brokers() {
-    assert_eq!(resize(&partitions(&[&[0]]), 7, &six()), None);
+fn rejects_more_replicas_than_brokers() {
+    assert_eq!(resize(&partitions(&[&[0]]), 7, &six_brokers()), None);
 }
 
 /// Brokers 3 to 5, one in each rack.
-fn half(brokers: &Brokers) -> EligibleBrokers {
+fn eligible_brokers_3_to_5(brokers: &Brokers) -> EligibleBrokers {
     EligibleBrokers::new(brokers, Some((3..6).collect()), &BTreeSet::new())
 }
 
 #[test]
-fn replicas_elsewhere_are_replaced_and_leaders_stay_spread() {
+fn replaces_ineligible_replicas_and_balances_leaders() {
     let before = partitions(&[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1], &[3, 1, 2]]);
-    let after = reassign(&before, 3, &half(&six())).unwrap();
+    let after = reassign(&before, 3, &eligible_brokers_3_to_5(&six_brokers())).unwrap();
     let mut leaders = BTreeSet::new();
     for (index, replicas) in &after {
         let members: BTreeSet<i32> = replicas.iter().copied().collect();
@@ -103,15 +103,19 @@ fn replicas_elsewhere_are_replaced_and_leaders_stay_spread() {
 
 #[test]
 fn removes_ineligible_replicas_first() {
-    assert_eq!(reassign(&partitions(&[&[0, 4, 5]]), 2, &half(&six())).unwrap()[&0], [4, 5]);
+    assert_eq!(
+        reassign(&partitions(&[&[0, 4, 5]]), 2, &eligible_brokers_3_to_5(&six_brokers())).unwrap()
+            [&0],
+        [4, 5]
+    );
 }
 
 #[test]
-fn a_member_that_does_not_serve_keeps_its_replicas() {
-    let mut brokers = six();
+fn offline_broker_keeps_replicas() {
+    let mut brokers = six_brokers();
     brokers.remove(&4);
     let before = partitions(&[&[3, 4]]);
-    assert!(reassign(&before, 2, &half(&brokers)).unwrap().is_empty());
+    assert!(reassign(&before, 2, &eligible_brokers_3_to_5(&brokers)).unwrap().is_empty());
     // The offline broker's rack is unknown.
     let rack = BTreeSet::from(["zone-0".to_owned()]);
     let eligible = EligibleBrokers::new(&brokers, Some((3..6).collect()), &rack);
@@ -121,7 +125,7 @@ fn a_member_that_does_not_serve_keeps_its_replicas() {
 
 #[test]
 fn broker_with_unknown_rack_keeps_replicas_but_gets_none() {
-    let mut brokers = six();
+    let mut brokers = six_brokers();
     brokers.insert(3, None);
     let racks = BTreeSet::from(["zone-0".to_owned(), "zone-1".to_owned()]);
     let eligible = EligibleBrokers::new(&brokers, None, &racks);
@@ -132,9 +136,10 @@ fn broker_with_unknown_rack_keeps_replicas_but_gets_none() {
 #[test]
 fn new_partitions_balance_with_existing_ones() {
     let before = partitions(&[&[3, 4], &[4, 5]]);
-    let new = assign_new_partitions(&before, 4, 2, &half(&six())).unwrap();
+    let new =
+        assign_new_partitions(&before, 4, 2, &eligible_brokers_3_to_5(&six_brokers())).unwrap();
     let leaders: Vec<i32> = new.iter().map(|replicas| replicas[0]).collect();
     assert_eq!(leaders.iter().filter(|id| **id == 5).count(), 2, "{new:?}");
     assert!(new.iter().all(|replicas| replicas[0] != replicas[1]), "{new:?}");
-    assert_eq!(assign_new_partitions(&[], 1, 4, &half(&six())), None);
+    assert_eq!(assign_new_partitions(&[], 1, 4, &eligible_brokers_3_to_5(&six_brokers())), None);
 }

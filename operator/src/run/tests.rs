@@ -184,7 +184,7 @@ async fn shuts_down_while_waiting_for_lease() {
 }
 
 #[test]
-fn a_blank_namespace_counts_as_unknown() {
+fn treats_blank_namespace_as_unknown() {
     let first = |names: [Option<&str>; 3]| first_non_blank(names.map(|it| it.map(str::to_owned)));
     assert_eq!(first([Some(""), Some("system\n"), Some("leases")]).as_deref(), Some("system"));
     assert_eq!(first([None, None, Some("")]), None);

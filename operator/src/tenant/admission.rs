@@ -123,8 +123,8 @@ pub(crate) fn admit<K: Resource>(
         }
     }
     for (namespace, (grant, claims)) in claims {
-        let (used, refused) = check_limits(&grant.limits(), unclaimed(grant), &claims);
-        admissions.rejected.extend(refused);
+        let (used, rejected) = check_limits(&grant.limits(), unclaimed(grant), &claims);
+        admissions.rejected.extend(rejected);
         admissions.used.insert((grant.tenant.name_any(), namespace), used);
     }
     admissions.grants = grants;

@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_selector_is_reported_and_so_is_the_tenant_that_it_shadows() {
+    fn reports_empty_selector_and_shadowed_tenant() {
         let all = json!({"namespaceSelector": {"matchLabels": null}});
         let expected = ["a AllNamespaces", "b NamespaceTaken: KafkaTenant a selects all"];
         assert_starts_with(&found(&[all, json!({})], &[]), &expected);

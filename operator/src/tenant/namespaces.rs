@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::namespace_cache::{NamespaceInfo, is_namespace_name};
 use crate::event::error_text;
 
-/// How often a namespace is read.
+/// Refresh interval of a cached namespace.
 const READ_EVERY: Duration = Duration::from_secs(30);
 
 /// Recently read namespaces.

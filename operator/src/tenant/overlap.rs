@@ -52,8 +52,8 @@ pub(super) fn needed(
     all.map(|(other, _)| other).collect()
 }
 
-/// The grant of a namespace, if it has one, without the prefixes that are withheld. The outer
-/// `None` means that the directory lacks a namespace that the result depends on.
+/// Returns a namespace's grant, if any, excluding withheld prefixes. The outer `None` means that a
+/// required namespace is missing from the directory.
 #[must_use]
 pub(super) fn resolve(
     tenants: &[Arc<KafkaTenant>],
@@ -174,18 +174,18 @@ mod tests {
     }
 
     #[test]
-    fn no_namespace_gets_the_dead_letters_of_all_others() {
+    fn withholds_prefix_covering_all_dead_letter_topics() {
         let found = grants(&with(&["{namespace}.", "dlq.{namespace}."]), &["dlq", "shop"]);
         let (dlq, shop) = (&found[0], &found[1]);
         assert!(!dlq.allows_topic("dlq.shop.orders") && !dlq.allows_group("dlq.shop.app"));
-        assert!(dlq.allows_topic("dlq.dlq.orders"), "its other prefix stays");
+        assert!(dlq.allows_topic("dlq.dlq.orders"), "other prefix should remain granted");
         assert!(shop.allows_topic("dlq.shop.orders") && shop.allows_topic("shop.orders"));
         let text = dlq.topic_prefixes();
         assert!(text.contains("dlq. is withheld: it overlaps dlq.{namespace}."), "{text}");
     }
 
     #[test]
-    fn the_older_of_two_namespaces_keeps_a_prefix() {
+    fn older_namespace_wins_prefix_conflict() {
         let tenants = with(&["{namespace}.", "dev-{namespace}."]);
         for names in [["shop", "dev-shop"], ["dev-shop", "shop"]] {
             let found = grants(&tenants, &names);
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_without_the_grant_takes_no_prefix_away() {
+    fn ignores_namespace_without_grant() {
         let tenants = with(&["{namespace}.", "dev-{namespace}."]);
         let mut directory = directory(&["dev-shop", "shop"]);
         directory.insert("dev-shop".to_owned(), Some(NamespaceInfo::default()));
@@ -206,13 +206,13 @@ mod tests {
     }
 
     #[test]
-    fn a_prefix_without_the_placeholder_is_shared() {
+    fn shares_prefix_without_placeholder() {
         let found = grants(&with(&["{namespace}.", "public."]), &["shop", "public"]);
         assert!(found.iter().all(|grant| grant.allows_topic("public.news")));
     }
 
     #[test]
-    fn no_two_namespaces_ever_share_a_name_through_the_placeholder() {
+    fn templated_prefixes_never_overlap() {
         let texts = ["", "a-", "a.", "a.a-", "a_"]
             .map(|head| [".", "_", ".b."].map(|tail| format!("{head}{NAMESPACE}{tail}")));
         let texts = texts.as_flattened();

@@ -28,13 +28,13 @@ use crate::poison::Unpoisoned;
 
 /// How long to wait for the initial KafkaTenant list after startup.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often the labels of a namespace are read.
+/// Refresh interval of namespace labels.
 const LABELS_EVERY: Duration = Duration::from_secs(60);
 /// Retry interval after a failed namespace read.
 const RETRY: Duration = Duration::from_secs(5);
 /// Unused namespace labels are evicted after this long.
 const EVICT_AFTER: Duration = Duration::from_secs(600);
-/// How long the statuses of KafkaTenants use labels that were not read again.
+/// Maximum age of the cached labels used for KafkaTenant statuses.
 const REPORTED_FOR: Duration = Duration::from_secs(180);
 /// Maximum number of concurrent namespace reads.
 const REQUESTS: usize = 16;
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_colliding_namespace_is_looked_up_by_its_name() {
+    async fn looks_up_colliding_namespace_by_name() {
         let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
         let prefixes = ["{namespace}.", "dev-{namespace}.", "secret-{namespace}."];
         let tenant = tenant("a", &json!({"topicPrefixes": prefixes}));
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_and_users_of_a_namespace_are_counted_together() {
+    fn sums_topic_and_user_usage_per_namespace() {
         let (tenants, _writer) = Tenants::new();
         let key = key();
         let of = |tenant: &str, amounts: Amounts| {

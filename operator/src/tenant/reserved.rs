@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn the_status_of_a_tenants_user_shows_its_certificate() {
+    fn detects_tenant_certificate_from_user_status() {
         let issued = json!({"certificateExpires": "1971-01-01T00:00:00Z"});
         let users = [user("api", "partner.com", &issued), user("api", "other", &json!({}))];
         assert_eq!(certified(&users.map(Arc::new)), BTreeSet::from(["api.partner.com".to_owned()]));

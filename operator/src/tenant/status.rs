@@ -15,7 +15,7 @@ pub(super) struct ObservedTenant<'a> {
     pub cluster: Option<&'a KafkaCluster>,
     /// The watched namespaces. `None` means all.
     pub watched: &'a [Option<String>],
-    /// Whether the namespace that the selector names does not exist, or lacks another label.
+    /// Whether the namespace selected by name is missing or does not match the other labels.
     pub lacks_namespace: bool,
     /// Usage per namespace.
     pub namespaces: Vec<TenantUsage>,
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tenant_with_a_warning_stays_ready_and_states_its_grant() {
+    fn warning_keeps_tenant_ready_and_reports_grant() {
         let cluster = closed();
         let warnings = vec![Warning { reason: "AllNamespaces", message: "all".to_owned() }];
         let seen = ObservedTenant { warnings, ..seen(Some(&cluster), ALL) };
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_that_is_named_and_missing_is_reported() {
+    fn reports_missing_selected_namespace() {
         let cluster = closed();
         let labels = json!({"kubernetes.io/metadata.name": "shpo"});
         let spec = json!({"namespaceSelector": {"matchLabels": labels}});

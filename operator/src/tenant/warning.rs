@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_share_one_condition_that_keeps_its_time() {
+    fn merges_warnings_and_keeps_transition_time() {
         let warnings = ["A", "B"].map(|reason| Warning { reason, message: reason.to_lowercase() });
         let (mut first, mut second) = (Vec::new(), Vec::new());
         warn(&mut first, &warnings, &[], Timestamp::UNIX_EPOCH);

@@ -71,20 +71,20 @@ impl ObservedTopics {
     }
 }
 
-/// Reads the state of the `wanted` topics.
+/// Reads the state of the `desired` topics.
 ///
 /// # Errors
 ///
 /// Fails if the cluster does not respond or the configs are too large.
 pub(super) async fn observe(
     admin: &Admin,
-    wanted: &[&Topic],
+    desired: &[&Topic],
     layout: Layout,
 ) -> Result<ObservedTopics, Error> {
-    if wanted.is_empty() {
+    if desired.is_empty() {
         return Ok(ObservedTopics::default());
     }
-    let names: Vec<String> = wanted.iter().map(|topic| topic.name.clone()).collect();
+    let names: Vec<String> = desired.iter().map(|topic| topic.name.clone()).collect();
     let Metadata { topics, brokers } = admin.metadata(&names).await?;
     let found: Vec<String> =
         topics.iter().filter(|(_, state)| state.is_ok()).map(|(name, _)| name.clone()).collect();
@@ -98,7 +98,7 @@ pub(super) async fn observe(
         }
         configs.extend(results);
     }
-    let moves = moves(admin, wanted, &topics).await?;
+    let moves = moves(admin, desired, &topics).await?;
     let brokers_wanted = layout.pools.values().map(BTreeSet::len).sum();
     Ok(ObservedTopics { topics, configs, moves, brokers, brokers_wanted, layout })
 }
@@ -110,11 +110,11 @@ pub(super) async fn observe(
 /// Fails if the cluster does not respond.
 pub(super) async fn moves(
     admin: &Admin,
-    wanted: &[&Topic],
+    desired: &[&Topic],
     topics: &ResultsByName<TopicState>,
 ) -> Result<BTreeMap<String, Assignment>, Error> {
     let mut differing: BTreeMap<String, Vec<i32>> = BTreeMap::new();
-    for topic in wanted {
+    for topic in desired {
         let (Some(replicas), Some(Ok(state))) = (topic.replicas, topics.get(&topic.name)) else {
             continue;
         };

@@ -502,7 +502,7 @@ impl TopicReport {
             return Some(false);
         }
         let change = self.topic.finalizer_change(self.status.topic_id.is_some());
-        change.filter(|wanted| !(*wanted && self.finalizer_added))
+        change.filter(|desired| !(*desired && self.finalizer_added))
     }
 
     /// Whether the topic is still reconciling and should be requeued.
@@ -527,8 +527,8 @@ fn same(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
 
 async fn write(api: &Api<KafkaTopic>, outcome: &TopicReport) -> kube::Result<()> {
     let resource = &*outcome.topic.resource;
-    if let Some(wanted) = outcome.finalizer_change() {
-        patch::finalizer(api, resource, FINALIZER, wanted).await?;
+    if let Some(desired) = outcome.finalizer_change() {
+        patch::finalizer(api, resource, FINALIZER, desired).await?;
     }
     if outcome.release {
         return Ok(());

@@ -36,8 +36,8 @@ pub(super) fn status(
         TopicStep::Create(_) => Health::reconciling("Creating", "the topic is being created"),
         TopicStep::Change { partitions, .. } => {
             let message = match (partitions, state, topic.partitions) {
-                (Some(_), Some(state), Some(wanted)) => {
-                    format!("adding partitions: {} of {wanted} created", state.count())
+                (Some(_), Some(state), Some(desired)) => {
+                    format!("adding partitions: {} of {desired} created", state.count())
                 }
                 _ => "the topic is being changed".to_owned(),
             };

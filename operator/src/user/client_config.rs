@@ -27,9 +27,9 @@ pub(super) struct ClientConnection {
 /// The listeners that accept a user's credentials, the preferred one first. Listeners for passwords
 /// accept both SCRAM mechanisms.
 fn listeners(cluster: &KafkaCluster, type_: AuthenticationType) -> Vec<&Listener> {
-    let of_type = |wanted: &ListenerAuthenticationType| {
-        let wanted = Some(*wanted);
-        cluster.spec.listeners.iter().filter(move |it| it.authentication_type() == wanted)
+    let of_type = |desired: &ListenerAuthenticationType| {
+        let desired = Some(*desired);
+        cluster.spec.listeners.iter().filter(move |it| it.authentication_type() == desired)
     };
     accepted_by(type_).iter().flat_map(of_type).collect()
 }
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_works_on_a_listener_for_either_mechanism() {
+    fn matches_listener_for_either_scram_mechanism() {
         let port = |listeners: &[(i32, &str)]| {
             listener(&cluster(listeners), AuthenticationType::ScramSha256).ok().map(|it| it.port)
         };
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_trusts_the_cas_of_all_its_listeners_and_no_others() {
+    fn trusts_only_cas_of_usable_listeners() {
         let cluster =
             cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
         let trusted = |given: &[(i32, &str)]| {

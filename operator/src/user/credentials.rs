@@ -1,4 +1,4 @@
-//! Computes the SCRAM credentials that Kafka gets for new passwords.
+//! Computes SCRAM credentials for new passwords.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_groups_that_the_user_may_join_get_configs() {
+    fn configures_only_authorized_groups() {
         let may_join = |id: &str, acls: serde_json::Value| {
             may_join(id, &validate(&resource(&json!({}), &json!({"acls": acls}))).acls)
         };

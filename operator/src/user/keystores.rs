@@ -21,39 +21,39 @@ const KEY_STORE: &str = "user.p12";
 ///
 /// Fails if the certificates are malformed.
 pub(super) fn add(
-    wanted: &mut Secret,
+    desired: &mut Secret,
     found: Option<&Secret>,
     random: impl FnOnce() -> [u8; 32],
 ) -> Result<(), Error> {
     let password = found.and_then(|found| text(found, PASSWORD));
     let password = password.map_or_else(|| random_text(&random()), str::to_owned);
-    put(wanted, PASSWORD, password.clone().into_bytes());
+    put(desired, PASSWORD, password.clone().into_bytes());
     let password = sasl::Secret::new(password);
-    if let Some(cas) = text(wanted, CA_BUNDLE) {
-        let store = match reusable(wanted, found, (TRUST_STORE, &[CA_BUNDLE])) {
+    if let Some(cas) = text(desired, CA_BUNDLE) {
+        let store = match reusable(desired, found, (TRUST_STORE, &[CA_BUNDLE])) {
             Some(store) => store,
             None => trust_store(cas, &password)?,
         };
-        put(wanted, TRUST_STORE, store);
+        put(desired, TRUST_STORE, store);
     }
-    if let Some(own) = kept_certificate(wanted) {
-        let store = match reusable(wanted, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
+    if let Some(own) = kept_certificate(desired) {
+        let store = match reusable(desired, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
             Some(store) => store,
             None => key_store(&own, &password)?,
         };
-        put(wanted, KEY_STORE, store);
+        put(desired, KEY_STORE, store);
     }
     Ok(())
 }
 
 /// The existing store, if its inputs are unchanged.
 fn reusable(
-    wanted: &Secret,
+    desired: &Secret,
     found: Option<&Secret>,
     (store, of): (&str, &[&str]),
 ) -> Option<Vec<u8>> {
     let found = found?;
-    let is_same = |key: &&str| text(found, key) == text(wanted, key);
+    let is_same = |key: &&str| text(found, key) == text(desired, key);
     let mut parts = of.iter().chain(slice::from_ref(&PASSWORD));
     let store = found.data.as_ref()?.get(store)?;
     parts.all(is_same).then(|| store.0.clone())
@@ -107,14 +107,14 @@ mod tests {
     }
 
     #[test]
-    fn there_is_no_trust_store_without_a_ca() {
+    fn omits_truststore_without_ca() {
         let mut secret = Secret::default();
         add(&mut secret, None, || [7; 32]).unwrap();
         assert!(!secret.data.unwrap().contains_key(TRUST_STORE));
     }
 
     #[test]
-    fn a_store_stays_as_long_as_its_certificates() {
+    fn reuses_keystore_until_certificates_change() {
         let cas = cas();
         let mut first = secret(&cas, None);
         add(&mut first, None, || [7; 32]).unwrap();

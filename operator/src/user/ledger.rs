@@ -32,7 +32,7 @@ const LABEL: &str = "kafka.barnabas.dev/users-of";
 const DATA: &str = "users.json";
 /// Size of one ConfigMap. A change rewrites all of it, and Kubernetes allows 1 MiB.
 const PAGE_BYTES_MAX: usize = 128 * 1024;
-/// How long to wait after Kubernetes has rejected a request, such as for RBAC or a quota.
+/// Backoff after Kubernetes rejects a request, for example because of RBAC or a quota.
 pub(super) const REJECTED_RETRY: Duration = Duration::from_secs(30);
 
 /// The Kafka users and groups that one KafkaUser manages.
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn entries_made_before_the_load_overwrite_no_stored_ones() {
+    async fn early_entries_do_not_overwrite_stored_entries() {
         let api = FakeApi::default();
         let mut ledger = loaded(&api).await;
         ledger.put("old", entry(1));

@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_account_stays_with_the_resource_that_had_it_first() {
+    fn first_claimant_keeps_service_account() {
         let has = |accounts: &[&str]| json!({"serviceAccounts": accounts});
         let old = user("old", 1, &["web", "worker"], &has(&["web"]));
         let young = user("young", 2, &["worker"], &has(&["worker"]));

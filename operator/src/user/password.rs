@@ -102,7 +102,7 @@ mod tests {
     const RANDOM: Random = [[7; 32], [8; 32]];
 
     #[test]
-    fn a_password_is_random_unless_one_is_chosen() {
+    fn generates_password_unless_provided() {
         let random = Password::new(None, &RANDOM);
         assert!(random.text.reveal().len() == 32 && !random.is_chosen);
         let chosen = Password::new(Some(Secret::new("mine")), &RANDOM);
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_password_is_distinct_from_those_that_kafka_has() {
+    fn distinguishes_new_password_from_existing_credentials() {
         let iterations = |password: &Password| password.expected().iterations;
         let first = Password::new(None, &RANDOM);
         let second = first.clone().distinct_from(&[iterations(&first)]);

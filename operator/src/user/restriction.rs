@@ -34,9 +34,9 @@ pub(super) fn restriction(
         }
     }
     let quotas = observed.quotas.get(&user.name);
-    for (name, wanted) in &user.quotas {
-        if quotas.and_then(|found| found.get(name)).is_none_or(|found| found > wanted) {
-            change.quotas.insert(name.clone(), Some(*wanted));
+    for (name, desired) in &user.quotas {
+        if quotas.and_then(|found| found.get(name)).is_none_or(|found| found > desired) {
+            change.quotas.insert(name.clone(), Some(*desired));
         }
     }
     let mut released: Groups = user.groups.clone();
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_stays_only_while_the_spec_and_the_secret_have_it() {
+    fn keeps_password_only_while_in_spec_and_secret() {
         let dropped = |type_: &str, valid: Option<Vec<i32>>| {
             let user = user(&json!({"authentication": {"type": type_}}));
             restriction(&user, &converged(&user), valid.as_deref()).dropped

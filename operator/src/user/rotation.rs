@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn old_and_new_passwords_are_valid_together_for_a_while() {
+    fn accepts_both_passwords_during_grace_period() {
         let rotation = monthly();
         let rotation = Some(&rotation);
         let (first, state) = rotate(rotation, None, generated(7), NOW);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_counts_once() {
+    fn rotates_once_per_request() {
         let requested = |request: i64| Rotation { request: Some(request), ..Rotation::default() };
         let (password, state) = rotate(None, None, generated(7), NOW);
         let kept = Some((password.clone(), state));

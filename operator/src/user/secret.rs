@@ -204,14 +204,14 @@ pub(super) fn text<'a>(found: &'a Secret, key: &str) -> Option<&'a str> {
 
 /// Whether the Secret is up to date.
 #[must_use]
-pub(super) fn is_up_to_date(found: &Secret, wanted: &Secret) -> bool {
+pub(super) fn is_up_to_date(found: &Secret, desired: &Secret) -> bool {
     let owners = |secret: &Secret| {
         let owners = secret.metadata.owner_references.iter().flatten();
         owners.map(|owner| owner.uid.clone()).collect::<Vec<_>>()
     };
-    found.data == wanted.data
-        && owners(found) == owners(wanted)
-        && is_chosen(found) == is_chosen(wanted)
+    found.data == desired.data
+        && owners(found) == owners(desired)
+        && is_chosen(found) == is_chosen(desired)
 }
 
 /// Whether the operator created the Secret for a user rather than a cluster.
@@ -268,7 +268,7 @@ mod tests {
         text(secret, key).unwrap_or_default().to_owned()
     }
 
-    fn wanted(credential: &Credential) -> Secret {
+    fn desired(credential: &Credential) -> Secret {
         let user = resource(&json!({}), &json!({}));
         let bootstrap = "events-bootstrap.kafka.svc:9093".to_owned();
         let ca_bundle = "BEGIN\nabc\nEND\n".to_owned();
@@ -282,7 +282,7 @@ mod tests {
 
     #[test]
     fn contains_client_configs_with_escaped_password() {
-        let secret = wanted(&password(r#"a"b\c"#));
+        let secret = desired(&password(r#"a"b\c"#));
         for (key, expected) in [
             ("username", "app"),
             ("password", r#"a"b\c"#),
@@ -301,13 +301,14 @@ mod tests {
         let (text, nonce) = kept_password(&secret).unwrap();
         assert!(text.is(r#"a"b\c"#) && nonce.is("n"));
         assert!(
-            is_up_to_date(&secret, &secret) && !is_up_to_date(&secret, &wanted(&password("other")))
+            is_up_to_date(&secret, &secret)
+                && !is_up_to_date(&secret, &desired(&password("other")))
         );
-        assert!(kept_password(&wanted(&password("with a line break\n"))).is_none());
+        assert!(kept_password(&desired(&password("with a line break\n"))).is_none());
     }
 
     #[test]
-    fn clients_of_a_publicly_trusted_listener_keep_their_own_trust_store() {
+    fn omits_truststore_for_publicly_trusted_listener() {
         let public = |ca_bundle: &str| {
             let (bootstrap, ca_bundle) = ("b:9093".to_owned(), ca_bundle.to_owned());
             let access = ClientConnection { bootstrap, ca_bundle, is_public: true };
@@ -323,9 +324,9 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_comes_with_its_key() {
+    fn includes_private_key_with_certificate() {
         let identity = Identity { certificate: "C\n".to_owned(), key: sasl::Secret::new("K\n") };
-        let secret = wanted(&Credential::Certificate(identity));
+        let secret = desired(&Credential::Certificate(identity));
         assert_eq!([data(&secret, "user.crt"), data(&secret, "ssl.key.pem")], ["C\n", "K\n"]);
         assert!(data(&secret, "client.properties").contains("ssl.keystore.key=K\n"));
         assert_eq!(kept_certificate(&secret).unwrap().certificate, "C\n");
@@ -333,8 +334,8 @@ mod tests {
     }
 
     #[test]
-    fn a_service_account_gets_nothing_that_is_secret() {
-        let secret = wanted(&Credential::Token);
+    fn omits_credentials_for_service_account() {
+        let secret = desired(&Credential::Token);
         let java = data(&secret, "client.properties");
         for line in [
             "security.protocol=SASL_SSL",
@@ -356,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_of_a_secret_is_named_and_its_deletion_is_never_advised() {
+    fn reports_secret_owner_without_advising_deletion() {
         let user = resource(&json!({}), &json!({}));
         let owner = json!({"apiVersion": "v1", "kind": "Certificate", "name": "web", "uid": "2"});
         for (metadata, expected) in [
@@ -366,7 +367,7 @@ mod tests {
         ] {
             let found: Secret = serde_json::from_value(json!({"metadata": metadata})).unwrap();
             let Some(UserStep::Stall { message, .. }) = taken(&user, &found) else {
-                panic!("free")
+                panic!("expected an ownership conflict")
             };
             assert!(message.contains(expected) && !message.contains("delete"), "{message}");
         }
@@ -394,7 +395,7 @@ mod tests {
         assert_eq!(reason(&owner("KafkaUser", "1")), "");
         let restored = json!({"labels": {MANAGED_BY.0: MANAGED_BY.1}});
         assert_eq!(reason(&restored), "SecretTaken", "it may hold a cluster's CAs");
-        let restored = Secret { data: wanted(&Credential::Unknown).data, ..found(&restored) };
+        let restored = Secret { data: desired(&Credential::Unknown).data, ..found(&restored) };
         assert_eq!(taken(&user, &restored), None);
     }
 }

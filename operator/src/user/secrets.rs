@@ -550,7 +550,7 @@ mod tests {
             let credential = make_distinct(credential, Some(&found), &iterations);
             assert!(is_added(&credential, Some(&found)), "can be set in Kafka first");
             let Credential::Password(mechanism, password) = credential else {
-                panic!("no password")
+                panic!("expected a password")
             };
             let rotation_state = rotation_state.unwrap();
             let expected = ExpectedPassword {
@@ -560,7 +560,7 @@ mod tests {
             };
             let credentials = BTreeMap::from([(user.name.clone(), held.clone())]);
             let observed = ObservedUsers { credentials, ..ObservedUsers::default() };
-            // Nothing else: the password that clients have stays valid.
+            // No other changes, so the clients' current password remains valid.
             let change =
                 UserChange { password: Some(ScramMechanism::Sha256), ..UserChange::default() };
             assert_eq!(plan::plan(&user, &observed, Some(expected)), UserStep::Change(change));
@@ -595,7 +595,7 @@ mod tests {
                 CachedSecret { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
             secrets.cache(user, known);
         }
-        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX, "one may have been deleted");
+        assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX, "a Secret may have been deleted");
         assert_eq!(due(&secrets, &observed, 8), 50, "the listener or its CA changed");
         assert_eq!(
             secrets.due(&users[..2], &observed, false, |_| 7).len(),

@@ -51,15 +51,15 @@ pub(super) struct UserChange {
     pub groups: BTreeMap<String, ConfigChange>,
 }
 
-/// The entries to set (`Some`) or remove (`None`) to turn `found` into `wanted`.
+/// The entries to set (`Some`) or remove (`None`) to turn `found` into `desired`.
 #[must_use]
 pub(super) fn difference<V: Clone + PartialEq>(
-    wanted: &BTreeMap<String, V>,
+    desired: &BTreeMap<String, V>,
     found: &BTreeMap<String, V>,
 ) -> BTreeMap<String, Option<V>> {
-    let set = wanted.iter().filter(|(name, value)| found.get(*name) != Some(*value));
+    let set = desired.iter().filter(|(name, value)| found.get(*name) != Some(*value));
     let set = set.map(|(name, value)| (name.clone(), Some(value.clone())));
-    let unnamed = found.keys().filter(|name| !wanted.contains_key(*name));
+    let unnamed = found.keys().filter(|name| !desired.contains_key(*name));
     set.chain(unnamed.map(|name| (name.clone(), None))).collect()
 }
 

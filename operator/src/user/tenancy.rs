@@ -331,7 +331,7 @@ mod tests {
         let spec = json!({"authentication": authentication, "quotas": quotas});
         let user = resource(&json!({"namespace": "shop"}), &spec);
         let GrantRequest::Own(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
-            panic!("rejected")
+            panic!("user should be admitted")
         };
         assert_eq!((amounts.producer_byte_rate, amounts.request_percentage), (20, 10));
     }

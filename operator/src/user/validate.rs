@@ -114,13 +114,13 @@ impl User {
         if claim.is_wanted && self.obstacle.is_none() {
             self.obstacle = obstacle;
         }
-        let wanted = self.resource.spec.group_configs.get(id);
-        let wanted = wanted.filter(|_| claim.is_wanted && may_join).map(|configs| {
+        let desired = self.resource.spec.group_configs.get(id);
+        let desired = desired.filter(|_| claim.is_wanted && may_join).map(|configs| {
             let configs = configs.iter();
             configs.map(|(name, value)| (name.clone(), group::canonical(name, value))).collect()
         });
-        if owner.is_none() && (claim.is_held || wanted.is_some()) {
-            self.groups.insert(id.to_owned(), Group { configs: wanted, is_held: claim.is_held });
+        if owner.is_none() && (claim.is_held || desired.is_some()) {
+            self.groups.insert(id.to_owned(), Group { configs: desired, is_held: claim.is_held });
         }
     }
 }
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn strimzis_type_never_turns_a_denial_into_an_allowance() {
+    fn strimzi_type_field_never_turns_deny_into_allow() {
         for (more, expected) in [
             (json!({"type": "allow"}), 3),
             (json!({"type": "allow", "permission": "Deny"}), 2),
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn a_denial_that_matches_nothing_gets_a_warning() {
+    fn warns_about_ineffective_deny_rule() {
         let topic = |name: &str| json!({"type": "Topic", "name": name});
         for (more, expected) in [
             (json!({"permission": "Deny", "host": "10.0.0.256"}), true),
@@ -331,13 +331,13 @@ mod tests {
     }
 
     #[test]
-    fn a_subject_that_no_client_can_have_stalls_the_resource() {
+    fn stalls_on_unmatchable_subject() {
         let obstacle = |name: &str| {
             let spec = json!({"userName": name, "authentication": {"type": "tls-external"}});
             validate(&resource(&json!({}), &spec)).obstacle
         };
         let Some(UserStep::Stall { reason, message }) = obstacle("CN=app, O=Example") else {
-            panic!("accepted")
+            panic!("validation should fail")
         };
         assert_eq!(reason, "InvalidSubject");
         assert!(message.contains("'CN=app,O=Example'"), "{message}");

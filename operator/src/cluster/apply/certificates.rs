@@ -36,10 +36,10 @@ use crate::pki::{self, CaRotation, CaSet, CertificateSummary, DAY, Identity, Par
 use crate::poison::Unpoisoned;
 use crate::resource_metrics::CaExpiries;
 
-/// How often the Secrets of a cluster are read again.
-const CHECK_EVERY: Duration = Duration::from_secs(60);
-/// How many seconds before a listener's external certificate expires the operator warns.
-const LISTENERS_NOTICE: i64 = 14 * DAY;
+/// Interval between checks of a cluster's Secrets.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// Warning period before a user-provided listener certificate expires, in seconds.
+const EXPIRY_WARNING_SECS: i64 = 14 * DAY;
 /// Maximum number of external hosts in a certificate before stale ones are dropped.
 const EXTERNAL_HOSTS_MAX: usize = 64;
 /// Secret keys of the private keys for [`NODES_CA`] and [`CLIENTS_CA`].
@@ -106,10 +106,10 @@ impl Certificates {
     pub(crate) async fn reconcile(
         &self,
         client: &Client,
-        reach: &Connections,
+        connections: &Connections,
         nodes: (&Cluster, MigrationState, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
-        match self.renew(client, reach, nodes).await {
+        match self.renew(client, connections, nodes).await {
             // No nodes will start in a terminating namespace.
             Err(Error::Kube(error)) if is_namespace_terminating(&error) => Ok(Ok(None)),
             Err(Error::Kube(kube::Error::Api(response))) if is_final(response.code) => {
@@ -122,15 +122,15 @@ impl Certificates {
     async fn renew(
         &self,
         client: &Client,
-        reach: &Connections,
+        connections: &Connections,
         (cluster, progress, external): (&Cluster, MigrationState, BTreeSet<String>),
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key =
             ClusterKey { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
         if progress == MigrationState::OPEN {
             self.remove(&key);
-            reach.set_tls(&key, None);
-            reach.set_trust(&key, Some(Arc::default()));
+            connections.set_tls(&key, None);
+            connections.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
         }
         if let Some(checked) = self.fresh(&key, cluster, progress, &external) {
@@ -141,24 +141,24 @@ impl Certificates {
             Ok(trust) => trust,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let (given, unusable) = load_user_provided(client, cluster).await?;
+        let (custom, unusable) = load_user_provided(client, cluster).await?;
         let unusable = parent.err().or(unusable);
-        let (own, listener_data) =
-            match reconcile_node_secret(client, cluster, (&trust, &given), &external).await? {
+        let (leaf, listener_data) =
+            match reconcile_node_secret(client, cluster, (&trust, &custom), &external).await? {
                 Ok(issued) => issued,
                 Err(conflict) => return Ok(Err(conflict)),
             };
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let now = Timestamp::now().as_second();
-        let mut expires = Expiry::new(cluster, (&own, &listener_data), &trust, now);
-        expires.unrelated_ca = given.unrelated_ca_warning();
-        let tls = progress.uses_tls.then(|| identity(cluster, &trust.nodes, &own)).transpose();
+        let mut expires = Expiry::new(cluster, (&leaf, &listener_data), &trust, now);
+        expires.unrelated_ca = custom.unrelated_ca_warning();
+        let tls = progress.uses_tls.then(|| identity(cluster, &trust.nodes, &leaf)).transpose();
         let tls = match tls {
             Ok(tls) => tls,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        reach.set_tls(&key, tls);
-        reach.set_trust(&key, Some(Arc::new(trust)));
+        connections.set_tls(&key, tls);
+        connections.set_trust(&key, Some(Arc::new(trust)));
         let mut all = self.0.lock().unpoisoned();
         let checked = CertificateCheck {
             uid: cluster.owner.uid.clone(),
@@ -213,38 +213,37 @@ impl Certificates {
                 && it.authority == cluster.parent_ca_secret
                 && it.external == *external
         };
-        let known = checked.get(key).filter(is_same);
-        known.filter(|it| it.at.elapsed() < CHECK_EVERY).cloned()
+        let last_check = checked.get(key).filter(is_same);
+        last_check.filter(|it| it.at.elapsed() < CHECK_INTERVAL).cloned()
     }
 }
 
 impl Expiry {
-    /// `own` is the node certificate, followed by the listener entries of the node Secret.
+    /// Collects expiry times from the node certificate, the listener certificates and the CAs.
     fn new(
         cluster: &Cluster,
-        (own, listener_data): (&Identity, &SecretData),
+        (leaf, listener_data): (&Identity, &SecretData),
         trust: &ClusterTrust,
         now: i64,
     ) -> Self {
         let mut served = custom_certificates::served(listener_data);
         let with_tls = cluster.listeners.iter().filter(|listener| listener.has_tls());
-        if let Some(parent) = own.parent() {
+        if let Some(parent) = leaf.parent() {
             for listener in with_tls {
                 served.entry(listener.name.clone()).or_insert_with(|| parent.clone());
             }
         }
         let warning = warning(&served, now);
-        let ends = |(listener, outline): (String, CertificateSummary)| {
-            Some((listener, Timestamp::from_second(outline.not_after).ok()?))
+        let ends = |(listener, summary): (String, CertificateSummary)| {
+            Some((listener, Timestamp::from_second(summary.not_after).ok()?))
         };
         let listeners = served.into_iter().filter_map(ends).collect();
-        let authorities = [("nodes", &trust.nodes), ("clients", &trust.clients)];
-        let authorities =
-            authorities.into_iter().filter_map(|(of, all)| Some((of, all.expires(now)?)));
+        let ca_sets = [("nodes", &trust.nodes), ("clients", &trust.clients)];
+        let ca_sets = ca_sets.into_iter().filter_map(|(of, all)| Some((of, all.expires(now)?)));
         Self {
-            nodes: own.expires(),
+            nodes: leaf.expires(),
             listeners,
-            cas: authorities.collect(),
+            cas: ca_sets.collect(),
             ca_rollover: ca_rollover_notice(cluster, &trust.nodes, now),
             warning,
             unrelated_ca: None,
@@ -276,10 +275,10 @@ fn ca_rollover_notice(cluster: &Cluster, nodes: &CaSet, now: i64) -> Option<Stri
 
 /// Returns a warning if user-provided listener certificates expire soon.
 fn warning(served: &BTreeMap<String, CertificateSummary>, now: i64) -> Option<String> {
-    let days = |outline: &CertificateSummary| (outline.not_after - now) / DAY;
-    let late = served.iter().filter(|(_, outline)| outline.expires_soon(LISTENERS_NOTICE, now));
+    let days = |summary: &CertificateSummary| (summary.not_after - now) / DAY;
+    let late = served.iter().filter(|(_, summary)| summary.expires_soon(EXPIRY_WARNING_SECS, now));
     let late: Vec<String> =
-        late.map(|(listener, outline)| format!("{listener} {}", days(outline))).collect();
+        late.map(|(listener, summary)| format!("{listener} {}", days(summary))).collect();
     (!late.is_empty()).then(|| {
         format!(
             "days until your certificate or CA expires, by listener: {} (replace it)",
@@ -376,24 +375,24 @@ fn renewed(
     let text = |key: &str| texts.get(key).map_or("", String::as_str);
     let mut has_changed = false;
     let mut renewed = |[certificates, key, chain]: [&str; 3], purpose: &str| {
-        let authorities = CaSet::parse(text(certificates), text(key))?;
-        let mut authorities = authorities.with_chains(text(chain));
+        let cas = CaSet::parse(text(certificates), text(key))?;
+        let mut cas = cas.with_chains(text(chain));
         let name = format!("{}-{purpose}", cluster.name);
         if annotation.is_some_and(CaRotation::is_requested) {
-            authorities.add(&name, now)?;
+            cas.add(&name, now)?;
         }
-        has_changed |= authorities.renew(&name, now)?;
+        has_changed |= cas.renew(&name, now)?;
         if let Ok(parent) = parent {
-            has_changed |= authorities.set_parent(parent.as_ref(), now)?;
+            has_changed |= cas.set_parent(parent.as_ref(), now)?;
         }
-        Ok::<_, pki::Error>(authorities)
+        Ok::<_, pki::Error>(cas)
     };
     let mut nodes = renewed([NODES_CA, NODES_KEY, NODES_CHAIN], "nodes")?;
     let mut clients = renewed([CLIENTS_CA, CLIENTS_KEY, CLIENTS_CHAIN], "clients")?;
     let has_cas = |key: &str, all: &CaSet| node_data.get(key) == Some(&all.certificates());
     let before = annotation.and_then(CaRotation::parse);
-    let own = node_data.get(NODE).and_then(|text| Identity::parse(text));
-    let is_certified = own.is_some_and(|own| nodes.is_issued_by_newest(&own))
+    let leaf = node_data.get(NODE).and_then(|text| Identity::parse(text));
+    let is_certified = leaf.is_some_and(|leaf| nodes.is_issued_by_newest(&leaf))
         || !before.is_some_and(CaRotation::signs_for_nodes);
     let is_distributed = has_cas(NODES_CA, &nodes) && has_cas(CLIENTS_CA, &clients) && is_certified;
     let replacement =
@@ -418,29 +417,29 @@ async fn load_user_provided(
         };
         if let Some(secret) = &listener.certificate {
             let found = api.get_opt(secret).await?.map(lossy_secret_data);
-            let given = custom_certificates::accept(
+            let custom = custom_certificates::accept(
                 found.as_ref(),
                 &custom_certificates::hosts(cluster, listener),
                 now,
             );
-            let given = given.map_err(|why| conflict("certificate", secret, why));
-            all.served.insert(name.clone(), ok_or_record(given, &mut unusable));
+            let custom = custom.map_err(|why| conflict("certificate", secret, why));
+            all.served.insert(name.clone(), ok_or_record(custom, &mut unusable));
         }
         let authentication = listener.authentication.as_ref();
         if let Some(secret) = authentication.and_then(|it| it.authority.as_ref()) {
             let found = api.get_opt(secret).await?.map(lossy_secret_data);
-            let given = custom_certificates::trust(found.as_ref());
-            let given = given.map_err(|why| conflict("client CA", secret, why));
-            all.trusted.insert(name.clone(), ok_or_record(given, &mut unusable));
+            let custom = custom_certificates::trust(found.as_ref());
+            let custom = custom.map_err(|why| conflict("client CA", secret, why));
+            all.trusted.insert(name.clone(), ok_or_record(custom, &mut unusable));
         }
     }
     Ok((all, unusable))
 }
 
 /// Converts a result to an option, recording the first conflict.
-fn ok_or_record<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
-    match given {
-        Ok(given) => Some(given),
+fn ok_or_record<T>(custom: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
+    match custom {
+        Ok(custom) => Some(custom),
         Err(conflict) => {
             first.get_or_insert(conflict);
             None
@@ -453,7 +452,7 @@ fn ok_or_record<T>(given: Result<T, Conflict>, first: &mut Option<Conflict>) -> 
 async fn reconcile_node_secret(
     client: &Client,
     cluster: &Cluster,
-    (trust, given): (&ClusterTrust, &CustomTls),
+    (trust, custom): (&ClusterTrust, &CustomTls),
     external: &BTreeSet<String>,
 ) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
     let name = cluster.tls_secret();
@@ -462,35 +461,35 @@ async fn reconcile_node_secret(
         Err(conflict) => return Ok(Err(conflict)),
     };
     let now = Timestamp::now().as_second();
-    let own = found.as_ref().and_then(|texts| Identity::parse(texts.get(NODE)?));
-    let before = own.as_ref().map(Identity::hosts).unwrap_or_default();
+    let leaf = found.as_ref().and_then(|texts| Identity::parse(texts.get(NODE)?));
+    let before = leaf.as_ref().map(Identity::hosts).unwrap_or_default();
     let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, external, before));
-    let own = own.filter(|own| trust.nodes.is_current(own, &subject, &hosts, now));
-    let own = match own {
-        Some(own) => own,
+    let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
+    let leaf = match leaf {
+        Some(leaf) => leaf,
         None => match trust.nodes.issue(&subject, &hosts, now) {
             Ok(new) => new,
             Err(error) => return Ok(Err(corrupt(&cluster.ca_secret(), &error))),
         },
     };
-    let own = trust.nodes.append_chain(own);
-    let served = format!("{}{}", own.key.reveal(), own.certificate);
+    let leaf = trust.nodes.append_chain(leaf);
+    let served = format!("{}{}", leaf.key.reveal(), leaf.certificate);
     let trusted = trust.clients.certificates();
     let (none, found) = (SecretData::new(), found.as_ref());
     let defaults = OperatorTls { served: &served, trusted: &trusted };
     let listener_data =
-        custom_certificates::listener_entries(found.unwrap_or(&none), defaults, given);
+        custom_certificates::listener_entries(found.unwrap_or(&none), defaults, custom);
     let texts = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
-    let wanted: BTreeMap<&str, String> = texts.into_iter().chain(more).collect();
+    let desired: BTreeMap<&str, String> = texts.into_iter().chain(more).collect();
     let is_written = found.is_some_and(|found| {
-        wanted.len() == found.len()
-            && wanted.iter().all(|(key, text)| found.get(*key) == Some(text))
+        desired.len() == found.len()
+            && desired.iter().all(|(key, text)| found.get(*key) == Some(text))
     });
     if !is_written {
-        write(client, cluster, (&name, found.is_none()), (wanted, None)).await?;
+        write(client, cluster, (&name, found.is_none()), (desired, None)).await?;
     }
-    Ok(Ok((own, listener_data)))
+    Ok(Ok((leaf, listener_data)))
 }
 
 /// Builds the operator's client TLS settings. Uses the node certificate until the nodes trust the
@@ -498,14 +497,14 @@ async fn reconcile_node_secret(
 fn identity(cluster: &Cluster, nodes: &CaSet, node_data: &Identity) -> Result<Tls, Conflict> {
     let secret = cluster.ca_secret();
     let now = Timestamp::now().as_second();
-    let own = if nodes.is_signer_trusted(now) {
+    let leaf = if nodes.is_signer_trusted(now) {
         nodes.issue(&cluster.operator_subject(), &[], now)
     } else {
         Ok(node_data.clone())
     };
-    let own = own.map_err(|error| corrupt(&secret, &error))?;
+    let leaf = leaf.map_err(|error| corrupt(&secret, &error))?;
     let server = format!("{}.{}.svc", cluster.headless_service(), cluster.namespace);
-    let tls = Tls::new(&own, &nodes.certificates(), &server);
+    let tls = Tls::new(&leaf, &nodes.certificates(), &server);
     tls.map_err(|error| Conflict::CorruptSecret { secret, why: error.to_string() })
 }
 
@@ -532,8 +531,8 @@ fn all_hosts(cluster: &Cluster, external: &BTreeSet<String>, before: Vec<String>
         return all;
     }
     let is_more = |host: &String| !all.contains(host);
-    let kept: BTreeSet<String> = before.into_iter().filter(is_more).collect();
-    let both: BTreeSet<String> = external.union(&kept).cloned().collect();
+    let previous_hosts: BTreeSet<String> = before.into_iter().filter(is_more).collect();
+    let both: BTreeSet<String> = external.union(&previous_hosts).cloned().collect();
     all.extend(if both.len() > EXTERNAL_HOSTS_MAX { external.clone() } else { both });
     all
 }
@@ -630,9 +629,9 @@ mod tests {
         let first = all_hosts(&cluster, &set(&["10.0.0.1", "10.0.0.2"]), inside.clone());
         assert_eq!(first[inside.len()..], ["10.0.0.1", "10.0.0.2"]);
         let second = all_hosts(&cluster, &set(&["10.0.0.2"]), first.clone());
-        assert_eq!(second, first, "nothing new is signed");
+        assert_eq!(second, first, "hosts should be unchanged");
         let alone = all_hosts(&cluster, &BTreeSet::new(), first.clone());
-        assert_eq!(alone, first, "the only broker restarts");
+        assert_eq!(alone, first, "hosts should be kept while the only broker restarts");
         let many: BTreeSet<String> =
             (0..EXTERNAL_HOSTS_MAX).map(|id| format!("10.0.1.{id}")).collect();
         let third = all_hosts(&cluster, &many, second);
@@ -645,7 +644,7 @@ mod tests {
     }
 
     #[test]
-    fn a_binary_ca_crt_is_malformed() {
+    fn rejects_binary_ca_crt() {
         let der = ByteString(vec![0x30, 0x82, 0x01, 0xff]);
         let secret =
             Secret { data: Some([("ca.crt".to_owned(), der)].into()), ..Secret::default() };
@@ -657,9 +656,9 @@ mod tests {
     fn builds_operator_tls_identity() {
         let (mut nodes, now) = (CaSet::default(), Timestamp::now().as_second());
         nodes.renew("events-nodes", now).unwrap();
-        let own = nodes.issue("events-node", &[], now).unwrap();
-        assert!(identity(&cluster(|_| {}), &nodes, &own).is_ok());
-        assert!(identity(&cluster(|_| {}), &CaSet::default(), &own).is_err());
+        let leaf = nodes.issue("events-node", &[], now).unwrap();
+        assert!(identity(&cluster(|_| {}), &nodes, &leaf).is_ok());
+        assert!(identity(&cluster(|_| {}), &CaSet::default(), &leaf).is_err());
     }
 
     #[test]
@@ -671,13 +670,13 @@ mod tests {
             let stored = (stored, Some(annotation), stored);
             renewed(&cluster, stored, &Ok(None), START + day * DAY).unwrap()
         };
-        let store = |all: &RenewedCas, own: &Identity| -> SecretData {
+        let store = |all: &RenewedCas, leaf: &Identity| -> SecretData {
             let texts = [
                 (NODES_CA, all.nodes.certificates()),
                 (NODES_KEY, all.nodes.keys().reveal().to_owned()),
                 (CLIENTS_CA, all.clients.certificates()),
                 (CLIENTS_KEY, all.clients.keys().reveal().to_owned()),
-                (NODE, format!("{}{}", own.key.reveal(), own.certificate)),
+                (NODE, format!("{}{}", leaf.key.reveal(), leaf.certificate)),
             ];
             texts.map(|(key, text)| (key.to_owned(), text)).into()
         };

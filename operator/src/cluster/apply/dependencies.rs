@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_does_not_wait_for_another() {
+    fn applies_pools_independently() {
         let applied = applied(&separate(), &Observed::default(), "ConfigMap events-control");
         assert!(applied.contains(&"StatefulSet events-brokers".to_owned()));
         assert!(!applied.contains(&"StatefulSet events-control".to_owned()));

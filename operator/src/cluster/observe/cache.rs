@@ -90,8 +90,8 @@ fn version_of(cluster: &KafkaCluster) -> Version {
 /// Whether a pod or volume is missing for a reason that only Events report. Events are not watched.
 fn waits_for_events(observed: &Observed) -> bool {
     let lacks_pods = observed.stateful_sets.values().any(|set| {
-        let wanted = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or_default();
-        set.status.as_ref().map_or(0, |status| status.replicas) < wanted
+        let desired = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or_default();
+        set.status.as_ref().map_or(0, |status| status.replicas) < desired
     });
     lacks_pods || observed.claims.values().any(never_bound)
 }

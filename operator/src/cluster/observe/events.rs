@@ -29,9 +29,9 @@ pub(crate) async fn rejected_pods(
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);
     let mut pods = BTreeMap::new();
     for (name, set) in stateful_sets {
-        let wanted = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or_default();
+        let desired = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or_default();
         let created = set.status.as_ref().map_or(0, |status| status.replicas);
-        if created >= wanted {
+        if created >= desired {
             continue;
         }
         let about = format!("involvedObject.kind=StatefulSet,involvedObject.name={name}");

@@ -96,7 +96,7 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&KafkaState>, placements: &Pl
     Drain { moves, waits: Some(waits), held }
 }
 
-/// How many more partitions may move now.
+/// Returns the number of additional reassignments that may start.
 fn capacity(live: &KafkaState) -> usize {
     let moving = live.partitions.iter().filter(|partition| !partition.adding.is_empty());
     MOVING_MAX.saturating_sub(moving.count())
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_move_to_a_broker_that_has_none() {
+    fn moves_replicas_to_non_replica_broker() {
         let drain = drain(&[1], |_| {});
         let expected = [(0, vec![0, 3, 2]), (1, vec![3, 2, 0]), (2, vec![2, 0, 3])];
         assert_eq!(drain.moves, BTreeMap::from([("t".to_owned(), Assignment::from(expected))]));
@@ -206,14 +206,14 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_without_replicas_is_drained() {
+    fn reports_empty_broker_as_drained() {
         assert_eq!(drain(&[3], |_| {}), Drain::default());
         assert_eq!(drain(&[], |_| {}), Drain::default());
         assert_eq!(next(&four(&[1]).0, None, &Placements::new()), Drain::default());
     }
 
     #[test]
-    fn a_broker_is_not_drained_while_new_topics_may_get_replicas_on_it() {
+    fn drain_is_incomplete_until_cordoned() {
         let left =
             |id: i32, cordoned: bool| partitions_left(id, &KafkaState { cordoned, ..four(&[]).1 });
         assert_eq!((left(3, false), left(3, true)), (None, Some(0)));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_is_down_can_be_drained() {
+    fn drains_offline_broker() {
         let drain = drain(&[1], |live| {
             live.brokers.get_mut(&1).unwrap().fenced = true;
             for partition in &mut live.partitions {
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn only_some_partitions_move_at_a_time() {
+    fn limits_concurrent_reassignments() {
         let drain = drain(&[1], |live| {
             let first = live.partitions[0].clone();
             let more = (3..200).map(|index| Partition { index, ..first.clone() });

@@ -15,11 +15,11 @@ pub(crate) fn change(cluster: &Cluster, live: Option<&KafkaState>) -> ConfigChan
         change.insert((*name).to_owned(), rate.clone());
     }
     // Brokers do not start with a non-numeric value.
-    let Ok(wanted) = min_isr(cluster).parse::<usize>() else { return change };
+    let Ok(desired) = min_isr(cluster).parse::<usize>() else { return change };
     let found = live.defaults.get(MIN_ISR).and_then(|value| value.parse::<usize>().ok());
-    let raised = found.is_none_or(|found| wanted > found);
-    if found != Some(wanted) && (!raised || stays_writable(wanted, live)) {
-        change.insert(MIN_ISR.to_owned(), Some(wanted.to_string()));
+    let raised = found.is_none_or(|found| desired > found);
+    if found != Some(desired) && (!raised || stays_writable(desired, live)) {
+        change.insert(MIN_ISR.to_owned(), Some(desired.to_string()));
     }
     change
 }
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn the_minimum_follows_the_number_of_brokers() {
+    fn min_isr_follows_broker_count() {
         assert_eq!(change(&three(), Some(&with("1"))), set("2"));
         assert_eq!(change(&three(), Some(&with("2"))), ConfigChange::new());
         assert_eq!(change(&cluster(|_| {}), Some(&with("2"))), set("1"));
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_minimum_is_raised_when_all_partitions_have_that_many_replicas_in_sync() {
+    fn raises_min_isr_once_all_isrs_are_large_enough() {
         let mut live = with("1");
         live.partitions[1].isr = vec![1];
         assert_eq!(change(&three(), Some(&live)), ConfigChange::new());

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_changes_in_kubernetes_as_long_as_the_spec_does_not() {
+    fn plans_nothing_for_unchanged_spec() {
         let mut cluster = with_image(None);
         let observed = running(&cluster);
         carry_over(&mut cluster, &observed);

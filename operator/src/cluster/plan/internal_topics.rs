@@ -35,15 +35,15 @@ pub(crate) fn expansions(
     let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
     let eligible = EligibleBrokers::new(&brokers, None, &BTreeSet::new());
     let more = TOPICS.iter().filter_map(|(topic, config)| {
-        let wanted = defaults::internal_replicas(cluster, config)?;
-        Some(((*topic).to_owned(), expand_topic(topic, wanted, live, &eligible)?))
+        let desired = defaults::internal_replicas(cluster, config)?;
+        Some(((*topic).to_owned(), expand_topic(topic, desired, live, &eligible)?))
     });
     more.collect()
 }
 
 fn expand_topic(
     topic: &str,
-    wanted: usize,
+    desired: usize,
     live: &KafkaState,
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
@@ -53,8 +53,8 @@ fn expand_topic(
         return None;
     }
     let short: Vec<Partition> =
-        own.into_iter().filter(|partition| partition.replicas.len() < wanted).collect();
-    let more = reassign(&short, wanted, eligible)?;
+        own.into_iter().filter(|partition| partition.replicas.len() < desired).collect();
+    let more = reassign(&short, desired, eligible)?;
     (!more.is_empty()).then_some(more)
 }
 

@@ -32,17 +32,17 @@ use crate::k8s::rendered::{APPLIED, Rendered};
 /// Fails if an object of the same name has another owner.
 pub(crate) fn changes(
     cluster: &Cluster,
-    wanted: &[Rendered],
+    desired: &[Rendered],
     observed: &Observed,
 ) -> Result<Vec<KubeAction>, Conflict> {
     let mut actions: Vec<KubeAction> = drop_policy(cluster, observed).into_iter().collect();
-    actions.extend(delete_external_objects(cluster, wanted, observed));
+    actions.extend(delete_external_objects(cluster, desired, observed));
     // Create pools in name order. If two clusters compete for names, the one that creates the first
     // object gets them all.
-    let mut wanted: Vec<&Rendered> = wanted.iter().collect();
+    let mut desired: Vec<&Rendered> = desired.iter().collect();
     let is_of_pool = |it: &Rendered| matches!(it.api.kind.as_str(), "ConfigMap" | "StatefulSet");
-    wanted.sort_by_key(|object| is_of_pool(object).then_some(&object.name));
-    for rendered in wanted {
+    desired.sort_by_key(|object| is_of_pool(object).then_some(&object.name));
+    for rendered in desired {
         let Some(live) = observed.object(rendered) else {
             let is_set = rendered.api.kind == "StatefulSet";
             let is_match = |pool: &&Pool| is_set && pool.full_name == rendered.name;
@@ -83,12 +83,12 @@ fn drop_policy(cluster: &Cluster, observed: &Observed) -> Option<KubeAction> {
 /// money.
 fn delete_external_objects(
     cluster: &Cluster,
-    wanted: &[Rendered],
+    desired: &[Rendered],
     observed: &Observed,
 ) -> Vec<KubeAction> {
     let gone = |((kind, name), live): (&(String, String), &Value)| {
         let metadata = &live["metadata"];
-        let is_wanted = wanted.iter().any(|it| it.api.kind == *kind && it.name == *name);
+        let is_wanted = desired.iter().any(|it| it.api.kind == *kind && it.name == *name);
         let stays = is_wanted || !metadata["deletionTimestamp"].is_null();
         if stays || !metadata["labels"][LISTENER].is_string() {
             return None;
@@ -168,11 +168,11 @@ pub(crate) fn runs(pod: &Pod, revision: &str) -> bool {
 #[must_use]
 pub(crate) fn restart_reason(cluster: &Cluster, set: &StatefulSet, pod: &Pod) -> &'static str {
     let template = set.spec.as_ref().map(|spec| &spec.template);
-    let wanted = |name: &str| {
+    let desired = |name: &str| {
         let annotations = template?.metadata.as_ref()?.annotations.as_ref()?;
         annotations.get(name)
     };
-    let differs = |name: &str| wanted(name) != pod.annotations().get(name);
+    let differs = |name: &str| desired(name) != pod.annotations().get(name);
     let desired_image = template.and_then(|template| image::of(template.spec.as_ref()?));
     let runs = pod.spec.as_ref().and_then(image::of);
     let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
@@ -180,7 +180,7 @@ pub(crate) fn restart_reason(cluster: &Cluster, set: &StatefulSet, pod: &Pod) ->
     let upgraded = !differs(SETTINGS_FINGERPRINT);
     let stage =
         |config: Option<&String>| config.map_or(TlsStage::Plaintext, |config| stage_of(config));
-    let direction = stage(wanted(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
+    let direction = stage(desired(CONFIG)).cmp(&stage(pod.annotations().get(CONFIG)));
     match (desired_image != runs, upgraded) {
         (true, true) if !cluster.image_given && was_default => {
             "the operator was upgraded, which changed the default image"
@@ -215,27 +215,27 @@ fn is_last_applied(rendered: &Rendered, live: &Value) -> bool {
     applied(live) == applied(&rendered.value)
 }
 
-/// Whether `live` has every field of `wanted` with its value. The API server adds fields, also
+/// Whether `live` has every field of `desired` with its value. The API server adds fields, also
 /// within the items of lists.
-fn is_superset(live: &Value, wanted: &Value) -> bool {
-    match (live, wanted) {
-        (Value::Null, wanted) => empty(wanted),
-        (Value::Object(live), Value::Object(wanted)) => wanted.iter().all(|(name, wanted)| {
-            live.get(name).map_or_else(|| empty(wanted), |live| is_superset(live, wanted))
+fn is_superset(live: &Value, desired: &Value) -> bool {
+    match (live, desired) {
+        (Value::Null, desired) => empty(desired),
+        (Value::Object(live), Value::Object(desired)) => desired.iter().all(|(name, desired)| {
+            live.get(name).map_or_else(|| empty(desired), |live| is_superset(live, desired))
         }),
-        (Value::Array(live), Value::Array(wanted)) => {
-            live.len() == wanted.len() && live.iter().zip(wanted).all(|(l, w)| is_superset(l, w))
+        (Value::Array(live), Value::Array(desired)) => {
+            live.len() == desired.len() && live.iter().zip(desired).all(|(l, w)| is_superset(l, w))
         }
-        (Value::String(live), Value::String(wanted)) => {
-            live == wanted || quantity::same(live, wanted)
+        (Value::String(live), Value::String(desired)) => {
+            live == desired || quantity::same(live, desired)
         }
-        _ => live == wanted,
+        _ => live == desired,
     }
 }
 
 /// Whether the API server omits this value.
-fn empty(wanted: &Value) -> bool {
-    match wanted {
+fn empty(desired: &Value) -> bool {
+    match desired {
         Value::Null => true,
         Value::String(text) => text.is_empty(),
         Value::Object(fields) => fields.values().all(empty),
@@ -245,16 +245,16 @@ fn empty(wanted: &Value) -> bool {
 }
 
 /// Whether the claim templates differ, which cannot be changed.
-fn claim_templates_differ(set: &StatefulSet, wanted: &Rendered) -> bool {
-    let wanted = serde_json::from_value::<StatefulSet>(wanted.value.clone());
+fn claim_templates_differ(set: &StatefulSet, desired: &Rendered) -> bool {
+    let desired = serde_json::from_value::<StatefulSet>(desired.value.clone());
     let template = |set: &StatefulSet| {
         let claim = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?.clone();
         let class = claim.spec.as_ref()?.storage_class_name.clone();
         Some(((claim.metadata.labels.clone(), class), requested(&claim)?.clone()))
     };
-    let templates = wanted.ok().as_ref().and_then(template).zip(template(set));
-    templates.is_some_and(|((wanted, size), (live, live_size))| {
-        wanted != live || !quantity::same(&size.0, &live_size.0)
+    let templates = desired.ok().as_ref().and_then(template).zip(template(set));
+    templates.is_some_and(|((desired, size), (live, live_size))| {
+        desired != live || !quantity::same(&size.0, &live_size.0)
     })
 }
 

@@ -130,30 +130,30 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_whose_name_is_taken_does_not_stop_the_others() {
-        let mut wanted = with_second_pool(3, 10);
-        let mut observed = running(&wanted);
+    fn name_conflict_does_not_block_other_pools() {
+        let mut desired = with_second_pool(3, 10);
+        let mut observed = running(&desired);
         let key = ("ConfigMap".to_owned(), "events-more".to_owned());
         let owners = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"];
         owners[0]["uid"] = json!("another");
         owners[0]["name"] = json!("events-m");
-        let conflict = exclude_conflicting(&mut wanted, &observed).unwrap().unwrap();
+        let conflict = exclude_conflicting(&mut desired, &observed).unwrap().unwrap();
         assert_eq!(conflict.reason(), "NameTaken");
         let message = conflict.to_string();
         let expected = "ConfigMap events-more belongs to KafkaCluster events-m: rename this";
         assert!(message.starts_with(expected), "{message}");
-        assert_eq!(wanted, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
+        assert_eq!(desired, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
     }
 
     #[test]
-    fn controllers_do_not_lose_their_votes_because_a_name_is_taken() {
-        let mut wanted = with_second_pool(3, 10);
-        wanted.known_voters = wanted.voters.clone();
-        let mut observed = running(&wanted);
+    fn name_conflict_does_not_remove_voters() {
+        let mut desired = with_second_pool(3, 10);
+        desired.known_voters = desired.voters.clone();
+        let mut observed = running(&desired);
         let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
         observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0]["uid"] =
             json!("another");
-        assert_eq!(exclude_conflicting(&mut wanted, &observed).unwrap_err().reason(), "NameTaken");
+        assert_eq!(exclude_conflicting(&mut desired, &observed).unwrap_err().reason(), "NameTaken");
     }
 
     #[test]
@@ -161,9 +161,9 @@ mod tests {
         let mut observed = running(&cluster(|raw| raw.spec.node_pools[0].replicas = 3));
         let more = &with_second_pool(3, 10).pools[1];
         observed.claims.insert(more.claim(5), PersistentVolumeClaim::default());
-        let mut wanted = with_second_pool(3, 10);
-        let conflict = exclude_conflicting(&mut wanted, &observed).unwrap().unwrap();
+        let mut desired = with_second_pool(3, 10);
+        let conflict = exclude_conflicting(&mut desired, &observed).unwrap().unwrap();
         assert_eq!(conflict.reason(), "DisksOfOtherNodes");
-        assert_eq!(wanted, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
+        assert_eq!(desired, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
     }
 }

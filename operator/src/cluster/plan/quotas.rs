@@ -25,10 +25,10 @@ pub(crate) fn request(cluster: &Cluster, live: Option<&KafkaState>) -> Option<Ad
     if cluster.default_quotas.is_none() && !cluster.known_default_quotas.managed {
         return None;
     }
-    let wanted = cluster.default_quotas.as_ref().map(values).unwrap_or_default();
+    let desired = cluster.default_quotas.as_ref().map(values).unwrap_or_default();
     let change: DefaultQuotaChange = NAMES
         .into_iter()
-        .zip(wanted)
+        .zip(desired)
         .filter(|((_, key), value)| found.get(*key) != value.as_ref())
         .map(|((_, key), value)| (key.to_owned(), value))
         .collect();
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn the_spec_replaces_the_defaults_of_the_brokers() {
+    fn spec_overrides_broker_default_quotas() {
         let cluster = with_spec(json!({"requestPercentage": 50}), false);
         let other = brokers_with(json!({"producer_byte_rate": 1024}));
         let expected = json!({"producer_byte_rate": null, "request_percentage": 50});
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_operators_defaults_are_removed_with_the_field() {
+    fn removes_only_managed_default_quotas() {
         let live = brokers_with(json!({"request_percentage": 50}));
         let unmanaged = with_spec(Value::Null, false);
         assert_eq!(change(&unmanaged, &live), Value::Null);
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn the_operator_is_exempted_from_defaults_that_it_did_not_set() {
+    fn exempts_operator_from_unmanaged_default_quotas() {
         let mut cluster = with_spec(Value::Null, false);
         cluster.stage = TlsStage::TlsOnly;
         let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn the_status_shows_a_misspelt_quota_as_unlimited() {
+    fn reports_misspelled_quota_as_unlimited() {
         let cluster = with_spec(json!({"requestPercentage": 50, "producerBytesRate": 1}), false);
         let applied = brokers_with(change(&cluster, &brokers_with(json!({}))));
         let expected = "producerByteRate unlimited, consumerByteRate unlimited, \

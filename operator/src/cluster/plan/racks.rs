@@ -70,7 +70,7 @@ pub(crate) fn mark_outdated(
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| !rack.is_empty() && rack != NO_RACK)
     };
-    // For a fenced broker the controllers may still have the rack of its previous process.
+    // A fenced broker may still be registered with its previous rack.
     let lacks = |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
     let waits = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
     for (node, _) in nodes.iter_mut().zip(waits).filter(|(_, waits)| *waits) {
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_that_no_node_has_is_reported_when_the_spec_names_it() {
+    fn reports_missing_explicit_topology_label() {
         let reported = |key: Option<&str>, written: &str| {
             let cluster = cluster(|raw| {
                 raw.spec.node_pools[0].replicas = 3;

@@ -112,12 +112,12 @@ pub(crate) fn to_unregister(
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Vec<i32> {
-    let wanted: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
+    let desired: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
     let has_pod = |id: i32| observed.pods.keys().any(|name| name.ends_with(&format!("-{id}")));
     let gone = |live: &KafkaState| {
         let fenced = live.brokers.iter().filter(|(_, broker)| broker.fenced).map(|(id, _)| *id);
         let gone = fenced.filter(|id| {
-            !wanted.contains(id) && !has_pod(*id) && held(&BTreeSet::from([*id]), live).is_none()
+            !desired.contains(id) && !has_pod(*id) && held(&BTreeSet::from([*id]), live).is_none()
         });
         gone.collect()
     };

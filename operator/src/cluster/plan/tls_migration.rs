@@ -62,13 +62,13 @@ pub(crate) fn progress(
 pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
     let is_open =
         !cluster.has_tls() && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
-    let wanted = if is_open { TlsStage::Plaintext } else { TlsStage::TlsOnly };
+    let desired = if is_open { TlsStage::Plaintext } else { TlsStage::TlsOnly };
     let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
     if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
         // A node without peers needs only one restart.
-        return wanted;
+        return desired;
     }
-    let next = next(wanted, stages(observed));
+    let next = next(desired, stages(observed));
     if next > TlsStage::AcceptsTls && has_just_reached(next.before(), observed) {
         return next.before();
     }
@@ -193,16 +193,16 @@ fn config_of(set: &StatefulSet) -> Option<&String> {
     template.annotations.as_ref()?.get(CONFIG)
 }
 
-/// Returns the next stage towards `wanted`, waiting for nodes at earlier stages.
-fn next(wanted: TlsStage, seen: impl Iterator<Item = TlsStage>) -> TlsStage {
+/// Returns the next stage towards `desired`, waiting for nodes at earlier stages.
+fn next(desired: TlsStage, seen: impl Iterator<Item = TlsStage>) -> TlsStage {
     let (first, last) = seen.fold((None, None), |(first, last): (Option<TlsStage>, _), stage| {
         let first = first.map_or(stage, |first| first.min(stage));
         (Some(first), last.max(Some(stage)))
     });
     match (first, last) {
-        (Some(first), _) if first < wanted => first.after(),
-        (_, Some(last)) if last > wanted => last.before(),
-        _ => wanted,
+        (Some(first), _) if first < desired => first.after(),
+        (_, Some(last)) if last > desired => last.before(),
+        _ => desired,
     }
 }
 
@@ -217,15 +217,15 @@ pub(crate) mod tests {
 
     #[test]
     fn only_adjacent_stages_run_together() {
-        for (wanted, mut stage) in
+        for (desired, mut stage) in
             [(TlsStage::TlsOnly, TlsStage::Plaintext), (TlsStage::Plaintext, TlsStage::TlsOnly)]
         {
             let mut rolls = 0;
-            while stage != wanted {
-                let target = next(wanted, [stage; 3].into_iter());
+            while stage != desired {
+                let target = next(desired, [stage; 3].into_iter());
                 assert!(target == stage.after() || target == stage.before());
                 // The stage does not advance during a rolling update.
-                assert_eq!(next(wanted, [stage, target, target].into_iter()), target);
+                assert_eq!(next(desired, [stage, target, target].into_iter()), target);
                 stage = target;
                 rolls += 1;
             }
@@ -257,7 +257,7 @@ pub(crate) mod tests {
 
     #[test]
     fn excludes_tls_listeners_for_image_without_tls() {
-        let wanted = |is_open: bool, image: &str| {
+        let desired = |is_open: bool, image: &str| {
             let mut cluster = cluster(|raw| {
                 raw.spec.image = Some(image.to_owned());
                 if !is_open {
@@ -272,25 +272,28 @@ pub(crate) mod tests {
         let observed = running(&cluster(|_| {}));
         let (old, new) = (KafkaState { lacks_tls: true, ..healthy() }, healthy());
         let image = "barnabas/broker:test";
-        let mut held = wanted(true, image);
+        let mut held = desired(true, image);
         let why = exclude_conflicting(&mut held, &observed, Some(&old)).unwrap().unwrap();
         assert_eq!(why.reason(), "ImageTooOld");
         assert_eq!((held.stage, held.listeners.len()), (TlsStage::Plaintext, 1));
-        assert_eq!(exclude_conflicting(&mut wanted(false, image), &observed, Some(&old)), Err(why));
+        assert_eq!(
+            exclude_conflicting(&mut desired(false, image), &observed, Some(&old)),
+            Err(why)
+        );
         let proceeds = |mut cluster: Cluster, live: &KafkaState| {
             exclude_conflicting(&mut cluster, &observed, Some(live)) == Ok(None)
                 && cluster.stage == TlsStage::AcceptsTls
         };
-        assert!(proceeds(wanted(true, image), &new));
+        assert!(proceeds(desired(true, image), &new));
         assert!(
-            proceeds(wanted(true, "barnabas/broker:next"), &old),
+            proceeds(desired(true, "barnabas/broker:next"), &old),
             "the image is being upgraded"
         );
     }
 
     #[test]
     fn enabling_tls_runs_all_stages() {
-        let mut wanted = cluster(|raw| {
+        let mut desired = cluster(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.node_pools[0].replicas = 3;
         });
@@ -298,9 +301,9 @@ pub(crate) mod tests {
         for expected in
             [TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly, TlsStage::TlsOnly]
         {
-            assert_eq!(stage(&wanted, &observed, None), expected);
-            wanted.stage = expected;
-            observed = running(&wanted);
+            assert_eq!(stage(&desired, &observed, None), expected);
+            desired.stage = expected;
+            observed = running(&desired);
         }
     }
 
@@ -315,7 +318,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn no_node_that_still_starts_is_restarted_for_the_next_stage() {
+    fn next_stage_waits_for_starting_nodes() {
         for (now, after) in [
             (TlsStage::AcceptsTls, TlsStage::PrefersTls),
             (TlsStage::PrefersTls, TlsStage::TlsOnly),

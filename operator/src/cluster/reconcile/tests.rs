@@ -45,7 +45,7 @@ fn backs_off_while_unchanged() {
 }
 
 #[test]
-fn a_single_node_at_rest_causes_no_work() {
+fn idle_single_node_causes_no_work() {
     let cluster = cluster(|_| {});
     let observed = running(&cluster);
     let nodes = nodes(&cluster, &observed);
@@ -185,12 +185,12 @@ async fn reports_admission_denial_with_any_code() {
 }
 
 /// The objects of a running cluster, keyed by path suffix.
-fn objects(wanted: &Cluster) -> BTreeMap<String, Value> {
-    let observed = running(wanted);
+fn objects(desired: &Cluster) -> BTreeMap<String, Value> {
+    let observed = running(desired);
     let object = |it: &Rendered| {
         (format!("{}/{}", it.api.plural, it.name), observed.object(it).unwrap().clone())
     };
-    let mut objects: BTreeMap<String, Value> = build(wanted).iter().map(object).collect();
+    let mut objects: BTreeMap<String, Value> = build(desired).iter().map(object).collect();
     let lists = [
         ("statefulsets", json!(observed.stateful_sets.values().collect::<Vec<_>>())),
         ("persistentvolumeclaims", json!(observed.claims.values().collect::<Vec<_>>())),
@@ -211,7 +211,7 @@ fn with_cluster_id(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
 }
 
 #[tokio::test]
-async fn a_cluster_at_rest_is_read_once_until_something_changes() {
+async fn caches_idle_cluster_until_changed() {
     let (context, requests) = serve_objects(objects(&cluster(|_| {})), written).await;
     let raw = with_cluster_id(|_| {});
     let reads = async || {
@@ -347,7 +347,7 @@ fn status_and_template(requests: &Requests) -> (String, String) {
 }
 
 #[tokio::test]
-async fn nodes_of_a_new_cluster_use_tls_whatever_its_clients_do() {
+async fn new_cluster_uses_inter_node_tls() {
     let (context, requests) = serve(written).await;
     let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
     reconcile(with_cluster_id(ours), context).await.unwrap();
@@ -436,11 +436,11 @@ async fn terminating_namespace_is_not_a_certificate_error() {
 #[tokio::test]
 async fn corrupt_ca_secret_does_not_block_running_nodes() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    let wanted = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
-    let mut objects = objects(&wanted);
+    let desired = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
+    let mut objects = objects(&desired);
     let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
     let corrupt = json!({
-        "metadata": {"ownerReferences": [wanted.owner]},
+        "metadata": {"ownerReferences": [desired.owner]},
         "data": {"nodes-ca.key": ByteString(key.into())},
     });
     objects.insert("secrets/events-authorities".to_owned(), corrupt);
@@ -458,7 +458,7 @@ async fn corrupt_ca_secret_does_not_block_running_nodes() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_is_created_again_gets_certificates_of_its_own() {
+async fn issues_new_certificates_for_recreated_cluster() {
     let (context, requests) = serve(written).await;
     for uid in ["one", "two"] {
         requests.lock().unwrap().clear();
@@ -545,18 +545,18 @@ async fn reports_expiring_certificate_once() {
 }
 
 /// A cluster's CA Secret, annotated for replacement.
-fn cas_to_replace(wanted: &Cluster) -> (String, Value) {
+fn cas_to_replace(desired: &Cluster) -> (String, Value) {
     let now = Timestamp::now().as_second();
     let text = |text: &str| ByteString(text.into());
     let mut data = BTreeMap::new();
     for name in ["nodes", "clients"] {
-        let mut authorities = CaSet::default();
-        authorities.renew(name, now).unwrap();
-        data.insert(format!("{name}-ca.crt"), text(&authorities.certificates()));
-        data.insert(format!("{name}-ca.key"), text(authorities.keys().reveal()));
+        let mut cas = CaSet::default();
+        cas.renew(name, now).unwrap();
+        data.insert(format!("{name}-ca.crt"), text(&cas.certificates()));
+        data.insert(format!("{name}-ca.key"), text(cas.keys().reveal()));
     }
     let metadata = json!({
-        "ownerReferences": [wanted.owner],
+        "ownerReferences": [desired.owner],
         "annotations": {"kafka.barnabas.dev/replace": "true"},
     });
     ("secrets/events-authorities".to_owned(), json!({"metadata": metadata, "data": data}))
@@ -565,9 +565,9 @@ fn cas_to_replace(wanted: &Cluster) -> (String, Value) {
 #[tokio::test]
 async fn reports_ca_rollover_deadline() {
     let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
-    let wanted = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
-    let mut objects = objects(&wanted);
-    objects.extend([cas_to_replace(&wanted)]);
+    let desired = Cluster { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
+    let mut objects = objects(&desired);
+    objects.extend([cas_to_replace(&desired)]);
     let (context, requests) = serve_objects(objects, written).await;
     reconcile(with_cluster_id(with_tls), Arc::clone(&context)).await.unwrap();
     let requests = requests.lock().unwrap();
@@ -575,8 +575,8 @@ async fn reports_ca_rollover_deadline() {
         let found = requests.iter().rfind(|(how, at, _)| how == Method::PATCH && at.ends_with(end));
         found.unwrap().2.clone()
     };
-    let authorities = last("/secrets/events-authorities");
-    let annotation = authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
+    let cas = last("/secrets/events-authorities");
+    let annotation = cas["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
     let (_, since) = annotation.unwrap().split_once(" since ").unwrap();
     let signs = since.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(14 * 24);
     let expected = format!("need the new ca.crt before {}, when", &signs.to_string()[..10]);
@@ -607,8 +607,8 @@ async fn annotation_triggers_ca_replacement() {
             requests.iter().find(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
         found.unwrap().2.clone()
     };
-    let authorities = written("/secrets/events-authorities");
-    let annotation = &authorities["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
+    let cas = written("/secrets/events-authorities");
+    let annotation = &cas["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
     let annotation = annotation.as_str().unwrap();
     assert!(annotation.starts_with("trusted since 2"), "{annotation}");
     for key in ["nodes-ca.crt", "clients-ca.crt"] {
@@ -680,7 +680,7 @@ async fn omits_status_fields_unknown_to_older_crd() {
 }
 
 #[tokio::test]
-async fn a_drain_reads_the_placements_that_tenants_are_allowed() {
+async fn drain_reads_allowed_tenant_placements() {
     let topic = |namespace: &str, name: &str, id: Option<&str>| {
         json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",

@@ -24,7 +24,7 @@ const CA_CERTIFICATE: &str = "ca.crt";
 /// Key suffixes in the node Secret for a listener's keystore and its CA certificates.
 const KEYSTORE_SUFFIX: &str = ".pem";
 const CA_SUFFIX: &str = ".crt";
-/// How many seconds an issuer's clock may be ahead of the operator's.
+/// Tolerated clock skew between an issuer and the operator, in seconds.
 const CLOCK_SKEW: i64 = 60;
 
 type SecretData = BTreeMap<String, String>;
@@ -138,14 +138,14 @@ fn accept_with(
         other => other?,
     };
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
-    let outline = checked(certificate, key, now)?;
-    let is_named = |host: &String| outline.hosts.iter().any(|name| covers(name, host));
+    let summary = validate_key_pair(certificate, key, now)?;
+    let is_named = |host: &String| summary.hosts.iter().any(|name| covers(name, host));
     if let Some(host) = hosts.iter().find(|host| !is_named(host)) {
         return Err(CertificateError::Host(host.clone()));
     }
     let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let trusted = certificates(&ca_bundle).unwrap_or_default();
-    let at = now.max(outline.not_before);
+    let at = now.max(summary.not_before);
     let has_unrelated_ca = match pki::verify_server(&chain, &trusted, at) {
         Ok(()) => false,
         // Up to 0.2.0 `ca.crt` was required, so Secrets of public certificates have placeholders.
@@ -163,22 +163,26 @@ fn accept_with(
 /// Fails if the CA is invalid or cannot sign intermediate CAs.
 pub(crate) fn parent(found: Option<&SecretData>, now: i64) -> Result<ParentCa, CertificateError> {
     let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
-    checked(certificate, key, now)?;
+    validate_key_pair(certificate, key, now)?;
     Ok(ParentCa::new(certificate, key)?)
 }
 
 /// Parses a certificate, and checks that it matches its key and is valid now.
-fn checked(certificate: &str, key: &str, now: i64) -> Result<CertificateSummary, CertificateError> {
-    let outline = pki::summarize(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
+fn validate_key_pair(
+    certificate: &str,
+    key: &str,
+    now: i64,
+) -> Result<CertificateSummary, CertificateError> {
+    let summary = pki::summarize(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let fits = |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
     if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(fits) {
         return Err(CertificateError::KeyMismatch);
     }
-    if outline.not_before > now + CLOCK_SKEW {
+    if summary.not_before > now + CLOCK_SKEW {
         return Err(CertificateError::NotYetValid);
     }
-    if outline.not_after <= now { Err(CertificateError::Expired) } else { Ok(outline) }
+    if summary.not_after <= now { Err(CertificateError::Expired) } else { Ok(summary) }
 }
 
 /// Returns the CA certificates in a Secret.
@@ -187,13 +191,13 @@ fn checked(certificate: &str, key: &str, now: i64) -> Result<CertificateSummary,
 ///
 /// Fails if `ca.crt` is missing or malformed.
 pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, CertificateError> {
-    let authorities = text(found, CA_CERTIFICATE)?;
-    let all = certificates(authorities).ok_or(CertificateError::Malformed(CA_CERTIFICATE))?;
+    let cas = text(found, CA_CERTIFICATE)?;
+    let all = certificates(cas).ok_or(CertificateError::Malformed(CA_CERTIFICATE))?;
     let mut roots = RootCertStore::empty();
     if !all.into_iter().all(|ca| roots.add(ca).is_ok()) {
         return Err(CertificateError::Malformed(CA_CERTIFICATE));
     }
-    Ok(format!("{authorities}\n"))
+    Ok(format!("{cas}\n"))
 }
 
 fn text<'a>(
@@ -251,7 +255,7 @@ pub(crate) fn listener_entries(
     let mut texts: SecretData = files.map(with_default).collect();
     for (listener, given) in &all.trusted {
         let file = truststore_file(listener);
-        let new = given.as_ref().map(|authorities| format!("{}{authorities}", own.trusted));
+        let new = given.as_ref().map(|cas| format!("{}{cas}", own.trusted));
         let last = |text: &String| match found.get(CLIENTS_CA) {
             // The operator's CAs may have changed since.
             Some(before) => text.replacen(before.as_str(), own.trusted, 1),
@@ -266,8 +270,8 @@ pub(crate) fn listener_entries(
         let new = given.as_ref().map(|it| (it.served.reveal().to_owned(), it.ca_bundle.clone()));
         let last = found.get(&file).cloned().zip(found.get(&ca_bundle).cloned());
         match new.or(last) {
-            Some((served, authorities)) => {
-                texts.extend([(file, served), (ca_bundle, authorities)]);
+            Some((served, cas)) => {
+                texts.extend([(file, served), (ca_bundle, cas)]);
             }
             None => {
                 texts.insert(file, own.served.to_owned());
@@ -289,8 +293,8 @@ pub(crate) fn ca_bundle(texts: &SecretData) -> SecretData {
 #[must_use]
 pub(crate) fn served(texts: &SecretData) -> BTreeMap<String, CertificateSummary> {
     let served = |listener: String| {
-        let outline = pki::summarize(texts.get(&keystore_file(&listener))?)?;
-        Some((listener, outline))
+        let summary = pki::summarize(texts.get(&keystore_file(&listener))?)?;
+        Some((listener, summary))
     };
     ca_bundle(texts).into_keys().filter_map(served).collect()
 }

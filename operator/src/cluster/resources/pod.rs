@@ -162,7 +162,7 @@ pub(crate) fn waits_for_rack(pod: &Pod) -> bool {
     has_volume && !pod.annotations().contains_key(RACK)
 }
 
-/// Whether a broker's rack is that of the node that it runs on.
+/// Whether a broker's rack is taken from its Kubernetes node.
 fn has_dynamic_rack(pool: &Pool) -> bool {
     pool.broker && pool.rack.is_none()
 }

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_formed_once() {
+    fn forms_quorum_once() {
         let mut cluster = three();
         cluster.quorum_formed = true;
         assert_eq!(initial_controllers(&cluster), "");

@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stage_of_a_node_is_seen_from_its_configuration() {
+    fn infers_migration_stage_from_node_config() {
         for stage in
             [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly]
         {
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_has_no_configs_of_listeners_for_clients() {
+    fn omits_client_listener_configs_on_controllers() {
         let mut cluster = Cluster { stage: TlsStage::TlsOnly, ..separate() };
         cluster.listeners = secured(TlsStage::TlsOnly, false).listeners;
         let text = text(&cluster, &cluster.pools[0]);

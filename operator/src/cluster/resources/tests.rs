@@ -15,7 +15,7 @@ use crate::k8s::rendered::Rendered;
 
 /// Snapshot of the sample cluster's objects. `UPDATE_SNAPSHOTS=1` regenerates it.
 #[test]
-fn the_sample_renders_as_recorded() {
+fn sample_matches_snapshot() {
     let rendered = build(&cluster(|_| {}));
     let texts: Vec<String> =
         rendered.iter().map(|object| serde_yaml::to_string(&object.value).unwrap()).collect();
@@ -40,7 +40,7 @@ fn stateful_set(rendered: &[Rendered]) -> &Value {
 }
 
 #[test]
-fn pods_keep_to_the_restricted_standard() {
+fn pods_meet_restricted_security_standard() {
     let rendered = build(&cluster(|_| {}));
     let pod = &stateful_set(&rendered)["spec"]["template"]["spec"];
     assert_eq!(pod["securityContext"]["runAsNonRoot"], true);
@@ -55,7 +55,7 @@ fn pods_keep_to_the_restricted_standard() {
 }
 
 #[test]
-fn kubernetes_can_choose_the_users_of_pods() {
+fn supports_platform_assigned_uids() {
     let mut cluster = cluster(|_| {});
     let user = |cluster: &Cluster| {
         let rendered = build(cluster);
@@ -90,7 +90,7 @@ fn ordinals_are_node_ids() {
 }
 
 #[test]
-fn a_config_changes_the_pod_template_and_nothing_else_of_it() {
+fn config_change_alters_only_pod_annotations() {
     let before = build(&cluster(|_| {}));
     let after = build(&cluster(|raw| {
         let value = serde_json::from_str("3").unwrap();
@@ -106,7 +106,7 @@ fn a_config_changes_the_pod_template_and_nothing_else_of_it() {
 }
 
 #[test]
-fn properties_survive_a_reader_of_java_properties() {
+fn escapes_java_properties() {
     let cluster = cluster(|raw| {
         let value = serde_json::from_str(r#"" a\\b""#).unwrap();
         raw.spec.config.insert("max.connections.per.ip.overrides".to_owned(), value);
@@ -146,7 +146,7 @@ fn roles_determine_listeners() {
 }
 
 #[test]
-fn topics_of_a_cluster_of_three_survive_a_broker_by_default() {
+fn three_node_defaults_tolerate_one_broker_failure() {
     let has = |text: &str, line: &str| text.lines().any(|found| found == line);
     let cluster = three();
     let text = properties::text(&cluster, &cluster.pools[0]);
@@ -192,7 +192,7 @@ fn rack_spreading_spans_pools() {
 }
 
 #[test]
-fn a_host_can_be_a_rack() {
+fn supports_hostname_as_rack() {
     let keys = |topology_key: &str| -> Vec<Value> {
         let rack = Rack { topology_key: topology_key.to_owned() };
         let rendered = build(&cluster(|raw| raw.spec.rack = Some(rack)));
@@ -214,7 +214,7 @@ fn drains_stop_while_replicas_are_missing() {
 }
 
 #[test]
-fn a_broker_waits_for_its_rack_unless_the_pool_has_one() {
+fn waits_for_rack_unless_set_by_pool() {
     let arguments = |rendered: &[Rendered]| {
         let pod = &stateful_set(rendered)["spec"]["template"]["spec"];
         (pod["containers"][0]["args"].to_string(), pod["volumes"].to_string())
@@ -304,7 +304,7 @@ fn listener_admits_only_listed_peers() {
 }
 
 #[test]
-fn no_label_admits_pods_of_other_namespaces_to_the_ports_of_the_nodes() {
+fn denies_internal_ports_to_other_namespaces() {
     let rendered = build(&three());
     let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
     let rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
@@ -316,7 +316,7 @@ fn no_label_admits_pods_of_other_namespaces_to_the_ports_of_the_nodes() {
 }
 
 #[test]
-fn an_operator_that_does_not_know_its_namespace_is_admitted_by_its_label() {
+fn admits_operator_by_label_if_namespace_is_unknown() {
     let mut cluster = three();
     cluster.operator_namespace = None;
     let rendered = build(&cluster);

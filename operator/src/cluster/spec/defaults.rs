@@ -42,8 +42,8 @@ pub(crate) fn for_broker_count(cluster: &Cluster) -> BTreeMap<String, String> {
     configs
 }
 
-/// Merges the user's configs over the defaults. Caps replication factors at the broker count, or
-/// the topics for groups and transactions could not be created.
+/// Merges the user's configs over the defaults. Caps replication factors at the broker count so
+/// that internal topics can be created.
 #[must_use]
 pub(crate) fn with_overrides(cluster: &Cluster) -> BTreeMap<String, String> {
     let mut configs = for_broker_count(cluster);

@@ -28,13 +28,13 @@ pub(crate) fn of_spec(config: &Configs) -> impl Iterator<Item = (&'static str, &
 /// Fails if a listener can use none of the cipher suites. The error has its name and its usable
 /// suites.
 pub(crate) fn check(config: &Configs, listeners: &[Listener]) -> Result<(), (String, Vec<String>)> {
-    let wanted = list(config, CIPHER_SUITES);
-    if wanted.is_empty() {
+    let desired = list(config, CIPHER_SUITES);
+    if desired.is_empty() {
         return Ok(());
     }
     for listener in listeners.iter().filter(|listener| listener.has_tls()) {
         let usable = usable_suites(listener, &list(config, PROTOCOLS));
-        if !usable.iter().any(|suite| wanted.contains(&suite.as_str())) {
+        if !usable.iter().any(|suite| desired.contains(&suite.as_str())) {
             return Err((listener.name.clone(), usable));
         }
     }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_listener_needs_a_suite_for_its_versions_and_its_key() {
+    fn requires_cipher_suite_matching_versions_and_key() {
         let modern = "TLS_AES_256_GCM_SHA384";
         let rsa = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
         let ecdsa = "TLS_RSA_WITH_AES_128_CBC_SHA, TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";

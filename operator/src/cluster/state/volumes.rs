@@ -81,6 +81,6 @@ pub(crate) mod tests {
         let mut drained = disks(pool, &[formed, formed]);
         let last = drained.get_mut(&pool.claim(1)).unwrap();
         last.annotations_mut().insert(LEAVING.to_owned(), DRAINED.to_owned());
-        assert_eq!(last_node(pool, &drained), Some(1), "it may still hold replicas");
+        assert_eq!(last_node(pool, &drained), Some(1), "drained broker may hold replicas");
     }
 }

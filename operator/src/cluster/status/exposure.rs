@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn the_status_names_who_can_log_in_without_a_kafka_user() {
+    fn reports_access_without_kafka_user() {
         let cases = [
             (json!({"type": "service-account"}), "every other ServiceAccount"),
             (json!({"type": "tls", "authority": "company"}), "of the CA in Secret company"),

@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn an_impossible_drain_has_a_reason_of_its_own() {
+    fn reports_distinct_reason_for_impossible_drain() {
         let drained = |raw: &mut KafkaCluster| {
             raw.spec.node_pools[0].replicas = 3;
             raw.metadata.annotations = Some([(format!("{DRAIN}1"), "true".to_owned())].into());

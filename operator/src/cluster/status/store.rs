@@ -68,8 +68,7 @@ pub(crate) async fn store_status(
     Ok(Some(written))
 }
 
-/// Writes a status. Fields that the CustomResourceDefinition lacks, because it is older than the
-/// operator, are left out: otherwise no status would be written at all.
+/// Writes a status. Omits fields missing from an outdated CRD, which would fail the whole write.
 async fn write(
     api: &Api<KafkaCluster>,
     cluster: &KafkaCluster,

@@ -73,7 +73,7 @@ fn crashing_broker_stalls_with_termination_message() {
 }
 
 #[test]
-fn an_image_that_is_not_there_stalls_the_cluster() {
+fn missing_image_stalls_cluster() {
     let (_, health) = with_container(&json!({
         "state": {"waiting": {"reason": "ImagePullBackOff", "message": "not found"}},
         "lastState": {},
@@ -141,7 +141,7 @@ fn lost_kubernetes_node_stalls_with_remedy() {
 }
 
 #[test]
-fn a_starting_broker_is_waited_for() {
+fn waits_for_starting_broker() {
     let (_, health) = with_container(&json!({
         "state": {"waiting": {"reason": "ContainerCreating"}}, "lastState": {},
     }));
@@ -149,7 +149,7 @@ fn a_starting_broker_is_waited_for() {
 }
 
 #[test]
-fn a_restart_is_reported_while_the_broker_still_serves() {
+fn reports_restart_while_broker_is_still_ready() {
     let cluster = cluster(|_| {});
     let restart = RollAction::Restart {
         pod: "events-brokers-0".to_owned(),
@@ -275,7 +275,7 @@ fn unavailable_partitions_make_cluster_unready() {
 }
 
 #[test]
-fn the_quorum_is_formed_once_all_nodes_serve_and_one_leads() {
+fn quorum_forms_with_ready_nodes_and_leader() {
     let cluster = three();
     let mut observed = running(&cluster);
     let formed = |observed: &Observed, live: Option<&KafkaState>| {
@@ -289,7 +289,7 @@ fn the_quorum_is_formed_once_all_nodes_serve_and_one_leads() {
 }
 
 #[test]
-fn a_roll_that_a_broken_spec_halts_is_stalled_with_the_reason() {
+fn reports_stalled_roll_with_reason() {
     let mut cluster = three();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);

@@ -36,7 +36,7 @@ fn missing(name: &str) -> Option<ChainError> {
 }
 
 #[test]
-fn the_chain_has_to_lead_to_a_trusted_ca() {
+fn requires_chain_to_trusted_ca() {
     let root = issue("root", None, as_ca);
     let issuing = issue("issuing", Some(&root), as_ca);
     let leaf = issue("kafka", Some(&issuing), |_| {});
@@ -70,7 +70,7 @@ fn intermediates_have_to_be_valid_cas() {
 }
 
 #[test]
-fn a_certificate_for_clients_only_is_rejected_with_and_without_a_ca() {
+fn rejects_client_only_certificate() {
     let root = issue("root", None, as_ca);
     let with = |usage: ExtendedKeyUsagePurpose| {
         issue("kafka", Some(&root), |params| params.extended_key_usages = vec![usage])

@@ -114,7 +114,7 @@ fn rejects_unusable_parent_ca() {
 }
 
 #[test]
-fn nothing_but_certificates_is_passed_on() {
+fn strips_non_certificate_pem_blocks() {
     let (certificate, key) = parent_ca(|_| {});
     let parent = ParentCa::new(&format!("{key}A comment\n{certificate}"), &key).unwrap();
     assert_eq!(parent.certificates, certificate);

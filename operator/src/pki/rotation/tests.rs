@@ -162,7 +162,7 @@ fn rotates_cas_with_lost_keys() {
 }
 
 #[test]
-fn keys_that_were_lost_long_ago_start_nothing() {
+fn long_lost_keys_do_not_trigger_rotation() {
     let mut cluster = Cluster::started();
     cluster.nodes.keys.clear();
     cluster.reconcile(START + DAY);

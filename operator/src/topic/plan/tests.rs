@@ -87,7 +87,7 @@ fn reverts_config_drift_and_adds_partitions() {
 }
 
 #[test]
-fn a_topic_is_adopted_only_when_the_spec_names_all_of_its_configs() {
+fn adopts_topic_only_if_spec_lists_all_configs() {
     let new = validate(&resource(&spec()));
     let found = observed(2, &[("retention.ms", "-1"), ("segment.ms", "9"), (THROTTLED[0], "*")]);
     let TopicStep::Stall { reason, message } = plan(&new, &found) else { panic!() };
@@ -105,7 +105,7 @@ fn a_topic_is_adopted_only_when_the_spec_names_all_of_its_configs() {
 }
 
 #[test]
-fn a_message_names_only_some_of_many_configs() {
+fn truncates_config_list_in_message() {
     let names: Vec<String> = (10..40).map(|number| format!("config.{number}")).collect();
     let configs: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), "1")).collect();
     let new = validate(&resource(&spec()));
@@ -114,7 +114,7 @@ fn a_message_names_only_some_of_many_configs() {
 }
 
 #[test]
-fn partitions_that_are_not_in_the_spec_are_not_managed() {
+fn ignores_partition_count_if_unspecified() {
     let any = topic(&json!({"clusterRef": {"name": "events"}}));
     assert_eq!(plan(&any, &observed(17, &[])), TopicStep::Nothing);
 }
@@ -251,12 +251,12 @@ fn too_few_brokers_waits_or_stalls() {
 }
 
 #[test]
-fn min_isr_is_raised_only_after_the_replicas_are_there() {
-    let wanted = topic(&json!({
+fn raises_min_isr_after_adding_replicas() {
+    let desired = topic(&json!({
         "clusterRef": {"name": "events"}, "replicas": 3, "config": {"min.insync.replicas": 2},
     }));
     let mut found = observed(1, &[]);
-    let TopicStep::Change { configs, replicas, .. } = plan(&wanted, &found) else { panic!() };
+    let TopicStep::Change { configs, replicas, .. } = plan(&desired, &found) else { panic!() };
     assert!(configs.is_empty() && !replicas.is_empty());
     let set = |found: &mut ObservedTopics, isr: &[i32]| {
         if let Some(Ok(state)) = found.topics.get_mut("orders") {
@@ -265,9 +265,9 @@ fn min_isr_is_raised_only_after_the_replicas_are_there() {
         }
     };
     set(&mut found, &[0]);
-    assert!(matches!(plan(&wanted, &found), TopicStep::Wait { reason: "MovingReplicas", .. }));
+    assert!(matches!(plan(&desired, &found), TopicStep::Wait { reason: "MovingReplicas", .. }));
     set(&mut found, &[0, 1]);
-    let TopicStep::Change { configs, .. } = plan(&wanted, &found) else { panic!() };
+    let TopicStep::Change { configs, .. } = plan(&desired, &found) else { panic!() };
     assert_eq!(configs["min.insync.replicas"].as_deref(), Some("2"));
 }
 
@@ -430,7 +430,7 @@ fn only_deletion_policy_delete_deletes() {
 }
 
 #[test]
-fn a_topic_that_was_never_adopted_outlives_its_resource() {
+fn retains_unadopted_topic_on_deletion() {
     let matching = observed(3, &[("retention.ms", "1000")]);
     let planned = |change: Value, observed: &ObservedTopics| plan(&deleted(&change), observed);
     // Created by an operator that exited before writing the status.
@@ -485,7 +485,7 @@ fn finalizer_is_set_only_if_topic_must_be_deleted() {
 }
 
 #[test]
-fn the_oldest_of_two_resources_has_the_topic() {
+fn oldest_resource_owns_topic() {
     let created = |name: &str, uid: &str, at: &str| {
         let spec = json!({"clusterRef": {"name": "events"}, "topicName": "t"});
         let mut raw = (*resource(&spec)).clone();
@@ -528,7 +528,7 @@ fn many_steps_make_one_request_of_each_kind() {
 }
 
 #[test]
-fn a_drained_broker_gets_no_more_replicas() {
+fn assigns_no_replicas_to_drained_broker() {
     let mut found = observed(3, &[("retention.ms", "1000")]);
     found.layout.drained = [1].into();
     let mut spec = spec();

@@ -27,7 +27,7 @@ fn topic_in_sync_is_ready() {
 }
 
 #[test]
-fn the_id_of_a_topic_is_kept_from_its_adoption_on() {
+fn keeps_topic_id_after_adoption() {
     let mut topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let observed = observed(3, &[("retention.ms", "-1")]);
     let id = |topic: &Topic, step: &TopicStep| {
@@ -46,7 +46,7 @@ fn the_id_of_a_topic_is_kept_from_its_adoption_on() {
 }
 
 #[test]
-fn offline_partitions_keep_a_topic_from_being_ready() {
+fn offline_partitions_make_topic_unready() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let mut observed = observed(3, &[]);
     if let Some(Ok(state)) = observed.topics.get_mut("orders") {
@@ -80,7 +80,7 @@ fn under_replicated_topic_stays_ready() {
 }
 
 #[test]
-fn a_topic_whose_replicas_are_to_move_stays_ready() {
+fn stays_ready_with_planned_reassignment() {
     let spec = json!({"clusterRef": {"name": "events"}, "replicas": 2});
     let topic = validate(&resource(&spec));
     let ready = |observed: &ObservedTopics, partitions: Option<i32>| {
@@ -101,7 +101,7 @@ fn a_topic_whose_replicas_are_to_move_stays_ready() {
 }
 
 #[test]
-fn a_topic_that_waits_for_moving_replicas_stays_ready() {
+fn stays_ready_during_reassignment() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
     let step = TopicStep::Wait { reason: "MovingReplicas", message: String::new() };
     let status = status(&topic, &observed(3, &[]), &step, Timestamp::UNIX_EPOCH);

@@ -184,7 +184,7 @@ fn reconciles_and_releases_group_configs() {
 }
 
 #[test]
-fn a_user_that_exists_is_adopted_only_if_it_loses_nothing() {
+fn adopts_existing_user_only_if_lossless() {
     let reason =
         |user: &User, observed: &ObservedUsers, password| match plan(user, observed, password) {
             UserStep::Stall { reason, message } => (reason, message),
@@ -240,7 +240,7 @@ fn waits_for_controller_authorizer() {
 }
 
 #[test]
-fn another_mechanism_replaces_the_credential() {
+fn mechanism_change_replaces_credential() {
     let user = adopted(&json!({"authentication": {"type": "scram-sha-256"}}));
     let change = changed(plan(&user, &converged(&user), Some(PASSWORD)));
     assert_eq!(change.password, Some(ScramMechanism::Sha256));

@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_subject_as_tools_print_it_gets_the_spelling_of_the_brokers() {
+    fn suggests_canonical_subject() {
         let (app, company) = ("CN=app,O=Example", r"CN=app,O=Example\, Inc.,C=DE");
         let mail = "1.2.840.113549.1.9.1=#16056140622e63,CN=app";
         for (given, expected) in [
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn every_name_that_a_broker_writes_is_accepted() {
+    fn accepts_all_canonical_subjects() {
         let values = [" a=b#c ", "a, O=b", "\"a\"", "a\\", "a\\ ", "#ab", "a\\41", "a/b", "", " "];
         for value in values.map(escaped) {
             for name in [format!("CN={value},O=x"), format!("CN=x+OU=y,O={value}")] {
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_no_subject_is_rejected_without_a_spelling() {
+    fn rejects_invalid_subject_without_suggestion() {
         for name in ["colour=red,CN=app", "=", "CN=app\\", r"CN=\ff", "CN=#0c0161,O=x", "/="] {
             assert!(problem(name).unwrap().contains("RFC 2253 form"), "{name}");
         }

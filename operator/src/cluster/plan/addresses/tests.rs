@@ -45,7 +45,7 @@ fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
     observed
 }
 
-/// The address that the broker gets for the external listener, if it gets one.
+/// Returns the broker's external listener address, if any.
 fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let actions = missing(cluster, observed);
     let [KubeAction::SetAddresses { addresses, .. }] = actions.as_slice() else {
@@ -57,7 +57,7 @@ fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
 }
 
 #[test]
-fn a_broker_gets_the_port_of_its_kubernetes_node() {
+fn advertises_node_port() {
     let cluster = with_external_listener(&json!({"type": "nodePort"}));
     let mut observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
     assert_eq!(new_address(&cluster, &observed).as_deref(), Some("172.18.0.3:31234"));
@@ -85,7 +85,11 @@ fn bootstrap_servers_are_stable_while_pod_is_recreated() {
         bootstrap(&cluster, &listener, &observed).unwrap()
     };
     assert_eq!(servers("172.18.0.3:31234", false), "172.18.0.3:31234");
-    assert_eq!(servers("172.18.0.2:31234", true), "172.18.0.3:31234", "it has moved");
+    assert_eq!(
+        servers("172.18.0.2:31234", true),
+        "172.18.0.3:31234",
+        "address should follow the pod"
+    );
 }
 
 #[test]
@@ -130,7 +134,7 @@ fn restart(cluster: &Cluster, service: &Value, addresses: &str) -> Option<&'stat
 }
 
 #[test]
-fn a_broker_that_advertises_outdated_addresses_is_restarted() {
+fn restarts_broker_with_outdated_addresses() {
     let cluster = with_external_listener(&json!({"type": "nodePort"}));
     let observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
     let (right, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
@@ -140,7 +144,7 @@ fn a_broker_that_advertises_outdated_addresses_is_restarted() {
 }
 
 #[test]
-fn a_broker_is_not_restarted_while_its_load_balancer_has_the_advertised_address() {
+fn skips_restart_while_load_balancer_address_matches() {
     let cluster = with_external_listener(&json!({"type": "loadBalancer"}));
     let balancer = |addresses: &[&str]| {
         let ingress: Vec<Value> = addresses.iter().map(|ip| json!({"ip": ip})).collect();
@@ -168,7 +172,7 @@ fn sni_addresses_are_static() {
 }
 
 #[test]
-fn a_pod_with_other_listeners_gets_no_addresses() {
+fn skips_pod_with_different_listeners() {
     let old = with_external_listener(&json!({"type": "nodePort", "name": "home"}));
     let new = with_external_listener(&json!({"type": "nodePort"}));
     let mut observed = waiting(&new, 0, &json!({"nodePort": 31_234}));

@@ -23,7 +23,7 @@ fn with_marks(marked: &[i32], mark: &str) -> Observed {
 }
 
 /// A cluster with this desired broker count.
-fn wanted(brokers: i32, observed: &Observed) -> Cluster {
+fn cluster_with_brokers(brokers: i32, observed: &Observed) -> Cluster {
     let mut cluster = three();
     cluster.pools[0].replicas = brokers;
     cluster.leaving = scale::leaving(&cluster, observed);
@@ -53,7 +53,7 @@ fn cordon(id: i32, leaving: bool) -> PlanStep {
 fn cordons_broker_before_removing_it() {
     let reconcile = |marked: &[i32], live: &KafkaState| {
         let observed = with_disks(marked);
-        let mut cluster = wanted(2, &observed);
+        let mut cluster = cluster_with_brokers(2, &observed);
         let waits = hold(&mut cluster, &observed, Some(live));
         assert_eq!(cluster.brokers(), if waits.is_some() { 3 } else { 2 });
         assert!(cluster.voters.contains(&2));
@@ -72,7 +72,7 @@ fn cordons_broker_before_removing_it() {
 fn removes_broker_that_never_started() {
     let reconcile = |marked: &[i32]| {
         let observed = with_disks(marked);
-        let mut cluster = wanted(2, &observed);
+        let mut cluster = cluster_with_brokers(2, &observed);
         let mut live = cordoned(true);
         live.brokers.remove(&2);
         let waits = hold(&mut cluster, &observed, Some(&live));
@@ -85,21 +85,21 @@ fn removes_broker_that_never_started() {
 #[test]
 fn uncordons_retained_broker() {
     let observed = with_disks(&[2]);
-    let mut cluster = wanted(3, &observed);
+    let mut cluster = cluster_with_brokers(3, &observed);
     assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
     let again = [cordon(2, false), mark(2, false)];
     assert_eq!(steps(&cluster, &observed, Some(&healthy())), again);
     let mut live = healthy();
     live.brokers.remove(&2);
-    assert_eq!(steps(&cluster, &observed, Some(&live)), [], "it has not come back yet");
+    assert_eq!(steps(&cluster, &observed, Some(&live)), [], "broker has not rejoined yet");
     assert_eq!(steps(&cluster, &observed, None), []);
     assert_eq!(steps(&cluster, &with_disks(&[]), Some(&healthy())), []);
 }
 
 #[test]
-fn a_drained_broker_stays_and_gets_no_new_replicas() {
+fn keeps_drained_broker_cordoned() {
     let observed = with_disks(&[]);
-    let mut cluster = wanted(3, &observed);
+    let mut cluster = cluster_with_brokers(3, &observed);
     cluster.drained = [1].into();
     assert_eq!(hold(&mut cluster, &observed, Some(&healthy())), None);
     let first = [mark_as(1, Some(DRAINED)), cordon(1, true)];
@@ -110,7 +110,7 @@ fn a_drained_broker_stays_and_gets_no_new_replicas() {
 #[test]
 fn marks_pvc_of_drained_broker_for_removal() {
     let observed = with_marks(&[2], DRAINED);
-    let mut cluster = wanted(2, &observed);
+    let mut cluster = cluster_with_brokers(2, &observed);
     cluster.drained = [2].into();
     let live = cordoned(true);
     assert!(hold(&mut cluster, &observed, Some(&live)).is_some());

@@ -80,7 +80,7 @@ fn converged_cluster_needs_no_steps() {
 }
 
 #[test]
-fn a_pod_gets_its_rack_once_its_node_is_known() {
+fn sets_rack_once_pod_is_scheduled() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     let name = "events-brokers-0".to_owned();
@@ -199,7 +199,7 @@ fn detects_removed_field() {
 }
 
 #[test]
-fn a_pod_of_an_older_revision_is_restarted_once() {
+fn restarts_outdated_pod_once() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
@@ -302,7 +302,7 @@ fn recreated_stateful_set_keeps_restarted_at_annotation() {
 }
 
 #[test]
-fn no_pod_is_restarted_before_the_stateful_set_has_been_seen() {
+fn defers_restart_until_stateful_set_is_observed() {
     let cluster = cluster(|_| {});
     let mut observed = running(&cluster);
     observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "older"));
@@ -313,8 +313,8 @@ fn no_pod_is_restarted_before_the_stateful_set_has_been_seen() {
 
 /// The action that replaces the StatefulSet of `cluster`.
 fn replaced(cluster: &Cluster) -> KubeAction {
-    let mut wanted = build(cluster).into_iter();
-    let successor = wanted.find(|object| object.api.kind == "StatefulSet").unwrap();
+    let mut desired = build(cluster).into_iter();
+    let successor = desired.find(|object| object.api.kind == "StatefulSet").unwrap();
     KubeAction::Replace { name: "events-brokers".to_owned(), uid: "set".to_owned(), successor }
 }
 
@@ -347,7 +347,7 @@ fn replaces_stateful_set_only_for_changed_claim_template() {
         requests.insert("storage".to_owned(), Quantity(size.to_owned()));
         observed
     };
-    assert_eq!(steps(&cluster, &with_size("1100u")), [], "it was applied with this spec");
+    assert_eq!(steps(&cluster, &with_size("1100u")), [], "spec is already applied");
     let mut older = with_size("1Gi");
     let key = ("StatefulSet".to_owned(), "events-brokers".to_owned());
     let set = older.objects.get_mut(&key).unwrap();
@@ -366,8 +366,8 @@ fn foreign_object_is_a_conflict() {
     let key = ("ConfigMap".to_owned(), "events-brokers".to_owned());
     let owner = &mut observed.objects.get_mut(&key).unwrap()["metadata"]["ownerReferences"][0];
     owner["uid"] = json!("another");
-    let wanted: Vec<Rendered> = build(&cluster);
-    let conflict = changes(&cluster, &wanted, &observed);
+    let desired: Vec<Rendered> = build(&cluster);
+    let conflict = changes(&cluster, &desired, &observed);
     let (object, owner) = ("ConfigMap events-brokers", "belongs to KafkaCluster events");
     let foreign = Conflict::Foreign { object: object.to_owned(), owner: owner.to_owned() };
     assert_eq!(conflict, Err(foreign));
@@ -502,7 +502,7 @@ fn deletes_routes_before_their_service() {
 }
 
 #[test]
-fn options_for_a_load_balancer_stay_on_its_service() {
+fn preserves_load_balancer_annotations() {
     let cluster = cluster(|raw| {
         let listener = json!({
             "name": "partners", "port": 9095, "tls": true, "authentication": {"type": "tls"},

@@ -40,9 +40,9 @@ fn corrected(size: &str, request: &str, capacity: &str) -> Option<String> {
 }
 
 #[test]
-fn a_request_follows_the_spec_as_long_as_it_can() {
+fn storage_request_follows_spec_when_possible() {
     assert_eq!(corrected("2Gi", "1Gi", "1Gi").as_deref(), Some("2Gi"));
-    assert_eq!(corrected("2Gi", "10Ti", "1Gi").as_deref(), Some("2Gi"), "it did not grow");
+    assert_eq!(corrected("2Gi", "10Ti", "1Gi").as_deref(), Some("2Gi"), "volume did not expand");
     assert_eq!(corrected("2Gi", "2048Mi", "1Gi"), None);
     // Kubernetes rejects a request at or below the current capacity.
     assert_eq!(corrected("1Gi", "10Ti", "1Gi"), None);
@@ -89,5 +89,5 @@ fn reports_shrink_only_if_spec_was_lowered() {
     let replaced = disk("3Gi", "3Gi", 0);
     assert_eq!(too_large(&small, &replaced), Some(expected));
     assert_eq!(too_large(&with_size("2Gi"), &replaced), None);
-    assert_eq!(max_requested(&small.pools[0], &disk("1Gi", "1Gi", 0)).0, "1Gi", "it was replaced");
+    assert_eq!(max_requested(&small.pools[0], &disk("1Gi", "1Gi", 0)).0, "1Gi", "PVC was replaced");
 }

@@ -89,7 +89,7 @@ fn pauses(nodes: &[Node], live: Option<&KafkaState>) -> String {
 }
 
 #[test]
-fn one_at_a_time_and_the_active_controller_last() {
+fn restarts_sequentially_with_active_controller_last() {
     let live = healthy();
     assert_eq!(restarted(&[old(0), old(1), old(2)], &live).as_deref(), Some("p-0"));
     assert_eq!(restarted(&[new(0), old(1), old(2)], &live).as_deref(), Some("p-2"));
@@ -210,7 +210,7 @@ fn restarts_single_node_immediately() {
 }
 
 #[test]
-fn a_spec_that_does_not_work_halts_the_roll_and_is_replaced_by_the_next() {
+fn broken_spec_halts_roll_until_replaced() {
     let live = healthy();
     let blocking = [node(0, PodState::Stuck, false), old(1), old(2)];
     let message = pauses(&blocking, Some(&live));
@@ -239,7 +239,7 @@ fn waits_on_transient_failure_and_pauses_on_lost_node() {
 }
 
 #[test]
-fn a_node_that_never_starts_with_an_old_spec_is_replaced() {
+fn replaces_node_stuck_on_old_spec() {
     let nodes = [node(0, PodState::Starting, true), new(1), new(2)];
     assert_eq!(restarted(&nodes, &healthy()).as_deref(), Some("p-0"));
     // Without Kafka state, ready nodes may depend on the starting node.
@@ -277,14 +277,14 @@ fn new_node_that_cannot_start_does_not_block() {
 }
 
 #[test]
-fn a_missing_pod_is_waited_for() {
+fn waits_for_missing_pod() {
     let missing = Node { pod: None, ..new(0) };
     let message = waits(&[missing, old(1), old(2)], Some(&healthy()));
     assert!(message.ends_with("waiting for the pod of node 0"), "{message}");
 }
 
 #[test]
-fn partitions_without_a_spare_replica_are_counted_and_do_not_block() {
+fn counts_partitions_without_spare_replica_and_proceeds() {
     let mut live = healthy();
     live.partitions[0].replicas = vec![0];
     live.partitions[0].isr = vec![0];

@@ -36,11 +36,11 @@ fn with_replicas_on(brokers: &[i32]) -> KafkaState {
 }
 
 #[test]
-fn a_broker_stays_while_it_holds_replicas() {
+fn keeps_broker_with_replicas() {
     let observed = running(&with_brokers(3));
-    let mut wanted = with_brokers(2);
-    let reason = hold(&mut wanted, &observed, Some(&with_replicas_on(&[10, 12]))).unwrap();
-    assert_eq!(wanted, with_brokers(3));
+    let mut desired = with_brokers(2);
+    let reason = hold(&mut desired, &observed, Some(&with_replicas_on(&[10, 12]))).unwrap();
+    assert_eq!(desired, with_brokers(3));
     assert_eq!(
         reason,
         "brokers 12 of pool brokers cannot be removed: they hold replicas of 1 partitions (t12). \
@@ -52,54 +52,54 @@ fn a_broker_stays_while_it_holds_replicas() {
 #[test]
 fn does_not_suggest_drain_for_draining_broker() {
     let observed = running(&with_brokers(3));
-    let mut wanted = with_brokers(2);
-    wanted.drained = [12].into();
-    assert_eq!(hold(&mut wanted, &observed, Some(&with_replicas_on(&[12]))), None);
-    assert_eq!(wanted.brokers(), 3, "retained until empty");
+    let mut desired = with_brokers(2);
+    desired.drained = [12].into();
+    assert_eq!(hold(&mut desired, &observed, Some(&with_replicas_on(&[12]))), None);
+    assert_eq!(desired.brokers(), 3, "retained until empty");
 }
 
 #[test]
 fn retains_broker_while_replicas_are_unknown() {
     let observed = running(&with_brokers(3));
-    let mut wanted = with_brokers(2);
-    assert!(hold(&mut wanted, &observed, None).is_some());
-    assert_eq!(wanted, with_brokers(3));
+    let mut desired = with_brokers(2);
+    assert!(hold(&mut desired, &observed, None).is_some());
+    assert_eq!(desired, with_brokers(3));
 }
 
 #[test]
-fn a_broker_stays_while_the_stateful_set_is_replaced() {
+fn keeps_broker_during_stateful_set_replacement() {
     let mut observed = running(&with_brokers(3));
     observed.stateful_sets.clear();
-    let mut wanted = with_brokers(2);
-    assert!(hold(&mut wanted, &observed, Some(&with_replicas_on(&[12]))).is_some());
-    assert_eq!(wanted, with_brokers(3));
+    let mut desired = with_brokers(2);
+    assert!(hold(&mut desired, &observed, Some(&with_replicas_on(&[12]))).is_some());
+    assert_eq!(desired, with_brokers(3));
     let left = observed.pods.get_mut("events-brokers-12").unwrap();
     left.metadata.deletion_timestamp =
         Some(serde_json::from_str("\"2026-11-21T12:00:00Z\"").unwrap());
-    let mut wanted = with_brokers(2);
-    assert_eq!(hold(&mut wanted, &observed, None), None, "terminating pods of an earlier cluster");
+    let mut desired = with_brokers(2);
+    assert_eq!(hold(&mut desired, &observed, None), None, "terminating pods of an earlier cluster");
 }
 
 #[test]
 fn unregisters_empty_broker_after_pod_is_gone() {
     let mut observed = running(&with_brokers(3));
     let live = with_replicas_on(&[10, 11]);
-    let mut wanted = with_brokers(2);
-    assert_eq!(hold(&mut wanted, &observed, Some(&live)), None);
-    assert_eq!(wanted, with_brokers(2));
-    assert_eq!(to_unregister(&wanted, &observed, Some(&live)), Vec::<i32>::new());
+    let mut desired = with_brokers(2);
+    assert_eq!(hold(&mut desired, &observed, Some(&live)), None);
+    assert_eq!(desired, with_brokers(2));
+    assert_eq!(to_unregister(&desired, &observed, Some(&live)), Vec::<i32>::new());
     observed.pods.remove("events-brokers-12");
-    assert_eq!(to_unregister(&wanted, &observed, Some(&live)), [12]);
+    assert_eq!(to_unregister(&desired, &observed, Some(&live)), [12]);
     assert_eq!(to_unregister(&with_brokers(3), &observed, Some(&live)), Vec::<i32>::new());
     let holding = with_replicas_on(&[12]);
-    assert_eq!(to_unregister(&wanted, &observed, Some(&holding)), Vec::<i32>::new());
+    assert_eq!(to_unregister(&desired, &observed, Some(&holding)), Vec::<i32>::new());
 }
 
 #[test]
 fn scale_up_is_never_blocked() {
-    let mut wanted = separate();
-    assert_eq!(hold(&mut wanted, &running(&with_brokers(1)), None), None);
-    assert_eq!(wanted, separate());
+    let mut desired = separate();
+    assert_eq!(hold(&mut desired, &running(&with_brokers(1)), None), None);
+    assert_eq!(desired, separate());
 }
 
 /// Like [`with_brokers`], plus a pool that starts at ID 12.
@@ -115,26 +115,26 @@ fn and_another_pool(brokers: i32) -> Cluster {
 }
 
 #[test]
-fn a_new_pool_waits_until_its_node_ids_are_free() {
+fn defers_new_pool_until_node_ids_are_free() {
     let mut observed = running(&with_brokers(3));
-    let mut wanted = and_another_pool(2);
-    let reason = wait_for_ids(&mut wanted, &observed).unwrap();
+    let mut desired = and_another_pool(2);
+    let reason = wait_for_ids(&mut desired, &observed).unwrap();
     assert_eq!(reason, "pool more is waiting for node ID 12, which pool brokers still uses");
-    assert_eq!(wanted, with_brokers(2));
+    assert_eq!(desired, with_brokers(2));
 
     let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
     set.spec.as_mut().unwrap().replicas = Some(2);
     let shuts_down = wait_for_ids(&mut and_another_pool(2), &observed);
     assert!(shuts_down.is_some());
     observed.pods.remove("events-brokers-12");
-    let mut wanted = and_another_pool(2);
-    assert_eq!(wait_for_ids(&mut wanted, &observed), None);
-    assert_eq!(wanted, and_another_pool(2));
-    assert_eq!(wait_for_ids(&mut wanted, &running(&and_another_pool(2))), None);
+    let mut desired = and_another_pool(2);
+    assert_eq!(wait_for_ids(&mut desired, &observed), None);
+    assert_eq!(desired, and_another_pool(2));
+    assert_eq!(wait_for_ids(&mut desired, &running(&and_another_pool(2))), None);
 }
 
 #[test]
-fn controllers_of_a_pool_that_waits_do_not_vote_yet() {
+fn excludes_deferred_pool_from_voters() {
     let both = |replicas: [i32; 2]| {
         cluster(|raw| {
             let pools = &mut raw.spec.node_pools;
@@ -144,7 +144,7 @@ fn controllers_of_a_pool_that_waits_do_not_vote_yet() {
         })
     };
     let observed = running(&cluster(|raw| raw.spec.node_pools[0].replicas = 3));
-    let mut wanted = both([2, 1]);
-    assert!(wait_for_ids(&mut wanted, &observed).is_some());
-    assert_eq!(wanted.voters, [0, 1].into());
+    let mut desired = both([2, 1]);
+    assert!(wait_for_ids(&mut desired, &observed).is_some());
+    assert_eq!(desired.voters, [0, 1].into());
 }

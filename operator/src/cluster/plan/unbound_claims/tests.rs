@@ -87,7 +87,7 @@ fn keeps_pvc_that_may_have_data_or_matches_spec() {
 }
 
 #[test]
-fn another_class_replaces_the_stateful_set_first() {
+fn storage_class_change_replaces_stateful_set_first() {
     let observed = waiting(&with_class(None), claim(CLAIM, "Pending", None), OLD);
     let fixed = with_class(Some("standard"));
     let steps = changes(&fixed, &build(&fixed), &observed).unwrap();

@@ -55,7 +55,7 @@ fn change(before: &Cluster, after: &Cluster, live: &KafkaState) -> (i32, VoterCh
 }
 
 #[test]
-fn voters_leave_one_at_a_time_and_the_active_one_last() {
+fn removes_voters_sequentially_with_leader_last() {
     let (five, three) = (with_controllers(5), with_controllers(3));
     let of = |leader: i32, voters: &[i32]| change(&five, &three, &quorum(leader, voters, &[]));
     let remove = |id: i32| VoterChange::Remove { id, directory: directory(id) };
@@ -87,7 +87,7 @@ fn reports_changing_voters_between_removals() {
 }
 
 #[test]
-fn a_quorum_shrinks_to_one() {
+fn shrinks_quorum_to_one_voter() {
     let (three, one) = (with_controllers(3), with_controllers(1));
     assert_eq!(
         change(&three, &one, &quorum(2, &[0, 1, 2], &[])),
@@ -135,7 +135,7 @@ fn retains_nodes_while_voters_are_unknown() {
 }
 
 #[test]
-fn voters_stay_while_the_stateful_set_is_replaced() {
+fn keeps_voters_during_stateful_set_replacement() {
     let (three, one) = (with_controllers(3), with_controllers(1));
     let mut observed = running(&three);
     observed.stateful_sets.clear();
@@ -175,7 +175,7 @@ fn recreated_smaller_cluster_starts_all_voters() {
 }
 
 #[test]
-fn a_wait_for_controllers_that_are_not_in_the_spec_is_explained() {
+fn explains_wait_for_controllers_missing_from_spec() {
     let rejected = || Health::stalled("PodRefused", "exceeded quota");
     let mut held = with_controllers(1);
     assert_eq!(explain(rejected(), &held, None), rejected());
@@ -195,35 +195,35 @@ fn new_controllers_join_automatically() {
 }
 
 #[test]
-fn a_voter_without_a_node_leaves() {
+fn removes_voter_without_node() {
     let three = with_controllers(3);
     let (_, stray) = change(&three, &three, &quorum(0, &[0, 1, 2, 7], &[7]));
     assert_eq!(stray, VoterChange::Remove { id: 7, directory: directory(7) });
 }
 
 #[test]
-fn the_first_voters_stay_as_configured_until_they_are_a_quorum() {
+fn pins_initial_voters_until_quorum_forms() {
     let first = |controllers: i32| {
         let mut cluster = with_controllers(controllers);
         cluster.quorum_formed = false;
         cluster
     };
-    for (configured, wanted) in [(1, 3), (3, 1), (3, 5)] {
-        let mut held = first(wanted);
+    for (configured, desired) in [(1, 3), (3, 1), (3, 5)] {
+        let mut held = first(desired);
         hold(&mut held, &running(&first(configured)), None);
         assert_eq!(held.pools[0].replicas, configured);
         assert_eq!(next(&held, &[], Some(&quorum(0, &[0, 1, 2, 3, 4], &[]))), VoterChange::Nothing);
     }
     // An operator killed between two pools still creates the second.
-    let wanted = first(3);
+    let desired = first(3);
     let mut half = Observed::default();
-    let map = build(&wanted).into_iter().find(|object| object.api.kind == "ConfigMap").unwrap();
+    let map = build(&desired).into_iter().find(|object| object.api.kind == "ConfigMap").unwrap();
     half.objects.insert(("ConfigMap".to_owned(), map.name.clone()), map.value);
-    let mut held = wanted.clone();
+    let mut held = desired.clone();
     hold(&mut held, &half, None);
-    assert_eq!(held, wanted);
-    let mut fresh = wanted.clone();
+    assert_eq!(held, desired);
+    let mut fresh = desired.clone();
     hold(&mut fresh, &Observed::default(), None);
-    assert_eq!(fresh, wanted);
-    assert_eq!(wanted.voters, BTreeSet::from([0, 1, 2]));
+    assert_eq!(fresh, desired);
+    assert_eq!(desired.voters, BTreeSet::from([0, 1, 2]));
 }

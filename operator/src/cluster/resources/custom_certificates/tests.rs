@@ -53,7 +53,7 @@ fn rejects_certificates_that_clients_would_reject() {
 }
 
 #[test]
-fn a_certificate_is_served_without_ca_crt() {
+fn accepts_certificate_without_ca_crt() {
     let own = OperatorTls { served: "made by the operator", trusted: "its authority\n" };
     let mut absent = secret(&ca(), "a.example");
     absent.remove(CA_CERTIFICATE);
@@ -80,7 +80,7 @@ fn a_certificate_is_served_without_ca_crt() {
 }
 
 #[test]
-fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
+fn warns_about_public_certificate_with_placeholder_ca() {
     let public = ca();
     let roots = certificates(&public.certificates()).unwrap();
     let warning = |found: &SecretData| {
@@ -97,7 +97,7 @@ fn a_public_certificate_with_a_placeholder_ca_is_served_with_a_warning() {
 }
 
 #[test]
-fn a_certificate_from_a_clock_that_is_slightly_ahead_is_served() {
+fn tolerates_issuer_clock_skew() {
     let found = secret(&ca(), "a.example");
     let begins = pki::summarize(&found[CERTIFICATE]).unwrap().not_before;
     let error = |now: i64| accept(Some(&found), &[], now).err();
@@ -143,8 +143,8 @@ fn keeps_last_valid_certificate() {
     assert!(second["listener-web.pem"].contains("PRIVATE KEY"));
     assert!(second["listener-web.clients"].starts_with("its authority\n-----BEGIN"));
     assert_eq!(ca_bundle(&second)["web"].trim(), ca.certificates().trim());
-    let outline = pki::summarize(&secret[CERTIFICATE]).unwrap();
-    assert_eq!(served(&second), BTreeMap::from([("web".to_owned(), outline)]));
+    let summary = pki::summarize(&secret[CERTIFICATE]).unwrap();
+    assert_eq!(served(&second), BTreeMap::from([("web".to_owned(), summary)]));
     assert!(served(&first).is_empty(), "the operator replaces its own");
     assert_eq!(listener_entries(&second, own, &all(false)), second);
     // Nodes that were not restarted yet still read the files.
@@ -160,7 +160,7 @@ fn keeps_last_valid_certificate() {
 }
 
 #[test]
-fn clients_connect_to_each_broker_by_its_name() {
+fn requires_per_broker_hostnames() {
     let cluster = cluster(|raw| {
         let listeners = json!([
             {"name": "secure", "port": 9093, "tls": true},

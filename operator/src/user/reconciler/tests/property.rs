@@ -36,7 +36,7 @@ const RESOURCES: [Id; 8] = [
 ];
 
 #[tokio::test]
-async fn access_in_kafka_never_ends_up_wider_than_the_resources_grant() {
+async fn access_never_exceeds_resource_grants() {
     let mut checked = 0;
     for seed in 0..SEEDS {
         let mut run = Box::pin(Run::new(seed)).await;
@@ -225,7 +225,8 @@ impl Run {
             .push(format!("reconcile {only:?}, {fault:?}, Kafka {fails_after:?}: {outcome:?}"));
     }
 
-    /// Ends the outages, but sometimes not that of Secrets. Returns how many users have access.
+    /// Ends the outages, sometimes excluding the Secret outage. Returns the number of users with
+    /// access.
     async fn recover_and_check(&mut self) -> usize {
         if self.world.cluster.is_none() || self.world.kafka.state().is_open {
             self.world.start_cluster("first", &LISTENERS);
@@ -285,15 +286,15 @@ impl Run {
             let filled = |it: &Value| it.as_str().unwrap().replace("{namespace}", &namespace);
             prefixes.iter().any(|prefix| topic.starts_with(&filled(prefix)))
         };
-        let wanted = acls(resource);
+        let desired = acls(resource);
         let mut allows = account.acls.iter().filter(|acl| acl.permission_type != DENY).peekable();
-        let mut denies = wanted.iter().filter(|acl| acl.permission_type == DENY);
+        let mut denies = desired.iter().filter(|acl| acl.permission_type == DENY);
         let quota = spec.quotas.as_ref().and_then(|quotas| quotas.producer_byte_rate);
         let rate = account.quotas.get("producer_byte_rate");
         resource.metadata.deletion_timestamp.is_none()
             && resource.user_names().iter().any(|own| own == name)
             && (allows.peek().is_none() || denies.all(|acl| account.acls.contains(acl)))
-            && allows.all(|acl| wanted.contains(acl) && in_grant(&acl.resource_name))
+            && allows.all(|acl| desired.contains(acl) && in_grant(&acl.resource_name))
             && quota.is_none_or(|quota| rate.is_some_and(|rate| *rate <= quota as f64))
             && (account.passwords.is_empty()
                 || spec.authentication.type_ == AuthenticationType::ScramSha512)
@@ -304,7 +305,7 @@ fn acls(resource: &KafkaUser) -> BTreeSet<AclEntry> {
     resource.spec.acls.iter().flat_map(entries).collect()
 }
 
-/// How fast a tenant's users may produce in total. A user with access and no quota is unlimited.
+/// Total produce quota of a tenant's users. A user with access and no quota is unlimited.
 fn total_rate(
     namespace: &str,
     resources: &[KafkaUser],

@@ -44,7 +44,7 @@ async fn granted() -> World {
 }
 
 #[tokio::test]
-async fn a_tenant_that_removes_the_finalizer_stays_within_its_grant_and_limits() {
+async fn enforces_grant_and_limits_after_finalizer_removal() {
     let mut world = granted().await;
     world.tenants.insert("shop", json!({"limits": {"producerByteRate": 10}}));
     let mut spec = reads(&["shop.a"]);
@@ -64,7 +64,7 @@ async fn a_tenant_that_removes_the_finalizer_stays_within_its_grant_and_limits()
 }
 
 #[tokio::test]
-async fn a_rejected_change_frees_no_quota_for_an_older_resource() {
+async fn rejected_change_frees_no_quota() {
     let mut world = World::new().await;
     world.tenants.insert("shop", json!({"limits": {"producerByteRate": 100}}));
     let younger = ("shop", "younger");
@@ -77,7 +77,7 @@ async fn a_rejected_change_frees_no_quota_for_an_older_resource() {
 }
 
 #[tokio::test]
-async fn a_resource_that_vanishes_while_the_operator_is_down_is_revoked() {
+async fn revokes_user_deleted_during_operator_downtime() {
     let mut world = granted().await;
     for id in [HOME, TENANT] {
         world.set_finalizer(id, false);
@@ -93,7 +93,7 @@ async fn a_resource_that_vanishes_while_the_operator_is_down_is_revoked() {
 }
 
 #[tokio::test]
-async fn a_resource_that_is_restored_under_a_new_uid_keeps_its_user() {
+async fn keeps_user_restored_with_new_uid() {
     for (id, user) in [(HOME, "app"), (TENANT, "shop.app")] {
         let mut world = granted().await;
         let passwords = world.kafka.account(user).passwords;
@@ -113,7 +113,7 @@ async fn a_resource_that_is_restored_under_a_new_uid_keeps_its_user() {
 }
 
 #[tokio::test]
-async fn a_resource_that_the_watch_lacks_is_not_revoked() {
+async fn does_not_revoke_user_missing_from_watch_cache() {
     for fault in [Fault::None, Fault::Kind(USERS, 403), Fault::Kind(USERS, 500)] {
         let mut world = granted().await;
         let before = world.kafka.state().users.clone();
@@ -142,7 +142,7 @@ fn with_password_from(world: &World, namespace: &'static str) -> Value {
 }
 
 #[tokio::test]
-async fn a_tenant_neither_adopts_nor_deletes_a_user_that_was_created_by_hand() {
+async fn tenant_cannot_adopt_or_delete_unmanaged_user() {
     for (has_finalizer, is_chosen) in [(true, false), (false, true), (true, true)] {
         let mut world = World::new().await;
         let manual = create_by_hand(&world, "shop.app");
@@ -159,7 +159,7 @@ async fn a_tenant_neither_adopts_nor_deletes_a_user_that_was_created_by_hand() {
 }
 
 #[tokio::test]
-async fn a_tenant_that_is_restored_without_the_ledger_adopts_its_user() {
+async fn restored_tenant_adopts_user_without_ledger() {
     let mut users = BTreeMap::new();
     // The second API server has nothing but the manifests.
     for _ in 0..2 {
@@ -175,7 +175,7 @@ async fn a_tenant_that_is_restored_without_the_ledger_adopts_its_user() {
 }
 
 #[tokio::test]
-async fn the_owner_deletes_a_user_that_was_created_by_hand_only_after_adopting_it() {
+async fn deletes_unmanaged_user_only_after_adoption() {
     let mut world = World::new().await;
     let manual = create_by_hand(&world, "app");
     world.apply(HOME, &json!({"authentication": {"passwordFrom": {"name": "missing"}}}));
@@ -196,7 +196,7 @@ async fn the_owner_deletes_a_user_that_was_created_by_hand_only_after_adopting_i
 }
 
 #[tokio::test]
-async fn a_user_without_its_secret_or_listener_still_loses_access() {
+async fn revokes_access_despite_missing_secret_or_listener() {
     let missing = json!({"type": "scram-sha-512", "passwordFrom": {"name": "missing"}});
     for (authentication, passwords) in [(missing, 1), (json!({"type": "tls"}), 0)] {
         let mut world = granted().await;
@@ -236,7 +236,7 @@ async fn deleted_secret_gets_new_password() {
 }
 
 #[tokio::test]
-async fn users_deleted_without_a_cluster_are_revoked_when_the_same_cluster_returns() {
+async fn revokes_deleted_users_when_cluster_returns() {
     for (id, is_revoked) in [("first", true), ("on-new-volumes", false)] {
         let mut world = granted().await;
         world.cluster = None;
@@ -259,7 +259,7 @@ async fn users_deleted_without_a_cluster_are_revoked_when_the_same_cluster_retur
 }
 
 #[tokio::test]
-async fn a_deletion_waits_while_its_revocation_cannot_be_recorded() {
+async fn defers_deletion_until_revocation_is_recorded() {
     let mut world = World::new().await;
     world.api.set_fault(Fault::Writes("configmaps", 403));
     world.apply(HOME, &reads(&["orders"]));
@@ -278,7 +278,7 @@ async fn a_deletion_waits_while_its_revocation_cannot_be_recorded() {
 }
 
 #[tokio::test]
-async fn acls_that_a_cluster_without_access_control_hides_are_revoked_later() {
+async fn revokes_hidden_acls_once_authorizer_is_enabled() {
     let mut world = granted().await;
     world.start_cluster("first", &[]);
     world.delete(HOME);
@@ -290,7 +290,7 @@ async fn acls_that_a_cluster_without_access_control_hides_are_revoked_later() {
 }
 
 #[tokio::test]
-async fn no_namespace_blocks_the_group_configs_of_another() {
+async fn isolates_group_configs_between_namespaces() {
     let spec = json!({
         "acls": [{"groups": ["shop.app"], "operations": ["Read"]}],
         "groupConfigs": {"shop.app": {"share.isolation.level": "read_committed"}},
