@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn all_encodings_and_line_endings_give_the_same_text() {
+    fn decodes_all_encodings_and_line_endings() {
         for ending in ["\n", "\r\n", "\r"] {
             let text = TEXT.replace('\n', ending);
             let marked = format!("\u{feff}{text}");
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_latin1_comment_does_not_change_a_utf8_value() {
+    fn decodes_utf8_value_after_latin1_comment() {
         let text = decode(b"# Gr\xf6\xdfe\na=p\xc3\xa4ss").unwrap();
         assert_eq!(text, "# Gr\u{f6}\u{df}e\na=p\u{e4}ss");
     }
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn binary_truncated_and_mixed_files_are_rejected() {
+    fn rejects_binary_truncated_and_mixed_files() {
         let utf16 = wide("\u{feff}a=1\n", u16::to_le_bytes);
         assert_eq!(decode(&utf16[..5]), Err(EncodingError::Utf16));
         assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(EncodingError::Nul { line: 1 }));

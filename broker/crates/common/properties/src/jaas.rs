@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn sections_yield_their_modules_without_comments() {
+    fn parses_sections_and_strips_comments() {
         let file = parse(
             "/* two\nlines */\nKafkaServer {\n  a.B required // note; }\n  x=\"{;}//\\\"\";\n\
              a.C optional;\n};\nclient.KafkaServer{a.D required y='${secret}' z=\"${\";};\n\

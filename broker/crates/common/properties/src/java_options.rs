@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_jaas_path_is_found_in_every_spelling() {
+    fn parses_all_jaas_path_forms() {
         for text in [
             "-D@=/j.conf",
             " -Xmx1g\n-D@=/old -D@=/j.conf -Dother",

@@ -58,8 +58,8 @@ pub fn parse(text: &str) -> Result<Vec<Property>, SyntaxError> {
     Ok(properties)
 }
 
-/// The first line, from 1, whose final backslash escapes a blank instead of the line end. Java ends
-/// the value there, and takes its rest for other configs.
+/// Returns the 1-based number of the first line with whitespace after its continuation backslash.
+/// Java ends the value there and parses the following lines as separate configs.
 #[must_use]
 pub fn broken_continuation(text: &str) -> Option<usize> {
     let is_broken = |line: &str| {
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     fn pairs(text: &str) -> Vec<(String, String)> {
-        let properties = parse(text).expect("well formed");
+        let properties = parse(text).expect("properties should parse");
         properties.into_iter().map(|property| (property.name, property.value)).collect()
     }
 
@@ -187,27 +187,27 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_escape_is_an_error_with_its_line() {
+    fn reports_line_of_malformed_escape() {
         for text in ["#\na=1\nb=\\u12", "#\n\nb=\\uzzzz", "\n\nb=\\uD83Dx"] {
             assert_eq!(parse(text), Err(SyntaxError { line: 3 }), "{text}");
         }
     }
 
     #[test]
-    fn a_byte_order_mark_and_carriage_returns_are_not_content() {
+    fn ignores_bom_and_carriage_returns() {
         assert_eq!(pairs("\u{feff}a=b"), pair("a", "b"));
         assert_eq!(pairs("# c\ra=1,\\\r 2\r"), pair("a", "1,2"));
     }
 
     #[test]
     fn reports_physical_line_numbers() {
-        let properties = parse("a=1\n\nb=\\\n2\r\nc=3\n").expect("well formed");
+        let properties = parse("a=1\n\nb=\\\n2\r\nc=3\n").expect("properties should parse");
         let lines: Vec<_> = properties.iter().map(|p| (p.name.as_str(), p.line)).collect();
         assert_eq!(lines, [("a", 1), ("b", 3), ("c", 5)]);
     }
 
     #[test]
-    fn blanks_after_a_continuation_backslash_are_found() {
+    fn detects_whitespace_after_continuation() {
         assert_eq!(broken_continuation("a=1\nb=2,\\ \t\n 3\n"), Some(2));
         for text in ["a=1,\\\n 2 \n", "a=C:\\\\ \nb=2", "# a=1,\\ \nb=2"] {
             assert_eq!(broken_continuation(text), None, "{text:?}");
