@@ -114,7 +114,7 @@ impl ResourceType {
     /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
-        Self::ALL.into_iter().find(|known| i8::try_from(known.code()) == Ok(code))
+        Self::ALL.into_iter().find(|kind| i8::try_from(kind.code()) == Ok(code))
     }
 }
 
@@ -136,7 +136,7 @@ pub enum Resource<'a> {
 }
 
 impl<'a> Resource<'a> {
-    /// The name of the only resource of its type (`Resource.CLUSTER_NAME`).
+    /// The name of the cluster resource (`Resource.CLUSTER_NAME`).
     pub const CLUSTER_NAME: &'static str = "kafka-cluster";
 
     /// The kind of resource.

@@ -142,7 +142,8 @@ impl Rule {
         if !whole.is_match(name) {
             return None;
         }
-        let replaced = pattern.replace_all(name, |found: &Captures<'_>| expand(replacement, found));
+        let replaced =
+            pattern.replace_all(name, |captures: &Captures<'_>| expand(replacement, captures));
         Some(match case {
             Case::Same => replaced.into_owned(),
             Case::Lower => replaced.to_lowercase(),
@@ -151,12 +152,12 @@ impl Rule {
     }
 }
 
-fn expand(replacement: &[Part], found: &Captures<'_>) -> String {
+fn expand(replacement: &[Part], captures: &Captures<'_>) -> String {
     let mut text = String::new();
     for part in replacement {
         match *part {
             Part::Literal(literal) => text.push(literal),
-            Part::Group(group) => text.push_str(found.get(group).map_or("", |it| it.as_str())),
+            Part::Group(group) => text.push_str(captures.get(group).map_or("", |it| it.as_str())),
         }
     }
     text
@@ -197,16 +198,16 @@ fn parts(replacement: &str, pattern: &Regex) -> Option<Vec<Part>> {
 
 /// Parses a group number. Returns the group and the number of digits consumed.
 fn group(text: &str, groups: usize) -> Option<(usize, usize)> {
-    let mut known = None;
+    let mut longest_match = None;
     let mut number = 0;
     for (at, byte) in text.bytes().enumerate().take_while(|(_, byte)| byte.is_ascii_digit()) {
         number = number * 10 + usize::from(byte - b'0');
         if number >= groups {
             break;
         }
-        known = Some((number, at + 1));
+        longest_match = Some((number, at + 1));
     }
-    known
+    longest_match
 }
 
 #[cfg(test)]
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slash_can_be_escaped() {
+    fn parses_escaped_slash() {
         assert_eq!(name(r"RULE:^CN=a\/b$/c\/d/", "CN=a/b").as_deref(), Some("c/d"));
     }
 
@@ -257,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_rule_is_an_error() {
+    fn rejects_malformed_rule() {
         for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:a/b/LL", "RULE:a/b/ DEFAULT", "x,"] {
             let error = SslPrincipalMapper::parse(rules).unwrap_err();
             assert!(matches!(error, InvalidRule::Form(_)), "{rules}: {error}");
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reference_that_java_rejects_is_an_error() {
+    fn rejects_invalid_group_references() {
         let named = ["${user}", "${CN}", "${1}", "${}", "${cn", "$cn"];
         let named = named.map(|replacement| format!("RULE:^CN=(?<cn>.*)$/{replacement}/"));
         for rules in named.iter().map(String::as_str).chain(["RULE:^CN=.*$/$1/"]) {

@@ -73,8 +73,8 @@ impl AclOperation {
     /// Converts from the wire code.
     #[must_use]
     pub fn from_code(code: i8) -> Option<Self> {
-        let known = Operation::ALL.into_iter().map(Self::Only).chain([Self::All]);
-        known.into_iter().find(|known| i8::try_from(known.code()) == Ok(code))
+        let operations = Operation::ALL.into_iter().map(Self::Only).chain([Self::All]);
+        operations.into_iter().find(|operation| i8::try_from(operation.code()) == Ok(code))
     }
 }
 

@@ -70,13 +70,13 @@ impl Grants {
     }
 
     pub(super) fn deny(&self, host: IpAddr, operation: Operation) -> bool {
-        let denying = bit(AclOperation::All) | bit(AclOperation::Only(operation));
-        self.for_host(host).any(|operations| operations.denied & denying != 0)
+        let deny_mask = bit(AclOperation::All) | bit(AclOperation::Only(operation));
+        self.for_host(host).any(|operations| operations.denied & deny_mask != 0)
     }
 
     pub(super) fn allow(&self, host: IpAddr, operation: Operation) -> bool {
-        let allowing = allowing(operation);
-        self.for_host(host).any(|operations| operations.allowed & allowing != 0)
+        let allow_mask = allow_mask(operation);
+        self.for_host(host).any(|operations| operations.allowed & allow_mask != 0)
     }
 
     fn for_host(&self, host: IpAddr) -> impl Iterator<Item = &Operations> {
@@ -99,13 +99,13 @@ fn bit(operation: AclOperation) -> u16 {
 }
 
 /// Bit mask of the operations that imply `operation` when allowed.
-fn allowing(operation: Operation) -> u16 {
+fn allow_mask(operation: Operation) -> u16 {
     use Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     let implying: &[Operation] = match operation {
         Describe => &[Read, Write, Delete, Alter],
         DescribeConfigs => &[AlterConfigs],
         _ => &[],
     };
-    let own = bit(AclOperation::All) | bit(AclOperation::Only(operation));
-    implying.iter().fold(own, |bits, operation| bits | bit(AclOperation::Only(*operation)))
+    let direct = bit(AclOperation::All) | bit(AclOperation::Only(operation));
+    implying.iter().fold(direct, |bits, operation| bits | bit(AclOperation::Only(*operation)))
 }

@@ -10,7 +10,7 @@ use super::grants::{Grants, Host};
 use super::names::{PatternMap, WILDCARD};
 use crate::{Operation, Resource, ResourceType};
 
-/// The type of all principals that connections have.
+/// Prefix of all connection principals.
 const USER: &str = "User:";
 /// Principal name that matches all users.
 const WILDCARD_USER: &str = "*";
@@ -19,7 +19,7 @@ const WILDCARD_USER: &str = "*";
 /// total. Clones share structure.
 #[derive(Clone, Debug, Default)]
 pub struct AclIndex {
-    /// By name of the user.
+    /// Grants by username.
     by_user: OrdMap<Arc<str>, ByType<Grants>>,
     /// Number of ACLs per pattern, across all principals.
     patterns: ByType<usize>,
@@ -95,17 +95,17 @@ impl AclIndex {
         operation: Operation,
         resource_type: ResourceType,
     ) -> bool {
-        let own: Vec<_> = self.grants_for(user, resource_type).collect();
+        let user_grants: Vec<_> = self.grants_for(user, resource_type).collect();
         let deny = |grants: &Grants| grants.deny(host, operation);
         let allow = |grants: &Grants| grants.allow(host, operation);
         let is_denied =
-            |name: &str| own.iter().any(|names| names.literal.get(name).is_some_and(deny));
+            |name: &str| user_grants.iter().any(|names| names.literal.get(name).is_some_and(deny));
         let is_prefix_denied =
-            |name: &str| own.iter().any(|names| names.matching_prefixes(name).any(deny));
+            |name: &str| user_grants.iter().any(|names| names.matching_prefixes(name).any(deny));
         if is_denied(WILDCARD) {
             return false;
         }
-        own.iter().any(|names| {
+        user_grants.iter().any(|names| {
             let mut literal = names.literal.iter().filter(|(_, grants)| allow(grants));
             let mut prefixed = names.prefixed.iter().filter(|(_, grants)| allow(grants));
             literal
@@ -139,11 +139,11 @@ fn change<T: Clone + Default>(
     is_unused: impl FnOnce(&T) -> bool,
 ) {
     let names = patterns.entry(acl.resource_type).or_default();
-    let of_type = names.of_mut(acl.pattern_type);
-    let value = of_type.entry(acl.resource_name.into()).or_default();
+    let by_name = names.of_mut(acl.pattern_type);
+    let value = by_name.entry(acl.resource_name.into()).or_default();
     change(value);
     if is_unused(value) {
-        of_type.remove(acl.resource_name);
+        by_name.remove(acl.resource_name);
         if names.is_empty() {
             patterns.remove(&acl.resource_type);
         }

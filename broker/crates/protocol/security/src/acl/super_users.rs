@@ -9,7 +9,7 @@ use crate::Principal;
 /// The principals of `super.users`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SuperUsers {
-    /// The names of users: connections have no principals of other types.
+    /// Usernames. Other principal types never match a connection.
     names: BTreeSet<String>,
 }
 

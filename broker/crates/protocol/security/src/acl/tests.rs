@@ -38,9 +38,14 @@ fn allow(rules: &AccessRules, host: &str, operation: Operation, topic: &str) -> 
 
 #[test]
 fn allows_only_super_users_before_acls_load() {
-    let of = |users: &str| AccessRules::new(SuperUsers::parse(users).unwrap(), true);
-    assert!(!allow(&of("User:admin"), CLIENT_IP, Operation::Read, "t"));
-    assert!(allow(&of("User:CN=a,O=b; User:ANONYMOUS ;"), CLIENT_IP, Operation::Read, "t"));
+    let with_super_users = |users: &str| AccessRules::new(SuperUsers::parse(users).unwrap(), true);
+    assert!(!allow(&with_super_users("User:admin"), CLIENT_IP, Operation::Read, "t"));
+    assert!(allow(
+        &with_super_users("User:CN=a,O=b; User:ANONYMOUS ;"),
+        CLIENT_IP,
+        Operation::Read,
+        "t"
+    ));
 }
 
 #[test]
@@ -77,7 +82,7 @@ fn compares_parsed_addresses() {
 }
 
 #[test]
-fn a_denial_lasts_until_its_last_spelling_is_deleted() {
+fn denies_until_all_equivalent_host_acls_are_removed() {
     let deny = |host| {
         let permission = Permission::Deny;
         Acl { host, permission, ..acl("User:*", Operation::Read, "t") }
@@ -138,13 +143,13 @@ fn expected(acls: &[Acl<'_>], open: bool, host: &str, op: Operation, to: Resourc
     if found.peek().is_none() {
         return open;
     }
-    let own: Vec<_> = found.filter(|acl| concerns(acl, host) && covers(acl, op)).collect();
-    !own.is_empty() && own.iter().all(|acl| acl.permission == Permission::Allow)
+    let applicable: Vec<_> = found.filter(|acl| concerns(acl, host) && covers(acl, op)).collect();
+    !applicable.is_empty() && applicable.iter().all(|acl| acl.permission == Permission::Allow)
 }
 
 /// Whether some allow ACL is not fully shadowed by a deny ACL.
 fn expected_any(acls: &[Acl<'_>], open: bool, host: &str, op: Operation) -> bool {
-    let own: Vec<_> = acls
+    let applicable: Vec<_> = acls
         .iter()
         .filter(|acl| acl.resource_type == ResourceType::Topic)
         .filter(|acl| concerns(acl, host) && covers(acl, op))
@@ -161,7 +166,7 @@ fn expected_any(acls: &[Acl<'_>], open: bool, host: &str, op: Operation) -> bool
         }
     };
     let (allowing, denying): (Vec<&Acl<'_>>, Vec<_>) =
-        own.into_iter().partition(|acl| acl.permission == Permission::Allow);
+        applicable.into_iter().partition(|acl| acl.permission == Permission::Allow);
     expected(acls, open, host, op, Resource::Topic("hardcode"))
         || allowing.iter().any(|allow| !denying.iter().any(|deny| hides(deny, allow)))
 }

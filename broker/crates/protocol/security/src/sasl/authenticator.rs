@@ -52,7 +52,7 @@ struct Authenticated {
     /// Remaining lifetime of the credential; `None` if it does not expire.
     life_ms: Option<i64>,
     /// Whether the credential is a delegation token.
-    is_by_token: bool,
+    is_token_authenticated: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -209,16 +209,16 @@ impl Authenticator {
         else {
             return Err(UnexpectedRequest);
         };
-        let again = self.session.is_some();
+        let is_reauthentication = self.session.is_some();
         let denied = |mechanism: ScramMechanism| SaslError::Credentials {
             mechanism: mechanism.name(),
-            again,
+            is_reauthentication,
         };
         let accepted = match exchange {
             Exchange::Rejected(error) => Err(error),
             Exchange::Plain => plain::authenticate(token, users)
                 .map(|user| Authenticated::new(Mechanism::Plain, user, String::new())),
-            Exchange::Bearer => match bearer::authenticate(token, again, users) {
+            Exchange::Bearer => match bearer::authenticate(token, is_reauthentication, users) {
                 Ok(BearerToken { user, lifetime_ms: life_ms }) => {
                     let authenticated =
                         Authenticated::new(Mechanism::OauthBearer, user, String::new());
@@ -251,7 +251,7 @@ impl Authenticator {
                 }
                 Ok((user, message)) => Ok(Authenticated {
                     life_ms: expires_ms.map(|expires_ms| expires_ms - now_ms),
-                    is_by_token: expires_ms.is_some(),
+                    is_token_authenticated: expires_ms.is_some(),
                     ..Authenticated::new(Mechanism::Scram(mechanism), user, message)
                 }),
                 Err(_) => Err(denied(mechanism)),
@@ -269,7 +269,8 @@ impl Authenticator {
         now_ms: i64,
         authenticated: Authenticated,
     ) -> Result<(i64, Vec<u8>), SaslError> {
-        let Authenticated { mechanism, user, message, life_ms, is_by_token } = authenticated;
+        let Authenticated { mechanism, user, message, life_ms, is_token_authenticated } =
+            authenticated;
         let before = self.session.as_ref().map(|session| session.principal.name());
         if let Some(before) = before.filter(|before| *before != user) {
             return Err(SaslError::PrincipalChanged { before: before.to_owned(), now: user });
@@ -278,7 +279,7 @@ impl Authenticator {
         let longest_ms = enabled.and_then(|(_, life_ms)| *life_ms);
         let life_ms = life_ms.into_iter().chain(longest_ms).min();
         let expires_ms = life_ms.map(|life_ms| now_ms.saturating_add(life_ms));
-        let principal = match is_by_token {
+        let principal = match is_token_authenticated {
             true => Principal::token_owner(&user),
             false => Principal::user(&user),
         };
@@ -291,7 +292,7 @@ impl Authenticator {
 impl Authenticated {
     fn new(mechanism: Mechanism, user: String, message: String) -> Self {
         let message = message.into_bytes();
-        Self { mechanism, user, message, life_ms: None, is_by_token: false }
+        Self { mechanism, user, message, life_ms: None, is_token_authenticated: false }
     }
 }
 
@@ -326,12 +327,15 @@ mod tests {
         let password = Secret::new(format!("pencil of {user}"));
         let login = SaslCredentials { mechanism, user: user.to_owned(), password };
         assert_eq!(server.handshake(mechanism.name()), Ok(HandshakeOutcome::Accepted));
-        let (mut message, mut proof) = login.begin("client".to_owned());
+        let (mut message, mut client_exchange) = login.begin("client".to_owned());
         let users = TestUsers::new("alice", "pencil of alice").and("bob", "pencil of bob");
         loop {
             let outcome = server.token(now_ms, &message, "server", &users).unwrap();
             let SaslOutcome::Continue(response) = &outcome else { return outcome };
-            message = proof.next(response).unwrap().expect("a proof");
+            message = client_exchange
+                .next(response)
+                .unwrap()
+                .expect("client should send another message");
         }
     }
 
@@ -411,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delegation_token_expires_however_long_its_proof_takes() {
+    fn delegation_token_expiry_includes_handshake_time() {
         let hmac = delegation_key().hmac(TOKEN_ID);
         let client = TokenLogin::new(ScramMechanism::Sha256, "tokenauth=true", &hmac);
         let users = TestUsers::new("alice", "pencil");
@@ -426,7 +430,7 @@ mod tests {
         let (server, outcome) = log_in(1000);
         assert_eq!(lifetime(&outcome), TOKEN_LIFE_MS - 1000);
         assert!(!server.has_expired(TOKEN_LIFE_MS) && server.has_expired(TOKEN_LIFE_MS + 1));
-        let principal = server.principal().expect("authenticated");
+        let principal = server.principal().expect("client should be authenticated");
         assert_eq!((principal.name(), principal.is_token_authenticated()), ("ann", true));
         let (server, outcome) = log_in(TOKEN_LIFE_MS);
         assert!(matches!(outcome, SaslOutcome::Denied(_)), "{outcome:?}");

@@ -5,13 +5,14 @@ use super::{BearerToken, Mechanism, SaslError, Secret, Users};
 /// The client's acknowledgement of a rejected token.
 const ERROR_ACK: &[u8] = &[1];
 
-/// Validates the initial client response. `again` is true during re-authentication.
+/// Validates the initial client response.
 pub(super) fn authenticate(
     message: &[u8],
-    again: bool,
+    is_reauthentication: bool,
     users: &dyn Users,
 ) -> Result<BearerToken, SaslError> {
-    let malformed = SaslError::Credentials { mechanism: Mechanism::OauthBearer.name(), again };
+    let malformed =
+        SaslError::Credentials { mechanism: Mechanism::OauthBearer.name(), is_reauthentication };
     let (identity, token) = parse(message).ok_or(malformed)?;
     let validated = users.token(token).map_err(SaslError::Token)?;
     match identity {
@@ -29,7 +30,7 @@ fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     // Channel binding is unsupported, so the GS2 flag must be `n`.
     let identity = match header.strip_prefix("n,")?.strip_suffix(',')? {
         "" => None,
-        named => Some(named.strip_prefix("a=").filter(|name| !name.is_empty())?),
+        attribute => Some(attribute.strip_prefix("a=").filter(|name| !name.is_empty())?),
     };
     let mut values = pairs.split('\u{1}').filter_map(|pair| pair.strip_prefix("auth="));
     let (scheme, token) = values.next()?.split_once(' ')?;

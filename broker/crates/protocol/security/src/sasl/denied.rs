@@ -33,13 +33,13 @@ pub enum SaslError {
     #[error(
         "Authentication failed during {} due to invalid credentials with SASL mechanism \
          {mechanism}",
-        phase(*again)
+        phase(*is_reauthentication)
     )]
     Credentials {
         /// The name of the SASL mechanism that the client used.
         mechanism: &'static str,
         /// Whether this was a re-authentication.
-        again: bool,
+        is_reauthentication: bool,
     },
     /// The authorization id differs from the token's subject.
     #[error(
@@ -91,6 +91,6 @@ impl SaslError {
     }
 }
 
-fn phase(again: bool) -> &'static str {
-    if again { "re-authentication" } else { "authentication" }
+fn phase(is_reauthentication: bool) -> &'static str {
+    if is_reauthentication { "re-authentication" } else { "authentication" }
 }

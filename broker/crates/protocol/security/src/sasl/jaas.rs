@@ -180,7 +180,8 @@ mod tests {
     const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
     fn options(text: &str) -> Vec<(String, String)> {
-        let module = LoginModule::parse(&format!("{PLAIN} required {text}")).expect("well formed");
+        let module = LoginModule::parse(&format!("{PLAIN} required {text}"))
+            .expect("login module should parse");
         assert_eq!(module.class, PLAIN);
         let shown = |(name, value): (String, Secret)| (name, value.reveal().to_owned());
         module.options.into_iter().map(shown).collect()

@@ -16,8 +16,9 @@ pub(super) fn authenticate(message: &[u8], users: &dyn Users) -> Result<String, 
         return Err(SaslError::NoPassword);
     }
     let repaired = undo_latin1(password);
-    let is_right = |known: &Secret| known.is(password) || repaired.is_some_and(|it| known.is(&it));
-    if !users.password(user).is_some_and(is_right) {
+    let is_match =
+        |expected: &Secret| expected.is(password) || repaired.is_some_and(|it| expected.is(&it));
+    if !users.password(user).is_some_and(is_match) {
         return Err(SaslError::Password);
     }
     if !identity.is_empty() && identity != user {
@@ -44,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_utf8_password_is_also_accepted_as_java_reads_it() {
+    fn accepts_utf8_password_decoded_as_latin1() {
         let users = TestUsers::new("alice", "p\u{e4}ss");
         let login =
             |password: &str| authenticate(&message("alice", &Secret::new(password)), &users);

@@ -70,15 +70,15 @@ impl ServerFirst {
         let is_token = attributes.rest().any(is_token_extension);
         let token = is_token.then(|| users.delegation_token(mechanism, &user)).flatten();
         let token_life_ms = token.as_ref().map(|token| token.lifetime_ms);
-        let (user, known) = match token {
+        let (user, stored) = match token {
             Some(DelegationToken { owner, credential, .. }) => (owner, Some(credential)),
             None if is_token => (user, None),
             None => {
-                let known = users.credential(mechanism, &user);
-                (user, known)
+                let stored = users.credential(mechanism, &user);
+                (user, stored)
             }
         };
-        let credential = known.unwrap_or(decoy);
+        let credential = stored.unwrap_or(decoy);
         let ScramCredential { salt, iterations, .. } = &credential;
         let message = format!("r={nonce}{server_nonce},s={},i={iterations}", encode(salt));
         let auth_message = format!("{bare},{message}");

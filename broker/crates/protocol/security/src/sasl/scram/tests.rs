@@ -249,7 +249,7 @@ fn client_rejects_unsafe_server_parameters() {
 }
 
 #[test]
-fn sha_512_works_from_end_to_end_and_no_secret_is_shown() {
+fn sha_512_round_trips_and_redacts_secrets() {
     let mechanism = ScramMechanism::Sha512;
     let users = TestUsers::new("a=b,c", "pencil");
     let client = ClientFirst::new(mechanism, "a=b,c", "client".to_owned());

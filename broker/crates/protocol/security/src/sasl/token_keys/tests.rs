@@ -129,14 +129,15 @@ fn malformed_key_is_reported_and_skipped() {
     let read = set(&keys).unwrap();
     assert_eq!(verify(&read, "RS256", b"", b""), Some(false));
     assert_eq!(read.malformed().len(), malformed.len());
-    for (named, id) in read.malformed().iter().zip(["number", "type", "half", "text", "", ""]) {
-        assert!(named.ends_with(&format!("{id:?}")), "{named}");
+    for (description, id) in read.malformed().iter().zip(["number", "type", "half", "text", "", ""])
+    {
+        assert!(description.ends_with(&format!("{id:?}")), "{description}");
     }
     assert!(matches!(set(&malformed), Err(InvalidJwks::Empty)));
 }
 
 #[test]
-fn fields_may_be_in_any_form_of_base64() {
+fn accepts_all_base64_variants() {
     // Encodes to both special characters, and needs padding.
     let raw = [0xFB, 0xFF, 0xFE, 0x01];
     let forms = [STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD].map(|form| form.encode(raw));
@@ -148,7 +149,7 @@ fn fields_may_be_in_any_form_of_base64() {
 }
 
 #[test]
-fn coordinates_may_lack_leading_zeros_or_have_a_sign_byte() {
+fn normalizes_coordinate_length() {
     // The first byte of a coordinate is zero in half of all P-521 keys.
     let generate = || EcdsaKeyPair::generate(&ECDSA_P521_SHA512_FIXED_SIGNING).unwrap();
     let mut pairs = std::iter::repeat_with(generate);
@@ -161,7 +162,7 @@ fn coordinates_may_lack_leading_zeros_or_have_a_sign_byte() {
 }
 
 #[test]
-fn a_point_that_can_verify_nothing_is_malformed() {
+fn rejects_invalid_curve_points() {
     let keys = set(&[
         json!({"kty": "EC", "crv": "P-256", "x": "AQ", "y": "AQ"}),
         json!({"kty": "EC", "crv": "P-256", "x": part(&[1; 33]), "y": "AQ"}),
