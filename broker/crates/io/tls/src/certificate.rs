@@ -64,7 +64,7 @@ fn distinguished_name(name: &X509Name<'_>) -> Option<String> {
                 text.push('+');
             }
             let number = attribute.attr_type().to_id_string();
-            let keyword = KEYWORDS.iter().find(|(known, _)| *known == number);
+            let keyword = KEYWORDS.iter().find(|(oid, _)| *oid == number);
             match (keyword, directory_string(attribute.attr_value())) {
                 (Some((_, keyword)), Some(value)) => {
                     let _ = write!(text, "{keyword}={}", escaped(&value));
@@ -132,7 +132,7 @@ mod tests {
 
     /// Expected values are from `X500Principal.getName()` in Java 17.
     #[test]
-    fn subjects_are_written_as_java_does() {
+    fn formats_subjects_like_java() {
         let usual = [
             (DnType::CountryName, "US"),
             (DnType::OrganizationName, "Org, Inc."),

@@ -104,7 +104,7 @@ fn client_config(settings: &TlsSettings, stores: Stores) -> Result<ClientConfig,
         ClientConfig::builder_with_provider(provider).with_protocol_versions(&versions)?;
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
     let mut config = match stores.key_pair {
-        Some(own) => builder.with_client_auth_cert(own.chain, own.key)?,
+        Some(key_pair) => builder.with_client_auth_cert(key_pair.chain, key_pair.key)?,
         None => builder.with_no_client_auth(),
     };
     // A resumed session would not verify the server's certificate, which may have expired.
@@ -142,12 +142,12 @@ impl TlsDialer {
             return;
         };
         let error = failure.to_string();
-        let known = failures.get(&address).filter(|known| known.error == error);
-        if known.is_some_and(|known| known.is_logged) {
+        let previous = failures.get(&address).filter(|previous| previous.error == error);
+        if previous.is_some_and(|previous| previous.is_logged) {
             return;
         }
         // A stopping node aborts one handshake and accepts no more, so log only repeated aborts.
-        let is_logged = known.is_some() || !is_aborted(failure);
+        let is_logged = previous.is_some() || !is_aborted(failure);
         if is_logged {
             tracing::warn!(%address, %error, "TLS handshake with another node failed");
         }

@@ -23,7 +23,7 @@ pub(crate) fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, String> {
         let key = encrypted.decrypt(password).map_err(|_| wrong())?;
         return Ok(key.as_bytes().to_vec());
     }
-    // Others are encrypted as in PKCS#12: several versions of Java read only those.
+    // Fall back to the PKCS#12 encryption schemes, which some Java versions require.
     let archive = pkcs12::of_key(der).map_err(Error::from);
     let opened = archive.and_then(|archive| Pkcs12Archive::from_pkcs12(&archive, password));
     match opened.map(|archive| archive.keys.into_iter().next()) {

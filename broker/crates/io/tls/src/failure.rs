@@ -56,7 +56,7 @@ impl CertificateFailure {
             return Some(Self::ServerInvalid);
         }
         match cause.downcast_ref::<Error>()? {
-            Error::AlertReceived(alert) => Self::of_alert(*alert),
+            Error::AlertReceived(alert) => Self::from_alert(*alert),
             Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
                 Some(Self::ServerUntrusted)
             }
@@ -68,7 +68,7 @@ impl CertificateFailure {
         }
     }
 
-    fn of_alert(alert: AlertDescription) -> Option<Self> {
+    fn from_alert(alert: AlertDescription) -> Option<Self> {
         match alert {
             AlertDescription::CertificateRequired => Some(Self::ClientMissing),
             AlertDescription::UnknownCA => Some(Self::ClientUntrusted),

@@ -160,7 +160,7 @@ mod tests {
     const PASSWORD: &str = "test-password";
 
     #[test]
-    fn a_truncated_store_is_malformed() {
+    fn rejects_truncated_store() {
         assert!(Jks::parse(STORE).unwrap().has_password(PASSWORD));
         for len in 0..STORE.len() {
             assert!(Jks::parse(&STORE[..len]).is_none(), "{len}");
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn every_corrupt_byte_is_detected() {
+    fn detects_any_corrupt_byte() {
         let key = |store: &Jks<'_>| store.first_key()?.decrypt(PASSWORD);
         let original = key(&Jks::parse(STORE).unwrap()).unwrap();
         for at in 0..STORE.len() {
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn the_issuers_of_a_key_are_not_trusted() {
+    fn trusts_only_leaf_of_key_entry() {
         let store = Jks::parse(STORE).unwrap();
         let chain = store.first_key().unwrap().chain;
         assert_eq!(chain.len(), 2);

@@ -1,4 +1,4 @@
-//! Protocols and cipher suites by the names that Java gives them.
+//! Maps Java protocol and cipher suite names to rustls.
 
 use std::sync::Arc;
 
@@ -12,11 +12,14 @@ use crate::{TlsError, TlsSettings};
 pub(crate) fn versions(
     settings: &TlsSettings,
 ) -> Result<Vec<&'static SupportedProtocolVersion>, TlsError> {
-    let known = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)];
+    let supported = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)];
     let configured = &settings.protocols;
     let is_enabled = |name: &str| configured.is_empty() || is_listed(configured, name);
-    let offered: Vec<_> =
-        known.iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| *version).collect();
+    let offered: Vec<_> = supported
+        .iter()
+        .filter(|(name, _)| is_enabled(name))
+        .map(|(_, version)| *version)
+        .collect();
     if offered.is_empty() {
         let reason = format!(
             "ssl.enabled.protocols: {} is not supported: add TLSv1.3 or TLSv1.2",
@@ -37,11 +40,12 @@ pub(crate) fn provider(settings: &TlsSettings) -> Result<Arc<CryptoProvider>, Tl
     }
     provider.cipher_suites.retain(|suite| is_listed(configured, &java_name(suite)));
     if provider.cipher_suites.is_empty() {
-        let known: Vec<String> = aws_lc_rs::DEFAULT_CIPHER_SUITES.iter().map(java_name).collect();
+        let supported: Vec<String> =
+            aws_lc_rs::DEFAULT_CIPHER_SUITES.iter().map(java_name).collect();
         let reason = format!(
             "ssl.cipher.suites: {} is not supported: expected some of {}",
             configured.join(", "),
-            known.join(", ")
+            supported.join(", ")
         );
         return Err(TlsError::Settings(reason));
     }
@@ -63,7 +67,7 @@ mod tests {
     fn settings(protocols: &str, cipher_suites: &str) -> TlsSettings {
         let configs = [("ssl.enabled.protocols", protocols), ("ssl.cipher.suites", cipher_suites)];
         TlsSettings::read(|name| {
-            let found = configs.iter().find(|(known, _)| *known == name);
+            let found = configs.iter().find(|(key, _)| *key == name);
             found.map(|(_, value)| (*value).to_owned())
         })
         .unwrap()
@@ -88,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_read_in_any_letter_case() {
+    fn parses_names_case_insensitively() {
         let settings = settings("tlsv1.3,TLSV1.2", "tls_aes_128_gcm_sha256");
         assert_eq!(versions(&settings).unwrap(), [&TLS13, &TLS12]);
         assert_eq!(provider(&settings).unwrap().cipher_suites.len(), 1);

@@ -47,7 +47,7 @@ struct Active {
 
 /// The result of loading both stores independently.
 struct Reload {
-    /// Has the previous store in place of each one that failed.
+    /// The new state. A store that failed to load keeps its previous value.
     next: Active,
     key_error: Option<TlsError>,
     trust_error: Option<TlsError>,

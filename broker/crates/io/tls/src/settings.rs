@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn surrounding_whitespace_changes_no_value() {
+    fn trims_config_values() {
         let configs = [
             ("ssl.client.auth", "required"),
             ("ssl.keystore.location", "keys"),
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_read_in_any_letter_case() {
+    fn parses_values_case_insensitively() {
         let configs = [("ssl.client.auth", "REQUIRED"), ("ssl.allow.dn.changes", "True")];
         let settings = read(&configs).unwrap();
         assert_eq!(settings.client_auth, ClientAuth::Required);
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_value_never_turns_a_check_off() {
+    fn unknown_value_does_not_disable_checks() {
         for name in ["ssl.client.auth", "ssl.allow.dn.changes", "ssl.allow.san.changes"] {
             let error = read(&[(name, "require")]).unwrap_err().to_string();
             assert!(error.starts_with(&format!("{name} is \"require\": expected")), "{error}");
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_ignores_the_configs_of_brokers() {
+    fn client_ignores_broker_configs() {
         let get = |name: &str| (name == "ssl.client.auth").then(|| "true".to_owned());
         assert_eq!(TlsSettings::read_for_client(get).unwrap(), read(&[]).unwrap());
     }

@@ -163,11 +163,11 @@ fn certificates(origin: &str, text: &str) -> Result<Vec<CertificateDer<'static>>
         "has no certificate (-----BEGIN CERTIFICATE-----)"
     };
     let is_certificate = |block: &Block<'_>| block.label.ends_with("CERTIFICATE");
-    let found: Vec<_> = blocks.into_iter().filter(is_certificate).map(|it| it.der.into()).collect();
-    if found.is_empty() {
+    let certs: Vec<_> = blocks.into_iter().filter(is_certificate).map(|it| it.der.into()).collect();
+    if certs.is_empty() {
         return Err(content(origin, missing));
     }
-    Ok(found)
+    Ok(certs)
 }
 
 fn private_key(
@@ -239,12 +239,12 @@ fn pkcs12_trusted(
     let is_marked = |it: &p12_keystore::CertificateBag| it.trusted || it.local_key_id.is_some();
     let any_marked = archive.certs.iter().any(is_marked);
     let selected = archive.certs.iter().filter(|it| !any_marked || is_marked(it));
-    let found: Vec<CertificateDer<'static>> =
+    let certs: Vec<CertificateDer<'static>> =
         selected.map(|it| it.cert.as_der().to_vec().into()).collect();
-    if found.is_empty() {
+    if certs.is_empty() {
         return Err(content(origin, "has no certificate"));
     }
-    Ok(found)
+    Ok(certs)
 }
 
 /// Without `ssl.key.password`, the key has the password of the store.
@@ -273,11 +273,11 @@ fn jks_trusted(
     store: &[u8],
     password: Option<&Secret>,
 ) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let found = open_jks(origin, "truststore", store, password)?.trusted();
-    if found.is_empty() {
+    let certs = open_jks(origin, "truststore", store, password)?.trusted();
+    if certs.is_empty() {
         return Err(content(origin, "has no certificate"));
     }
-    Ok(found.into_iter().map(|der| CertificateDer::from(der.to_vec())).collect())
+    Ok(certs.into_iter().map(|der| CertificateDer::from(der.to_vec())).collect())
 }
 
 /// As in Java, the checksum is not verified without a password.

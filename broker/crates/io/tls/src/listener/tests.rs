@@ -100,7 +100,7 @@ async fn connect(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_session_cannot_be_resumed_after_its_chain_has_expired() {
+async fn rejects_resumption_with_expired_chain() {
     for version in [&TLS12, &TLS13] {
         for expiring in ["client", "middle-ca"] {
             let clock = Arc::new(Clock::default());

@@ -1,4 +1,4 @@
-//! Certificates, and both ends of connections that use them.
+//! Test CA and connection helpers.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

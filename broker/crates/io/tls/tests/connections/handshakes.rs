@@ -34,7 +34,7 @@ async fn sends_bytes_and_file_ranges_intact() {
         let mut sent = 0;
         while sent < slice.len {
             let count = poll_fn(|cx| stream.poll_send_file(cx, &slice, sent)).await.unwrap();
-            sent += count.expect("files are sent");
+            sent += count.expect("TLS stream should support sending files");
         }
         stream.write_all(b"tail").await.unwrap();
         stream.flush().await.unwrap();
@@ -79,7 +79,7 @@ async fn rejects_client_from_untrusted_ca() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rejected_client_that_keeps_sending_receives_alert() {
+async fn sends_alert_despite_pending_client_data() {
     let ca = TestCa::new();
     ca.sign("server.pem", "server", "localhost");
     let listener = ca.listener(&[("ssl.client.auth", "required")]);
@@ -122,7 +122,7 @@ async fn rejects_oversized_handshake() {
 
 /// The chain has the maximum length that Java accepts.
 #[tokio::test]
-async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
+async fn accepts_long_chain_and_post_quantum_key_exchange() {
     let ca = TestCa::new();
     ca.sign("server.pem", "server", "localhost");
     ca.sign("client.pem", "Alice", "client");
@@ -158,7 +158,7 @@ async fn a_client_may_have_a_long_chain_and_a_post_quantum_key() {
 }
 
 #[tokio::test]
-async fn a_certificate_in_the_trust_store_itself_is_trusted() {
+async fn accepts_directly_trusted_certificate() {
     let ca = TestCa::new();
     ca.sign("server.pem", "server", "localhost");
     // A self-signed certificate marked as a CA, as created by `openssl req -x509`.

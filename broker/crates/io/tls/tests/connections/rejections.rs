@@ -42,7 +42,7 @@ async fn rejection(certificate: CertificateDer<'static>) -> String {
 
 /// The files are from `openssl ca`, valid from 2000 to 9999.
 #[tokio::test(start_paused = true)]
-async fn an_unsupported_client_certificate_is_rejected_with_the_reason() {
+async fn reports_why_client_certificate_is_unsupported() {
     let cases = [
         ("test-version-1.pem", "the certificate has X.509 version 1"),
         ("test-rsa-1024.pem", "the certificate has an RSA key of 1024 bits, and needs 2048"),
@@ -60,7 +60,7 @@ async fn an_unsupported_client_certificate_is_rejected_with_the_reason() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_untrusted_self_signed_certificate_has_an_unknown_issuer() {
+async fn reports_unknown_issuer_for_self_signed_certificate() {
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let certificate = params.self_signed(&KeyPair::generate().unwrap()).unwrap();

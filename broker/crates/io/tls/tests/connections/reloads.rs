@@ -1,4 +1,4 @@
-//! Changes of one store or setting while another one is unusable.
+//! Partial reloads when one store or setting is invalid.
 
 use barnabas_tls::{TlsListener, TlsSettings};
 
@@ -28,7 +28,7 @@ async fn admits(listener: &TlsListener, client_ca: &TestCa, server_ca: &TestCa) 
 }
 
 #[tokio::test]
-async fn an_unusable_setting_does_not_block_the_active_stores() {
+async fn reloads_stores_despite_invalid_setting() {
     for unusable in [
         ("ssl.keystore.location", "/nonexistent/keys.pem"),
         ("ssl.keystore.location", ""),
@@ -51,7 +51,7 @@ async fn an_unusable_setting_does_not_block_the_active_stores() {
 }
 
 #[tokio::test]
-async fn a_rejected_certificate_does_not_block_the_trust_store() {
+async fn reloads_trust_store_despite_rejected_certificate() {
     let (old, new) = (ca(), ca());
     let listener = old.listener(&[REQUIRED]);
     old.sign("server.pem", "server", "another.host");
@@ -62,7 +62,7 @@ async fn a_rejected_certificate_does_not_block_the_trust_store() {
 }
 
 #[tokio::test]
-async fn a_missing_key_store_does_not_block_client_authentication() {
+async fn enables_client_auth_despite_missing_key_store() {
     let ca = ca();
     let listener = ca.listener(&[]);
     let missing = ("ssl.keystore.location", "/nonexistent/keys.pem");
@@ -71,7 +71,7 @@ async fn a_missing_key_store_does_not_block_client_authentication() {
 }
 
 #[tokio::test]
-async fn validation_checks_the_changed_store_and_applies_nothing() {
+async fn validates_changed_store_without_applying() {
     let ca = ca();
     let listener = ca.listener(&[]);
     let (keys, trust) = ("ssl.keystore.location", "ssl.truststore.location");

@@ -20,14 +20,14 @@ fn der(certificate: &str) -> Vec<u8> {
 
 fn read(configs: &[(&str, &str)]) -> TlsSettings {
     TlsSettings::read(|name| {
-        let found = configs.iter().find(|(known, _)| *known == name);
+        let found = configs.iter().find(|(key, _)| *key == name);
         found.map(|(_, value)| (*value).to_owned())
     })
     .unwrap()
 }
 
 #[tokio::test]
-async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
+async fn decrypts_single_line_pem_key() {
     let ca = TestCa::new();
     let (key, certificate) = parts(&ca);
     let key = key.serialize_der();
@@ -35,7 +35,7 @@ async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
     let encrypted = encrypted.to_pem("ENCRYPTED PRIVATE KEY", LineEnding::LF).unwrap();
     // A backslash at the end of a line of a properties file leaves no line break.
     let (key, chain) = (encrypted.replace('\n', " "), certificate.replace('\n', " "));
-    let with = |password| {
+    let listener_with = |password| {
         let configs = [
             ("ssl.keystore.key", key.as_str()),
             ("ssl.keystore.certificate.chain", &chain),
@@ -43,10 +43,10 @@ async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
         ];
         TlsListener::new(read(&configs))
     };
-    let wrong = with("catfish").unwrap_err().to_string();
+    let wrong = listener_with("catfish").unwrap_err().to_string();
     assert_eq!(wrong, "ssl.keystore.key: ssl.key.password does not decrypt the key");
-    assert!(with("").unwrap_err().to_string().ends_with("set ssl.key.password"));
-    let ends = connect(&with("swordfish").unwrap(), &ca.dialer(None, &[])).await;
+    assert!(listener_with("").unwrap_err().to_string().ends_with("set ssl.key.password"));
+    let ends = connect(&listener_with("swordfish").unwrap(), &ca.dialer(None, &[])).await;
     assert!(ends.0.is_ok() && ends.1.is_ok());
 }
 
@@ -54,11 +54,11 @@ async fn an_encrypted_key_on_one_line_is_opened_by_its_password() {
 async fn loads_pkcs12_key_and_trust_stores() {
     let ca = TestCa::new();
     let (key, certificate) = parts(&ca);
-    let own = [Certificate::from_der(&der(&certificate)).unwrap()];
+    let certificates = [Certificate::from_der(&der(&certificate)).unwrap()];
     let ca_certificate = Certificate::from_der(ca.der()).unwrap();
     let key = PrivateKey::from_der(&key.serialize_der()).unwrap();
     let mut store = KeyStore::new();
-    let chain = PrivateKeyChain::new("1", key, own);
+    let chain = PrivateKeyChain::new("1", key, certificates);
     store.add_entry("broker", KeyStoreEntry::PrivateKeyChain(chain));
     std::fs::write(ca.path("keys.p12"), store.writer("secret").write().unwrap()).unwrap();
     let mut store = KeyStore::new();
@@ -90,15 +90,15 @@ async fn opens_openssl_and_keytool_stores() {
     ];
     for (name, config, rejection) in cases {
         let path = fixture_path(name);
-        let with = |password: &str| {
+        let listener_with = |password: &str| {
             TlsListener::new(read(&[("ssl.keystore.location", &path), (config, password)]))
         };
-        let wrong = with("wrong").unwrap_err().to_string();
+        let wrong = listener_with("wrong").unwrap_err().to_string();
         assert!(wrong.contains(rejection) && wrong.contains(config), "{wrong}");
         let trust =
             [("ssl.truststore.location", &*path), ("ssl.truststore.password", "test-password")];
         let dialer = TestCa::new().dialer(None, &trust);
-        let ends = connect(&with("test-password").unwrap(), &dialer).await;
+        let ends = connect(&listener_with("test-password").unwrap(), &dialer).await;
         assert!(ends.0.is_ok() && ends.1.is_ok(), "{name}");
     }
 }
@@ -115,28 +115,29 @@ fn rejects_version_1_certificate_with_hint() {
 
 /// The stores are made as in Apache Kafka's documentation: a CA, and a key that it has signed.
 #[tokio::test]
-async fn a_jks_key_can_have_its_own_password() {
+async fn supports_separate_jks_key_password() {
     let (keys, trust) = (fixture_path("test-keystore.jks"), fixture_path("test-truststore.jks"));
-    let with = |key_password: &str| {
+    let listener_with = |key_password: &str| {
         TlsListener::new(read(&[
             ("ssl.keystore.location", keys.as_str()),
             ("ssl.keystore.password", "test-password"),
             ("ssl.key.password", key_password),
         ]))
     };
-    let missing = with("").unwrap_err().to_string();
+    let missing = listener_with("").unwrap_err().to_string();
     assert!(missing.ends_with("set ssl.key.password"), "{missing}");
-    let wrong = with("wrong").unwrap_err().to_string();
+    let wrong = listener_with("wrong").unwrap_err().to_string();
     assert!(wrong.ends_with("ssl.key.password does not decrypt the key"), "{wrong}");
     let trust =
         [("ssl.truststore.location", &*trust), ("ssl.truststore.password", "test-password")];
-    let ends = connect(&with("schlüssel").unwrap(), &TestCa::new().dialer(None, &trust)).await;
+    let ends =
+        connect(&listener_with("schlüssel").unwrap(), &TestCa::new().dialer(None, &trust)).await;
     assert!(ends.0.is_ok() && ends.1.is_ok());
 }
 
 /// The PKCS#12 store is from `openssl pkcs12 -export -certpbe NONE`.
 #[tokio::test]
-async fn a_trust_store_with_unencrypted_certificates_needs_no_password() {
+async fn opens_unencrypted_trust_store_without_password() {
     for name in ["test-keytool.jks", "test-plain-certificates.p12"] {
         let path = fixture_path(name);
         let keys = [("ssl.keystore.location", &*path), ("ssl.keystore.password", "test-password")];
@@ -151,7 +152,7 @@ async fn a_trust_store_with_unencrypted_certificates_needs_no_password() {
 }
 
 #[test]
-fn text_around_pem_objects_can_be_anything() {
+fn ignores_text_around_pem_objects() {
     let ca = TestCa::new();
     let path = ca.path("ca.pem");
     let pem = std::fs::read_to_string(&path).unwrap().replace('\n', "\r\n");
@@ -164,7 +165,7 @@ fn text_around_pem_objects_can_be_anything() {
 }
 
 #[test]
-fn the_error_names_the_format_of_an_unusable_file() {
+fn reports_format_of_unusable_file() {
     let ca = TestCa::new();
     let file = |name: &str| std::fs::read(fixture_path(name)).unwrap();
     let cases = [
@@ -187,7 +188,7 @@ fn the_error_names_the_format_of_an_unusable_file() {
 }
 
 #[test]
-fn an_unusable_ca_is_an_error_only_for_a_listener_that_verifies_clients() {
+fn rejects_unusable_ca_only_with_client_auth() {
     let (key, certificate) = parts(&TestCa::new());
     let key = key.serialize_pem();
     let with_settings =
