@@ -1,8 +1,7 @@
-//! Per-address limits on the inter-broker listener.
+//! Per-IP limits on the inter-broker listener.
 //!
-//! Applications may share that listener with the nodes, and a new connection does not show which
-//! of them opened it. It counts against the limits of its address from its first client request
-//! on, so that clients can never lock out a node on the same host.
+//! Clients and brokers may share this listener, so per-IP limits apply only after the first client
+//! request. This prevents clients from locking out a broker on the same host.
 
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
@@ -10,8 +9,8 @@ use std::sync::{Arc, OnceLock};
 use crate::limits::AddressPermit;
 use crate::{ConnectionRejection, Connections};
 
-/// The per-address limits that were not applied when a connection was accepted. The default has
-/// none. The connection stops counting when the last clone is dropped.
+/// Deferred per-IP limits. The default is unlimited. Dropping the last clone releases the
+/// connection's permit.
 #[derive(Clone, Debug, Default)]
 pub struct AddressLimits(Option<Arc<Deferred>>);
 
@@ -28,10 +27,11 @@ impl AddressLimits {
         Self(Some(Arc::new(Deferred { connections, address, permit: OnceLock::new() })))
     }
 
-    /// Counts the connection as a client's. Later calls repeat the first result.
+    /// Applies the per-IP limits to this connection. Later calls return the first result.
     ///
-    /// # Errors [`ConnectionRejection`]: the address is over a limit, and the caller must close the
-    /// connection.
+    /// # Errors
+    ///
+    /// Fails if the address is over a limit. The caller must then close the connection.
     pub fn admit_client(&self) -> Result<(), ConnectionRejection> {
         let Some(deferred) = &self.0 else { return Ok(()) };
         let permit = deferred.permit.get_or_init(|| {
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_counts_once_from_its_first_client_request_until_it_closes() {
+    fn counts_client_connection_once_until_closed() {
         let connections = connections(1);
         let connect = || AddressLimits::deferred(&connections, HOST);
         let (_node, client) = (connect(), connect());
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_connection_rate_of_the_address_applies() {
+    async fn enforces_per_ip_connection_rate() {
         let connections = connections(usize::MAX);
         let rates = ConnectionRates { default_address: Some(1.0), ..Default::default() };
         connections.rate_limiter.set_rates(rates);

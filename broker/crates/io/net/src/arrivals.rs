@@ -11,30 +11,30 @@ use tokio::time::Instant;
 #[derive(Debug)]
 pub struct ConnectionRateLimiter {
     start: Instant,
-    measured: Mutex<barnabas_quotas::ConnectionRateLimiter>,
+    limiter: Mutex<barnabas_quotas::ConnectionRateLimiter>,
 }
 
 impl ConnectionRateLimiter {
     pub(super) fn new(window: Window) -> Self {
-        let measured = Mutex::new(barnabas_quotas::ConnectionRateLimiter::new(window));
-        Self { start: Instant::now(), measured }
+        let limiter = Mutex::new(barnabas_quotas::ConnectionRateLimiter::new(window));
+        Self { start: Instant::now(), limiter }
     }
 
     /// Changes the limits.
     pub fn set_rates(&self, rates: ConnectionRates) {
-        self.measured.lock().unpoisoned().set_rates(rates);
+        self.limiter.lock().unpoisoned().set_rates(rates);
     }
 
     /// Records a new connection. `client` is the peer address, or `None` on an internal listener.
     pub(super) fn add(&self, listener: &str, client: Option<IpAddr>) -> ConnectionDecision {
         let now_ms = self.now_ms();
-        self.measured.lock().unpoisoned().add(&listener.to_ascii_lowercase(), client, now_ms)
+        self.limiter.lock().unpoisoned().add(&listener.to_ascii_lowercase(), client, now_ms)
     }
 
     /// Counts a connection against the rate of its address only; returns whether it is admitted.
     pub(super) fn admits_address(&self, address: IpAddr) -> bool {
         let now_ms = self.now_ms();
-        self.measured.lock().unpoisoned().add_address(address, now_ms).is_zero()
+        self.limiter.lock().unpoisoned().add_address(address, now_ms).is_zero()
     }
 
     fn now_ms(&self) -> i64 {

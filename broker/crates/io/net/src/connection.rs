@@ -291,8 +291,8 @@ impl<S: Stream> Connection<S> {
 
     /// Reads the available bytes. `Ready(0)` means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut room = self.input.spare_capacity();
-        let read = pin!(self.stream.read_buf(&mut room));
+        let mut spare = self.input.spare_capacity();
+        let read = pin!(self.stream.read_buf(&mut spare));
         read.poll(cx)
     }
 

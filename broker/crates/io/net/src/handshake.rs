@@ -1,4 +1,4 @@
-//! The TLS handshake of a connection that was accepted.
+//! Server-side TLS handshake.
 
 use std::io;
 
@@ -8,8 +8,8 @@ use tokio::time::timeout;
 
 use crate::{ConnectionContext, Connections, Service};
 
-/// Does the TLS handshake and adds the client's principal to the context; none if the handshake
-/// fails or takes too long.
+/// Performs the TLS handshake and adds the client's principal to the context. Returns `None` on
+/// failure or timeout.
 pub(super) async fn handshake(
     tls: &TlsListener,
     (stream, mut context): (Box<dyn Stream>, ConnectionContext),

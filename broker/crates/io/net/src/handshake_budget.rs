@@ -21,7 +21,7 @@ impl Default for HandshakeBudget {
 }
 
 impl HandshakeBudget {
-    /// Runs a future that has a permit while it computes, and none while it waits for its peer.
+    /// Runs a future, holding a permit only while it is polled.
     pub(super) async fn run<F: Future>(&self, future: F) -> F::Output {
         let mut future = pin!(future);
         loop {
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_handshake_that_waits_for_its_peer_has_no_permit() {
+    async fn releases_permit_while_waiting_for_peer() {
         let budget = Arc::new(HandshakeBudget(Semaphore::new(1)));
         let (peer, response) = oneshot::channel::<u8>();
         let waiting = tokio::spawn({

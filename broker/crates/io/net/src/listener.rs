@@ -129,7 +129,7 @@ impl Listening {
         }
     }
 
-    /// The address of a client; none for another node.
+    /// Returns the client IP, or `None` on an internal listener.
     fn client(&self, peer: SocketAddr) -> Option<IpAddr> {
         (!self.config.is_internal).then(|| peer.ip().to_canonical())
     }

@@ -223,8 +223,9 @@ mod tests {
             (RequestMemory::new(Some(100 * MIB)), RequestMemory::for_unauthenticated());
         let (authenticated, unauthenticated) = (Arc::new(authenticated), Arc::new(unauthenticated));
         let new_grant = || MemoryGrant::new(Arc::clone(&unauthenticated));
-        let mut held: Vec<MemoryGrant> = (0..1000).map(|_| new_grant()).collect();
-        let served = held.iter_mut().filter_map(|grant| take(grant, MIB / 2).then_some(())).count();
+        let mut grants: Vec<MemoryGrant> = (0..1000).map(|_| new_grant()).collect();
+        let served =
+            grants.iter_mut().filter_map(|grant| take(grant, MIB / 2).then_some(())).count();
         assert_eq!(served, 8);
         assert!(take(&mut new_grant(), UNAUTHENTICATED_UNRESERVED_MAX));
         assert!(!take(&mut new_grant(), UNRESERVED_MAX));
@@ -232,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_limit_nothing_waits() {
+    fn unlimited_pool_never_blocks() {
         let memory = Arc::new(RequestMemory::new(None));
         let mut grants: Vec<MemoryGrant> =
             (0..100).map(|_| MemoryGrant::new(Arc::clone(&memory))).collect();

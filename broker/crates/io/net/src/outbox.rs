@@ -52,7 +52,7 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Fails, and so ends the connection, when the response lacks some of its records.
+    /// Queues a response. Fails if a file range is missing, which closes the connection.
     pub(super) fn push(&mut self, outgoing: Outgoing) -> io::Result<()> {
         self.is_flushing = true;
         let Outgoing { frame, files } = outgoing;

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_trickle_is_too_slow_and_a_slow_link_is_not() {
+    fn enforces_minimum_transfer_rate() {
         let since = Instant::now();
         let progress = ReadProgress { since, before: 1000 };
         let too_slow = |seconds, arrived: usize, contended_size: Option<usize>| {

@@ -16,12 +16,12 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream, ReadBuf};
 use super::*;
 use crate::{AddressLimits, BusyTime, ConnectionLimits, ListenerRole, Outgoing};
 
-/// Minimum duration of each read and write on a [`SlowStream`] stream.
+/// Minimum duration of each read and write on a [`SlowStream`].
 const TRANSFER: Duration = Duration::from_millis(10);
-/// How long each request waits for others.
+/// Idle wait in each request.
 const WAIT: Duration = Duration::from_millis(30);
 
-/// A stream that keeps the thread busy for its bytes, as TLS does.
+/// A stream that blocks the thread on each transfer, to simulate the CPU cost of TLS.
 struct SlowStream(DuplexStream);
 
 fn slowly<T>(polled: Poll<T>) -> Poll<T> {
@@ -210,14 +210,14 @@ fn request() -> Vec<u8> {
     [&16_u32.to_be_bytes()[..], &[0; 16]].concat()
 }
 
-/// Sends a request; returns what it was charged.
+/// Sends a request and returns the thread time charged to it.
 async fn send(client: &mut DuplexStream) -> Duration {
     client.write_all(&request()).await.unwrap();
     Duration::from_nanos(client.read_u64().await.unwrap())
 }
 
 #[tokio::test]
-async fn reading_and_writing_count_as_request_time_and_waiting_does_not() {
+async fn charges_io_time_but_not_wait_time() {
     let started = Instant::now();
     let mut client = connect(ChargingService::default());
     let (first, second) = (send(&mut client).await, send(&mut client).await);
@@ -228,7 +228,7 @@ async fn reading_and_writing_count_as_request_time_and_waiting_does_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_whose_requests_are_throttled_is_neither_stalled_nor_idle() {
+async fn throttled_connection_does_not_time_out() {
     let service = ThrottlingService::default();
     let mut client = connect(service.clone());
     client.write_all(&request().repeat(5)).await.unwrap();
@@ -248,7 +248,7 @@ async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
     }
     drop(client);
     sleep(Duration::from_secs(300)).await;
-    assert_eq!(Arc::strong_count(&service.0), 1, "nothing is left of the connection");
+    assert_eq!(Arc::strong_count(&service.0), 1, "connection state should be dropped");
     service.0.load(Ordering::Relaxed)
 }
 
@@ -256,7 +256,7 @@ async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
 async fn running_request_completes_after_client_disconnects() {
     assert_eq!(effects(&[[5, 1, SUCCEEDS], [2, 1, SUCCEEDS]], true).await, 2);
     assert_eq!(effects(&[[5, 0, SUCCEEDS]], true).await, 0, "a read-only request is cancelled");
-    assert_eq!(effects(&[[200, 1, SUCCEEDS]], true).await, 0, "the time is limited");
+    assert_eq!(effects(&[[200, 1, SUCCEEDS]], true).await, 0, "orphaned request should time out");
 }
 
 #[tokio::test(start_paused = true)]
