@@ -126,7 +126,7 @@ impl Url {
             && self.host.eq_ignore_ascii_case(&other.host)
     }
 
-    /// Whether both name the same document, however host and port are written.
+    /// Whether both URLs have the same origin, path and query.
     #[must_use]
     pub fn is_same_as(&self, other: &Self) -> bool {
         self.has_origin_of(other) && self.target == other.target
@@ -159,18 +159,18 @@ impl Url {
 
 /// Resolves `.` and `..` in an absolute path.
 fn remove_dot_segments(path: &str) -> String {
-    let mut kept = Vec::new();
+    let mut segments = Vec::new();
     for segment in path.split('/').skip(1) {
         match segment {
             "." => {}
-            ".." => kept.truncate(kept.len().saturating_sub(1)),
-            _ => kept.push(segment),
+            ".." => segments.truncate(segments.len().saturating_sub(1)),
+            _ => segments.push(segment),
         }
     }
     if path.ends_with("/.") || path.ends_with("/..") {
-        kept.push("");
+        segments.push("");
     }
-    format!("/{}", kept.join("/"))
+    format!("/{}", segments.join("/"))
 }
 
 /// Omits the query.
@@ -328,17 +328,17 @@ mod tests {
 
     /// Runs a GET with a 10-byte limit against a mock server. Also returns the request.
     async fn mock_get(response: &str) -> (Result<Bytes, GetError>, String) {
-        let url = Url::parse("http://[::1]:81/keys?a=b").expect("well formed");
+        let url = Url::parse("http://[::1]:81/keys?a=b").expect("URL should parse");
         let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"\r\n\r\n") {
-                request.push(server.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("client should send a request"));
             }
             // The client may close the connection early.
             let _ = server.write_all(response.as_bytes()).await;
             drop(server);
-            String::from_utf8(request).expect("a text")
+            String::from_utf8(request).expect("request should be UTF-8")
         };
         tokio::join!(get(client, &url, Some("secret"), 10), serve)
     }
@@ -346,12 +346,12 @@ mod tests {
     #[tokio::test]
     async fn get_returns_complete_body_or_error() {
         let (document, request) = mock_get("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").await;
-        assert_eq!(document.expect("complete body"), "{}");
+        assert_eq!(document.expect("body should be complete"), "{}");
         assert!(request.starts_with("GET /keys?a=b HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("host: [::1]:81\r\n"), "{request}");
         assert!(request.contains("authorization: Bearer secret\r\n"), "{request}");
         let (document, _) = mock_get("HTTP/1.1 200 OK\r\n\r\n{}").await;
-        assert_eq!(document.expect("complete body"), "{}");
+        assert_eq!(document.expect("body should be complete"), "{}");
         let cases = [
             ("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n{}", "connection failed"),
             ("HTTP/1.1 200 OK\r\n\r\n12345678901", "longer than 10 bytes"),
@@ -369,16 +369,16 @@ mod tests {
 
     /// Runs a POST against a mock server. Also returns the request.
     async fn mock_post(response: &str) -> (Result<(), PostError>, String) {
-        let url = Url::parse("http://[::1]:81/v1/metrics").expect("well formed");
+        let url = Url::parse("http://[::1]:81/v1/metrics").expect("URL should parse");
         let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"document") {
-                request.push(server.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("client should send a request"));
             }
             let _ = server.write_all(response.as_bytes()).await;
             drop(server);
-            String::from_utf8(request).expect("a text")
+            String::from_utf8(request).expect("request should be UTF-8")
         };
         tokio::join!(post(client, &url, "text/plain", Bytes::from_static(b"document")), serve)
     }
@@ -387,37 +387,37 @@ mod tests {
     async fn post_succeeds_or_reports_cause() {
         let (result, request) =
             mock_post("HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n").await;
-        result.expect("accepted");
+        result.expect("POST should succeed");
         assert!(request.starts_with("POST /v1/metrics HTTP/1.1\r\n"), "{request}");
         assert!(request.contains("content-type: text/plain\r\n"), "{request}");
         assert!(request.contains("content-length: 8\r\n"), "{request}");
-        for (response, expected, is_about_content) in [
+        for (response, expected, is_payload_error) in [
             ("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n", "400", true),
             ("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", "503", false),
             ("", "connection failed", false),
         ] {
             let error = mock_post(response).await.0.expect_err(response);
             assert!(error.to_string().contains(expected), "{response}: {error}");
-            assert_eq!(error.is_payload_error(), is_about_content, "{response}");
+            assert_eq!(error.is_payload_error(), is_payload_error, "{response}");
         }
     }
 
     #[tokio::test]
     async fn form_submission_returns_body() {
-        let url = Url::parse("http://[::1]:81/token").expect("well formed");
+        let url = Url::parse("http://[::1]:81/token").expect("URL should parse");
         let (client, mut server) = tokio::io::duplex(1 << 10);
         let serve = async {
             let mut request = Vec::new();
             while !request.ends_with(b"a=b") {
-                request.push(server.read_u8().await.expect("a request"));
+                request.push(server.read_u8().await.expect("client should send a request"));
             }
             let response = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
-            server.write_all(response).await.expect("the client reads");
-            String::from_utf8(request).expect("a text")
+            server.write_all(response).await.expect("response write should succeed");
+            String::from_utf8(request).expect("request should be UTF-8")
         };
         let submitted = submit(client, &url, "Basic secret", "a=b".to_owned(), 10);
         let (document, request) = tokio::join!(submitted, serve);
-        assert_eq!(document.expect("complete body"), "{}");
+        assert_eq!(document.expect("body should be complete"), "{}");
         assert!(request.starts_with("POST /token HTTP/1.1\r\n"), "{request}");
         for header in [
             "authorization: Basic secret",
@@ -430,8 +430,8 @@ mod tests {
     }
 
     #[test]
-    fn a_location_is_resolved_against_the_url_of_the_request() {
-        let base = Url::parse("https://a.test:8443/b/c/d?q").expect("well formed");
+    fn resolves_relative_redirects() {
+        let base = Url::parse("https://a.test:8443/b/c/d?q").expect("URL should parse");
         for (location, expected) in [
             ("http://x.test/y?z", "http://x.test/y?z"),
             ("//x.test/y", "https://x.test/y"),
@@ -449,11 +449,12 @@ mod tests {
 
     #[test]
     fn parses_only_http_urls_without_userinfo() {
-        let url = Url::parse("https://issuer.example.com/keys?key=secret").expect("well formed");
+        let url =
+            Url::parse("https://issuer.example.com/keys?key=secret").expect("URL should parse");
         assert_eq!((url.is_encrypted, url.port, url.is_local()), (true, 443, false));
         assert_eq!(url.to_string(), "https://issuer.example.com/keys");
         for local in ["http://localhost:81", "http://127.0.0.9/", "http://[::1]:81/keys"] {
-            assert!(Url::parse(local).expect("well formed").is_local(), "{local}");
+            assert!(Url::parse(local).expect("URL should parse").is_local(), "{local}");
         }
         for other in
             ["", "keys", "/keys", "file:///keys", "ftp://a/b", "https://u:p@a/b", "http://"]

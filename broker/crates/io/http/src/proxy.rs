@@ -78,8 +78,8 @@ impl Proxies {
             return Self(None);
         }
         let no_proxy = format!("{CLUSTER_DOMAINS},{no_proxy}");
-        // A matcher ignores a malformed proxy, which must be an error here. So the one for the
-        // hosts gets a placeholder.
+        // `Matcher` silently ignores a malformed proxy URL. Use a placeholder for host matching,
+        // and parse the real URL separately.
         let hosts = Matcher::builder().https("http://proxy.invalid").no(no_proxy).build();
         Self(Some(Box::new(Rules { proxy: Proxy::parse(https_proxy), hosts })))
     }
@@ -126,7 +126,7 @@ impl Proxy {
         request.extend_from_slice(b"\r\n");
         stream.write_all(&request).await?;
         stream.flush().await?;
-        // Byte by byte: what follows the head belongs to the tunnel.
+        // Read one byte at a time to avoid consuming tunneled data.
         let mut head = Vec::new();
         while !head.ends_with(b"\r\n\r\n") && !head.ends_with(b"\n\n") {
             if head.len() == HEAD_BYTES_MAX {
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unsupported_proxy_is_an_error_where_it_would_be_used() {
+    fn rejects_unsupported_proxy_only_when_used() {
         for text in ["socks5://proxy.test:1080", "https://proxy.test", "ftp://proxy.test", "a b"] {
             let proxies = Proxies::new(text, "corp.test");
             let found = proxies.of(&Url::parse("https://issuer.test").unwrap());
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_tunnel_opens_or_the_error_names_the_cause() {
+    async fn opens_tunnel_or_reports_cause() {
         let (result, request, rest) = connect("HTTP/1.0 200 OK\r\nVia: a\r\n\r\nhello").await;
         result.unwrap();
         let expected = "CONNECT issuer.test:443 HTTP/1.1\r\nHost: issuer.test:443\r\n\
