@@ -85,7 +85,7 @@ impl LogLevel {
     /// Parses an upper-case level name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::NAMES.iter().find(|(known, _)| *known == name).map(|(_, level)| *level)
+        Self::NAMES.iter().find(|(candidate, _)| *candidate == name).map(|(_, level)| *level)
     }
 
     /// The name of the level in upper case, as `from_name` accepts it.
@@ -122,7 +122,7 @@ impl Loggers {
     /// Whether the level of this logger can be set.
     #[must_use]
     pub fn exists(&self, name: &str) -> bool {
-        names().any(|known| known == name) || self.initial.contains_key(name)
+        names().any(|candidate| candidate == name) || self.initial.contains_key(name)
     }
 
     /// Returns the effective level of every logger, sorted by name.
@@ -150,10 +150,12 @@ impl Loggers {
         levels.extend(changed.clone());
         for (name, former) in FORMER_NAMES {
             // The more specific filter wins. On a tie, the current name wins.
-            let (own, before) = (closest(&levels, name), closest(&levels, former));
+            let (current, before) = (closest(&levels, name), closest(&levels, former));
             if let Some((length, level)) = before
                 && !levels.contains_key(*name)
-                && own.is_none_or(|(own, _)| specificity(former, length) > specificity(name, own))
+                && current.is_none_or(|(current, _)| {
+                    specificity(former, length) > specificity(name, current)
+                })
             {
                 levels.insert((*name).to_owned(), level);
             }
@@ -199,8 +201,8 @@ fn effective(levels: &Levels, name: &str) -> LogLevel {
 
 /// Returns the name length and level of the closest configured logger, excluding [`ROOT`].
 fn closest(levels: &Levels, name: &str) -> Option<(usize, LogLevel)> {
-    let above = levels.iter().filter(|(known, _)| name.starts_with(known.as_str()));
-    above.map(|(known, level)| (known.len(), *level)).max_by_key(|(length, _)| *length)
+    let ancestors = levels.iter().filter(|(candidate, _)| name.starts_with(candidate.as_str()));
+    ancestors.map(|(candidate, level)| (candidate.len(), *level)).max_by_key(|(length, _)| *length)
 }
 
 #[cfg(test)]
@@ -230,9 +232,9 @@ mod tests {
     #[test]
     fn former_name_applies_unless_current_name_is_set() {
         let applied = Arc::new(Mutex::new(Levels::new()));
-        let held = Arc::clone(&applied);
+        let captured = Arc::clone(&applied);
         let loggers = Loggers::new(Levels::new(), move |levels| {
-            levels.clone_into(&mut held.lock().unwrap());
+            levels.clone_into(&mut captured.lock().unwrap());
         });
         let level = |name: &str| effective(&applied.lock().unwrap(), name);
         for (name, former) in FORMER_NAMES {
@@ -265,19 +267,32 @@ mod tests {
     fn every_logging_module_has_a_logger() {
         let mut found =
             BTreeSet::from(["barnabas_broker".to_owned(), "barnabas_server".to_owned()]);
-        let layers = Path::new("../..").read_dir().expect("readable");
-        let layers = layers.map(|layer| layer.expect("readable").path()).filter(|it| it.is_dir());
-        for entry in layers.flat_map(|layer| layer.read_dir().expect("readable")) {
-            let path = entry.expect("readable").path();
-            match path.file_name().and_then(|name| name.to_str()).expect("a name") {
+        let layers = Path::new("../..").read_dir().expect("source directory should be readable");
+        let layers = layers
+            .map(|layer| layer.expect("source directory should be readable").path())
+            .filter(|it| it.is_dir());
+        for entry in
+            layers.flat_map(|layer| layer.read_dir().expect("source directory should be readable"))
+        {
+            let path = entry.expect("source directory should be readable").path();
+            match path
+                .file_name()
+                .and_then(|name| name.to_str())
+                .expect("file name should be UTF-8")
+            {
                 // These crates are not linked into the broker.
                 "fuzz" | "sim" => {}
                 "server" => {
-                    for entry in path.join("src").read_dir().expect("readable") {
-                        let path = entry.expect("readable").path();
+                    for entry in
+                        path.join("src").read_dir().expect("source directory should be readable")
+                    {
+                        let path = entry.expect("source directory should be readable").path();
                         let module = path.file_stem().and_then(|stem| stem.to_str());
                         if logs(&path) {
-                            found.insert(format!("barnabas_server::{}", module.expect("a name")));
+                            found.insert(format!(
+                                "barnabas_server::{}",
+                                module.expect("file name should be UTF-8")
+                            ));
                         }
                     }
                 }
@@ -293,11 +308,14 @@ mod tests {
     /// Whether the file or directory contains a logging call.
     fn logs(path: &Path) -> bool {
         if path.is_dir() {
-            let mut entries = path.read_dir().expect("readable");
-            return entries.any(|entry| logs(&entry.expect("readable").path()));
+            let mut entries = path.read_dir().expect("source directory should be readable");
+            return entries
+                .any(|entry| logs(&entry.expect("source directory should be readable").path()));
         }
         // This file contains the search string itself.
         !path.ends_with("loggers.rs")
-            && std::fs::read_to_string(path).expect("text").contains("tracing::")
+            && std::fs::read_to_string(path)
+                .expect("source file should be UTF-8")
+                .contains("tracing::")
     }
 }

@@ -37,7 +37,7 @@ pub trait Reauthentication: Send {
     fn next(&mut self, correlation_id: i32, response: Option<Bytes>) -> io::Result<Option<Bytes>>;
 }
 
-/// The timeouts between nodes that are configured explicitly. Each user has its own default.
+/// Explicitly configured inter-node timeouts. Callers supply their own defaults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerTimeouts {
     /// `socket.connection.setup.timeout.ms`.
@@ -68,7 +68,7 @@ pub trait Dialer: Debug + Send + Sync {
     }
 }
 
-/// TCP of the operating system.
+/// A dialer that uses the operating system's TCP stack.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TcpDialer;
 

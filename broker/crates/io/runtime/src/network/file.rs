@@ -1,4 +1,4 @@
-//! Bytes of files that are part of a response.
+//! File-backed response data.
 
 use std::fs::File;
 use std::io;
