@@ -146,24 +146,24 @@ async fn read(stream: &mut Box<dyn PeerStream>) -> Result<Bytes, SaslError> {
 struct Session {
     credentials: Credentials,
     /// The mechanism's state. `None` until the handshake succeeds.
-    proof: Option<ClientExchange>,
+    exchange: Option<ClientExchange>,
     due: Option<Instant>,
 }
 
 impl Session {
     fn new(credentials: Credentials) -> Self {
-        Self { credentials, proof: None, due: None }
+        Self { credentials, exchange: None, due: None }
     }
 
     fn begin(&mut self, correlation_id: i32) -> Result<Bytes, SaslError> {
-        self.proof = None;
+        self.exchange = None;
         let mechanism = self.credentials.mechanism().name().to_owned();
         request(correlation_id, &SaslHandshakeRequest { mechanism })
     }
 
     /// Handles a response and returns the next request, or `None` once authenticated.
     fn step(&mut self, correlation_id: i32, response: Bytes) -> Result<Option<Bytes>, SaslError> {
-        let message = match self.proof.take() {
+        let message = match self.exchange.take() {
             None => {
                 let response = decode::<SaslHandshakeRequest>(response)?;
                 if response.error_code == ErrorCode::UNSUPPORTED_SASL_MECHANISM {
@@ -173,21 +173,21 @@ impl Session {
                 check(response.error_code, None)?;
                 let nonce = random_text(&machine::random::<[u8; 26]>());
                 let login = self.credentials.login().map_err(SaslError::Credentials)?;
-                let (message, proof) = match self.credentials {
+                let (message, exchange) = match self.credentials {
                     Credentials::DelegationToken(_) => login.begin_with_delegation_token(nonce),
                     _ => login.begin(nonce),
                 };
-                self.proof = Some(proof);
+                self.exchange = Some(exchange);
                 message
             }
-            Some(mut proof) => {
+            Some(mut exchange) => {
                 let response = decode::<SaslAuthenticateRequest>(response)?;
                 check(response.error_code, response.error_message)?;
-                let Some(message) = proof.next(&response.auth_bytes.0)? else {
+                let Some(message) = exchange.next(&response.auth_bytes.0)? else {
                     self.due = due(response.session_lifetime_ms);
                     return Ok(None);
                 };
-                self.proof = Some(proof);
+                self.exchange = Some(exchange);
                 message
             }
         };

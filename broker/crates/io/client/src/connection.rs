@@ -27,7 +27,7 @@ const BACKOFF_MAX: Duration = Duration::from_millis(200);
 /// A pipelined connection to one peer. Its task ends when this is dropped.
 #[derive(Debug)]
 pub struct PeerConnection {
-    jobs: mpsc::Sender<QueuedRequest>,
+    requests: mpsc::Sender<QueuedRequest>,
     client_id: String,
     progress: Arc<TransferProgress>,
 }
@@ -46,10 +46,10 @@ impl PeerConnection {
     }
 
     pub(crate) fn spawn(connector: Connector, client_id: String) -> Self {
-        let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
+        let (requests, queue) = mpsc::channel(QUEUE_CAPACITY);
         let progress = Arc::default();
         machine::spawn(run(connector, queue, Arc::clone(&progress)));
-        Self { jobs, client_id, progress }
+        Self { requests, client_id, progress }
     }
 
     /// Whether a response is partially received.
@@ -82,9 +82,9 @@ impl PeerConnection {
     ) -> Result<R::Response, PeerError> {
         let (reply, response) = oneshot::channel();
         let timeout = Timeout { since: Instant::now(), limit };
-        let job = QueuedRequest::new(request, versions, self.client_id.clone(), timeout, reply);
+        let queued = QueuedRequest::new(request, versions, self.client_id.clone(), timeout, reply);
         let exchange = async {
-            self.jobs.send(job).await.map_err(|_| PeerError::Disconnected)?;
+            self.requests.send(queued).await.map_err(|_| PeerError::Disconnected)?;
             response.await.map_err(|_| PeerError::Disconnected)?
         };
         let frame = tokio::select! {
@@ -109,7 +109,7 @@ pub(crate) fn reconnect_backoff() -> impl Iterator<Item = Duration> {
 
 async fn run(
     mut connector: Connector,
-    mut jobs: mpsc::Receiver<QueuedRequest>,
+    mut requests: mpsc::Receiver<QueuedRequest>,
     progress: Arc<TransferProgress>,
 ) {
     let mut backoff = reconnect_backoff();
@@ -119,18 +119,18 @@ async fn run(
         let (link, first) = tokio::select! {
             biased;
             link = connector.opened_late() => (link, None),
-            job = jobs.recv() => {
-                let Some(job) = job else { return };
+            queued = requests.recv() => {
+                let Some(queued) = queued else { return };
                 if let Some((error, retry_at)) = failure && Instant::now() < retry_at {
-                    job.fail(error);
+                    queued.fail(error);
                     continue;
                 }
                 match connector.open().await {
-                    Ok(link) => (link, Some(job)),
+                    Ok(link) => (link, Some(queued)),
                     Err(error) => {
                         tracing::debug!(peer = %connector.peer(), %error, "failed to connect");
                         failure = backoff.next().map(|delay| (error, Instant::now() + delay));
-                        job.fail(error);
+                        queued.fail(error);
                         continue;
                     }
                 }
@@ -138,7 +138,7 @@ async fn run(
         };
         (backoff, failure) = (reconnect_backoff(), None);
         progress.record();
-        let Some(error) = link.serve(first, &mut jobs, &progress).await else { return };
+        let Some(error) = link.serve(first, &mut requests, &progress).await else { return };
         progress.set_receiving(false);
         tracing::debug!(peer = %connector.peer(), %error, "connection lost");
     }

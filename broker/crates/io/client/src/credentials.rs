@@ -112,13 +112,13 @@ pub fn read_token(path: &Path) -> io::Result<Secret> {
         }
         Ok(Secret::new(token))
     };
-    let named = |error: io::Error| {
+    let with_path = |error: io::Error| {
         io::Error::new(
             error.kind(),
             format!("failed to read the token in {}: {error}", path.display()),
         )
     };
-    machine::wait_for_disk(read).map_err(named)
+    machine::wait_for_disk(read).map_err(with_path)
 }
 
 #[cfg(test)]

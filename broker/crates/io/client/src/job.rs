@@ -65,6 +65,6 @@ impl QueuedRequest {
 
 impl fmt::Debug for QueuedRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Job").field("key", &self.key).finish_non_exhaustive()
+        f.debug_struct("QueuedRequest").field("key", &self.key).finish_non_exhaustive()
     }
 }

@@ -175,7 +175,7 @@ impl Link {
     pub(super) async fn serve(
         mut self,
         first: Option<QueuedRequest>,
-        jobs: &mut mpsc::Receiver<QueuedRequest>,
+        requests: &mut mpsc::Receiver<QueuedRequest>,
         progress: &TransferProgress,
     ) -> Option<PeerError> {
         if let Some(first) = first {
@@ -183,9 +183,9 @@ impl Link {
         }
         let mut was_blocked = false;
         loop {
-            let error = match self.next_event(jobs, progress).await {
-                LinkEvent::QueuedRequest(Some(job)) => {
-                    self.send(job);
+            let error = match self.next_event(requests, progress).await {
+                LinkEvent::QueuedRequest(Some(queued)) => {
+                    self.send(queued);
                     continue;
                 }
                 LinkEvent::QueuedRequest(None) if self.in_flight.is_empty() => return None,
@@ -203,7 +203,7 @@ impl Link {
                     progress.set_receiving(self.reader.is_partial());
                     match dispatched {
                         // No caller is waiting for the rest of this response.
-                        Ok(()) if jobs.is_closed() && self.reader.is_partial() => return None,
+                        Ok(()) if requests.is_closed() && self.reader.is_partial() => return None,
                         Ok(()) => continue,
                         Err(error) => error,
                     }
@@ -235,12 +235,13 @@ impl Link {
 
     async fn next_event(
         &mut self,
-        jobs: &mut mpsc::Receiver<QueuedRequest>,
+        requests: &mut mpsc::Receiver<QueuedRequest>,
         progress: &TransferProgress,
     ) -> LinkEvent {
         let may_send =
             self.in_flight.len() < IN_FLIGHT_MAX && self.output.is_empty() && !self.is_renewing;
-        let open = may_send && !(jobs.is_closed() && jobs.is_empty() && !self.in_flight.is_empty());
+        let open = may_send
+            && !(requests.is_closed() && requests.is_empty() && !self.in_flight.is_empty());
         let timeouts = self.in_flight.iter().map(|sent| sent.timeout);
         let first = timeouts.min_by_key(|timeout| progress.deadline(*timeout));
         let expired = async {
@@ -263,24 +264,24 @@ impl Link {
             () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
                 LinkEvent::RenewalDue
             }
-            job = jobs.recv(), if open => LinkEvent::QueuedRequest(job),
+            queued = requests.recv(), if open => LinkEvent::QueuedRequest(queued),
         }
     }
 
-    fn send(&mut self, job: QueuedRequest) {
-        if job.reply.is_closed() {
+    fn send(&mut self, queued: QueuedRequest) {
+        if queued.reply.is_closed() {
             return;
         }
-        let Some(version) = self.versions.common(job.key, job.versions) else {
-            let key = job.key;
-            return job.fail(PeerError::Unsupported(key));
+        let Some(version) = self.versions.common(queued.key, queued.versions) else {
+            let key = queued.key;
+            return queued.fail(PeerError::Unsupported(key));
         };
         let correlation_id = self.correlation_id();
-        match (job.encode)(version, correlation_id) {
+        match (queued.encode)(version, correlation_id) {
             Ok(frame) => self.output.extend_from_slice(&frame),
-            Err(error) => return job.fail(error.into()),
+            Err(error) => return queued.fail(error.into()),
         }
-        let QueuedRequest { timeout, reply, .. } = job;
+        let QueuedRequest { timeout, reply, .. } = queued;
         self.in_flight.push_back(InFlightRequest {
             version,
             correlation_id,

@@ -86,9 +86,9 @@ impl Peers {
     /// A crashed host has not closed the old one, so a request on it would wait for its timeout.
     pub fn record_broker_epoch(&self, id: i32, epoch: i64) {
         let mut epochs = self.epochs.lock().unpoisoned();
-        let known = epochs.entry(id).or_insert(epoch);
-        if *known < epoch {
-            *known = epoch;
+        let latest_epoch = epochs.entry(id).or_insert(epoch);
+        if *latest_epoch < epoch {
+            *latest_epoch = epoch;
             self.close(id);
         }
     }

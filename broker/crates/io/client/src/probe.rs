@@ -35,7 +35,7 @@ impl Probe {
         to: &PeerAddress,
         limit: Duration,
     ) -> Result<Self, PeerError> {
-        within(limit, Self::over(dialer.dial(&to.host, to.port))).await
+        within(limit, Self::negotiate(dialer.dial(&to.host, to.port))).await
     }
 
     /// Like [`Probe::open`], but skips SASL, which therefore does not verify the peer.
@@ -44,10 +44,10 @@ impl Probe {
         to: &PeerAddress,
         limit: Duration,
     ) -> Result<Self, PeerError> {
-        within(limit, Self::over(dialer.dial_unauthenticated(&to.host, to.port))).await
+        within(limit, Self::negotiate(dialer.dial_unauthenticated(&to.host, to.port))).await
     }
 
-    async fn over(
+    async fn negotiate(
         dialed: impl Future<Output = io::Result<Box<dyn PeerStream>>>,
     ) -> Result<Self, PeerError> {
         let stream = dialed.await.map_err(|error| PeerError::Unreachable(error.kind()))?;

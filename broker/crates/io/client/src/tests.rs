@@ -129,7 +129,7 @@ async fn pipelines_requests_in_the_negotiated_version() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_has_registered_again_gets_a_new_connection() {
+async fn reconnects_after_broker_epoch_bump() {
     let (peers, dialer, mut mocks) = peers(2);
     let to = address();
     let serve = async {
@@ -173,8 +173,8 @@ async fn disconnect_fails_pending_requests_and_reconnects() {
         let (header, _) = mock.request().await;
         mock.reply(&header, 18, &fetched(b"")).await;
     };
-    let (again, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
-    assert!(again.is_ok(), "{again:?}");
+    let (retried, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert!(retried.is_ok(), "{retried:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -199,16 +199,16 @@ async fn timeout_closes_the_connection() {
         mocks[0].negotiate(18).await;
         mocks[0].request().await;
     };
-    let (late, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), silent);
-    assert_eq!(late, Err(PeerError::Timeout(LIMIT)));
+    let (result, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), silent);
+    assert_eq!(result, Err(PeerError::Timeout(LIMIT)));
     let serve = async {
         let mock = &mut mocks[1];
         mock.negotiate(18).await;
         let (header, _) = mock.request().await;
         mock.reply(&header, 18, &fetched(b"")).await;
     };
-    let (again, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
-    assert!(again.is_ok(), "{again:?}");
+    let (retried, ()) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert!(retried.is_ok(), "{retried:?}");
     assert_eq!(*dialer.1.lock().unwrap(), 2);
 }
 
@@ -240,7 +240,7 @@ async fn slow_response_does_not_time_out_pipelined_requests() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_response_that_stops_times_out_after_its_last_byte() {
+async fn times_out_stalled_response() {
     let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
@@ -251,12 +251,12 @@ async fn a_response_that_stops_times_out_after_its_last_byte() {
         assert!(peers.connection(&to).is_receiving());
         tokio::time::Instant::now()
     };
-    let (late, stopped) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
-    assert_eq!((late, stopped.elapsed()), (Err(PeerError::Timeout(LIMIT)), LIMIT));
+    let (result, stopped) = tokio::join!(peers.call(&to, FetchRequest::default(), LIMIT), serve);
+    assert_eq!((result, stopped.elapsed()), (Err(PeerError::Timeout(LIMIT)), LIMIT));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_request_is_sent_over_a_slow_link() {
+async fn sends_large_request_over_slow_link() {
     let (peers, _, mut mocks) = peers(1);
     let to = address();
     let serve = async {
@@ -295,7 +295,7 @@ async fn new_requests_do_not_extend_the_timeout() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_slow_connection_setup_fails_its_request_and_serves_a_later_one() {
+async fn reuses_connection_after_setup_timeout() {
     let (peers, _, mut mocks) = peers(3);
     let to = address();
     let serve = async {
@@ -330,8 +330,8 @@ async fn configured_timeouts_replace_the_defaults() {
     let peers = Peers::new(dialer, "test".to_owned());
     let limit = peers.request_timeout_or(LIMIT);
     assert_eq!(limit, Duration::from_secs(90));
-    let late = peers.call(&address(), FetchRequest::default(), limit).await;
-    assert_eq!(late, Err(PeerError::Timeout(Duration::from_secs(45))));
+    let result = peers.call(&address(), FetchRequest::default(), limit).await;
+    assert_eq!(result, Err(PeerError::Timeout(Duration::from_secs(45))));
 }
 
 #[tokio::test(start_paused = true)]
@@ -373,7 +373,7 @@ async fn rejects_a_wrong_correlation_id() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_session_is_renewed_between_requests_before_it_ends() {
+async fn reauthenticates_before_session_expiry() {
     let (near, far) = tokio::io::duplex(1 << 16);
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
@@ -403,7 +403,7 @@ async fn a_session_is_renewed_between_requests_before_it_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_probe_renews_its_session_before_it_ends() {
+async fn probe_reauthenticates_before_session_expiry() {
     let (near, far) = tokio::io::duplex(1 << 16);
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
@@ -418,17 +418,17 @@ async fn a_probe_renews_its_session_before_it_ends() {
             mock.negotiate(12).await;
         }
     };
-    let attend = async {
+    let monitor = async {
         let probe = Probe::open(dialer.as_ref(), &address(), LIMIT).await.unwrap();
         // Longer than a session.
         probe.monitor(Duration::from_secs(60), LIMIT).await
     };
-    let (ended, ()) = tokio::join!(attend, serve);
+    let (ended, ()) = tokio::join!(monitor, serve);
     assert_eq!(ended, PeerError::Disconnected);
 }
 
 #[tokio::test]
-async fn a_delegation_token_is_announced_and_its_rejection_is_classified() {
+async fn sends_tokenauth_and_classifies_rejection() {
     let (near, far) = tokio::io::duplex(1 << 16);
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);

@@ -1,4 +1,4 @@
-//! Carries a node's configured timeouts to every user of its dialer.
+//! A dialer wrapper that exposes the configured timeouts.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,7 +8,8 @@ use std::time::Duration;
 use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts};
 use futures::future::BoxFuture;
 
-/// Adds [`PeerTimeouts`] to a dialer. It must wrap a TLS dialer, which does not forward them.
+/// Adds [`PeerTimeouts`] to a dialer. Apply it outside the TLS dialer, which does not forward
+/// timeouts.
 #[derive(Debug)]
 pub struct ConfiguredDialer {
     inner: Arc<dyn Dialer>,

@@ -32,10 +32,10 @@ pub(super) enum Negotiation {
 
 impl Versions {
     /// The highest version that both sides support.
-    pub(super) fn common(&self, key: ApiKey, known: VersionRange) -> Option<i16> {
+    pub(super) fn common(&self, key: ApiKey, supported: VersionRange) -> Option<i16> {
         let served = self.served.get(&(key as i16))?;
-        let version = served.max.min(known.max);
-        (version >= served.min && version >= known.min).then_some(version)
+        let version = served.max.min(supported.max);
+        (version >= served.min && version >= supported.min).then_some(version)
     }
 
     /// The supported levels of a feature, if the peer advertises it.
@@ -71,13 +71,13 @@ pub(super) fn decode_response(frame: Bytes, version: i16) -> Result<Negotiation,
     let served =
         response.api_keys.iter().map(|api| (api.api_key, range(api.min_version, api.max_version)));
     let features = response.supported_features.into_iter();
-    let features = features.map(|known| (known.name, range(known.min_version, known.max_version)));
+    let features = features.map(|it| (it.name, range(it.min_version, it.max_version)));
     let versions = Versions { served: served.collect(), features: features.collect() };
     match code {
         ErrorCode::NONE => Ok(Negotiation::Versions(versions)),
         ErrorCode::UNSUPPORTED_VERSION => {
-            let known = ApiVersionsRequest::VERSIONS;
-            Ok(Negotiation::Downgrade(versions.common(ApiKey::ApiVersions, known).unwrap_or(0)))
+            let supported = ApiVersionsRequest::VERSIONS;
+            Ok(Negotiation::Downgrade(versions.common(ApiKey::ApiVersions, supported).unwrap_or(0)))
         }
         code => Err(PeerError::Rejected(code)),
     }

@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn an_aborted_transaction_is_hidden_up_to_its_marker() {
+    fn hides_aborted_transaction_until_marker() {
         let transaction = AbortedTransaction { producer_id: 7, first_offset: 2 };
         let mut aborted = AbortedFilter::new(vec![transaction]);
         let hidden = [

@@ -68,7 +68,7 @@ impl Client {
     ) -> Result<BTreeMap<Partition, i64>> {
         let requests = requests(metadata, timestamps, isolation, self.config.operation_timeout_ms)?;
         let responses = requests.into_iter().map(|(to, request)| self.send(to, request));
-        let mut found = BTreeMap::new();
+        let mut offsets = BTreeMap::new();
         for topic in try_join_all(responses).await?.into_iter().flat_map(|response| response.topics)
         {
             for partition in topic.partitions {
@@ -76,10 +76,10 @@ impl Client {
                 let resource = format!("{}-{index}", topic.name);
                 let checked = Rejection::check(resource, partition.error_code, None);
                 checked.map_err(Rejection::by_leader)?;
-                found.insert((topic.name.clone(), index), partition.offset);
+                offsets.insert((topic.name.clone(), index), partition.offset);
             }
         }
-        Ok(found)
+        Ok(offsets)
     }
 }
 

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn records_without_a_key_stay_together_in_a_batch() {
+    fn uses_sticky_partition_for_null_keys() {
         let mut partitioner = Partitioner::new(3, 8);
         assert_eq!([None, None].map(|key| partitioner.choose(key)), [1, 1]);
         partitioner.next_batch();

@@ -51,13 +51,13 @@ impl Client {
             ..FindCoordinatorRequest::default()
         };
         let response = self.send_to_any(COORDINATOR_VERSIONS, request).await?;
-        let Some(found) = response.coordinators.into_iter().next() else {
+        let Some(coordinator) = response.coordinators.into_iter().next() else {
             return Err(ClientError::InvalidResponse("empty FindCoordinator response".to_owned()));
         };
-        Rejection::check(group, found.error_code, found.error_message)?;
-        let port = u16::try_from(found.port).map_err(|_| {
-            ClientError::InvalidResponse(format!("invalid coordinator port {}", found.port))
+        Rejection::check(group, coordinator.error_code, coordinator.error_message)?;
+        let port = u16::try_from(coordinator.port).map_err(|_| {
+            ClientError::InvalidResponse(format!("invalid coordinator port {}", coordinator.port))
         })?;
-        Ok(PeerAddress { id: found.node_id, host: found.host, port })
+        Ok(PeerAddress { id: coordinator.node_id, host: coordinator.host, port })
     }
 }

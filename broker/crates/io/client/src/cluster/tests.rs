@@ -184,7 +184,7 @@ async fn produce_retries_an_unreachable_leader_until_the_timeout() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn produce_does_not_resend_a_batch_that_may_be_appended() {
+async fn produce_does_not_retry_ambiguous_failures() {
     let mock = MockCluster::default();
     let (client, started) = (mock.client(), Instant::now());
     for code in [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND] {
