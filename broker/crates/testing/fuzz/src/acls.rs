@@ -132,10 +132,11 @@ fn check_decision(
     } else if matching.peek().is_none() {
         open
     } else {
-        let own: Vec<&Entry> = matching
+        let applicable: Vec<&Entry> = matching
             .filter(|entry| entry.concerns(user, address) && entry.covers(operation))
             .collect();
-        !own.is_empty() && own.iter().all(|entry| entry.permission == Permission::Allow)
+        !applicable.is_empty()
+            && applicable.iter().all(|entry| entry.permission == Permission::Allow)
     };
     assert_eq!(decided, expected, "{user} at {address}, {operation:?} of {resource:?}");
 }

@@ -44,8 +44,8 @@ pub fn check<M: Message + PartialEq + Debug>(decoder: &mut Decoder, version: i16
     let encoded = message.encode(&mut encoder, version);
     assert_eq!(encoded, Ok(()), "{} {version}: {message:?}", M::NAME);
     // The second decode may exceed its budget: unknown tags were dropped, so the frame is shorter.
-    let mut again = Decoder::new(encoder.into_bytes());
-    match M::decode(&mut again, version) {
+    let mut second_decoder = Decoder::new(encoder.into_bytes());
+    match M::decode(&mut second_decoder, version) {
         Ok(same) => assert_eq!(same, message, "{} {version}", M::NAME),
         Err(error) => assert!(
             matches!(error, barnabas_wire::DecodeError::OverBudget { .. }),

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forged_attribute_is_noticed() {
+    fn detects_attribute_injection() {
         assert!(is_distinguished(r"CN=a\,O\=b+OU=#0c,1.2.3=#04"));
         assert!(!is_distinguished("CN=a,b"));
         assert!(!is_distinguished("CN=a=b"));

@@ -16,8 +16,8 @@ pub fn run(data: &[u8]) {
         let Ok(record) = proportional(length, || ControlRecord::decode(key, value)) else {
             continue;
         };
-        let again = ControlRecord::decode(&record.key(), &record.value());
-        assert_eq!(again, Ok(record));
+        let decoded = ControlRecord::decode(&record.key(), &record.value());
+        assert_eq!(decoded, Ok(record));
     }
 }
 

@@ -20,15 +20,15 @@ pub fn run(data: &[u8]) {
         let _ = proportional(2 * length + 16 * 1024, || decode(key.clone(), value.clone()));
         let _ = coordinator.replay(key, value);
     }
-    let mut step = GroupOutput::default();
-    coordinator.loaded(NOW_MS, &mut step);
+    let mut output = GroupOutput::default();
+    coordinator.loaded(NOW_MS, &mut output);
     for _ in 0..EXPIRIES {
         let Some(deadline) = coordinator.next_deadline() else { break };
-        coordinator.expire(deadline, &mut step);
+        coordinator.expire(deadline, &mut output);
         let later = coordinator.next_deadline();
         assert!(later.is_none_or(|later| later > deadline), "an expired timer was not cleared");
     }
-    for record in step.records {
+    for record in output.records {
         assert!(decode(record.key, record.value).is_ok());
     }
 }

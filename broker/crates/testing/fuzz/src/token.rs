@@ -33,13 +33,13 @@ pub fn run(data: &[u8]) {
         user_claim: "sub".to_owned(),
         scope_claim: "scope".to_owned(),
     };
-    let known = Jwks::parse(KEYS.as_bytes()).unwrap_or_default();
-    let (mut keys, mut are_known) = (known, true);
+    let default_keys = Jwks::parse(KEYS.as_bytes()).unwrap_or_default();
+    let (mut keys, mut uses_default_keys) = (default_keys, true);
     for (kind, content) in split(data, 2) {
         if kind == KEY_SET {
             let limit = MEMORY_SLACK + content.len() * MEMORY_PER_BYTE;
             if let Ok(read) = bounded(limit, || Jwks::parse(&content)) {
-                are_known = content == KEYS.as_bytes();
+                uses_default_keys = content == KEYS.as_bytes();
                 keys = read;
             }
             continue;
@@ -48,7 +48,7 @@ pub fn run(data: &[u8]) {
         let checked = proportional(token.len(), || rules.check(token, &keys, NOW_S));
         let Ok(accepted) = checked else { continue };
         let signed = token.rsplit_once('.').map(|(signed, _)| signed);
-        assert!(!are_known || signed == Some(SIGNED), "accepted a forged token");
+        assert!(!uses_default_keys || signed == Some(SIGNED), "accepted a forged token");
         assert!(!accepted.user.is_empty() && accepted.lifetime_ms > 0);
     }
 }
