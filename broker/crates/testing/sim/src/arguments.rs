@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// Duration of the fault phase, in simulated seconds.
     #[arg(long, default_value_t = 20)]
     pub(crate) seconds: u64,
-    /// CPU seconds per job after which no new seed starts. With --bugs, shared by all bugs.
+    /// CPU time limit per job, checked between seeds. With --bugs, shared by all bugs.
     #[arg(long, value_name = "SECONDS")]
     pub(crate) budget: Option<u64>,
     /// Number of seeds to simulate in parallel.
@@ -53,7 +53,7 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Whether the budget is exhausted. Measures CPU time, so that other load on the machine does
     /// not reduce the number of seeds.
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn is_budget_exhausted(&self) -> bool {
         let used = u64::try_from(clock_gettime(ClockId::ProcessCPUTime).tv_sec).unwrap_or(0);
         self.budget.is_some_and(|budget| used / self.jobs.max(1) as u64 >= budget)
     }

@@ -77,7 +77,7 @@ pub(super) fn bug_search(arguments: &Arguments) -> ExitCode {
         }
     });
     let wall_seconds = bug_search.start.elapsed().as_secs_f64();
-    let budget = arguments.budget.filter(|_| arguments.is_over());
+    let budget = arguments.budget.filter(|_| arguments.is_budget_exhausted());
     let bugs = bug_search.results.into_inner().unpoisoned();
     for missed in bugs.iter().filter(|results| results.seed.is_none()) {
         missed.print(budget);
@@ -110,10 +110,10 @@ fn save_cache(path: &Path, mut memory: SeedCache, bugs: &[BugResult]) {
 impl BugSearch<'_> {
     /// Simulates seeds until all bugs are found or the search is exhausted.
     fn work(&self, bugs: &[Bug]) {
-        let suits =
+        let is_suitable =
             |index: usize, number: u64| preconditions::are_met(bugs[index], &self.scenario(number));
-        while !self.arguments.is_over() {
-            let next = self.search.lock().unpoisoned().next(suits);
+        while !self.arguments.is_budget_exhausted() {
+            let next = self.search.lock().unpoisoned().next(is_suitable);
             let Some((index, seed)) = next else { return };
             let start = Instant::now();
             let violation = self.violation(seed, Some(bugs[index]));
@@ -135,8 +135,8 @@ impl BugSearch<'_> {
 
     /// Whether the seed passes without a bug. Cached across bugs.
     fn passes(&self, seed: u64) -> bool {
-        let known = self.passes.lock().unpoisoned().get(&seed).copied();
-        known.unwrap_or_else(|| {
+        let cached = self.passes.lock().unpoisoned().get(&seed).copied();
+        cached.unwrap_or_else(|| {
             let passes = self.violation(seed, None).is_none();
             self.passes.lock().unpoisoned().insert(seed, passes);
             passes

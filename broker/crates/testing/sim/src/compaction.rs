@@ -17,7 +17,7 @@ const FIRST: u32 = 30_000;
 /// Mean pause of a producer, ms.
 const PAUSE_MS: u64 = 150;
 
-/// The topic; none in most simulations.
+/// The compacted topic, if the scenario enables it.
 #[must_use]
 pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
     if !scenario.workload.compaction {

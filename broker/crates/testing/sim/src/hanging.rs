@@ -9,7 +9,7 @@ use crate::scenario::Scenario;
 
 const TOPIC: &str = "hanging";
 
-/// The topic; none in most simulations.
+/// The topic, if the scenario has a hanging transaction.
 #[must_use]
 pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
     let topic = TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };

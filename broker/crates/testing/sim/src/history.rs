@@ -56,7 +56,7 @@ pub type FlippedBatch = (Partition, i64);
 #[derive(Debug)]
 pub struct History {
     trace: Trace,
-    promise: ClusterGuarantees,
+    guarantees: ClusterGuarantees,
     state: Mutex<State>,
 }
 
@@ -103,14 +103,14 @@ pub struct Counts {
 impl History {
     /// Creates an empty history for a cluster with the given guarantees.
     #[must_use]
-    pub fn new(trace: Trace, promise: ClusterGuarantees) -> Self {
-        Self { trace, promise, state: Mutex::default() }
+    pub fn new(trace: Trace, guarantees: ClusterGuarantees) -> Self {
+        Self { trace, guarantees, state: Mutex::default() }
     }
 
     /// The cluster's guarantees.
     #[must_use]
-    pub fn promise(&self) -> ClusterGuarantees {
-        self.promise
+    pub fn guarantees(&self) -> ClusterGuarantees {
+        self.guarantees
     }
 
     /// The violations found so far.
@@ -166,7 +166,7 @@ impl History {
     pub fn sent(&self, partition: &Partition, value: Value, guarantee: Guarantee) {
         let mut state = self.state();
         state.counts.sent += 1;
-        state.of(partition).sent(value, guarantee);
+        state.partition_mut(partition).sent(value, guarantee);
     }
 
     /// Records an acknowledged batch, with its base offset if the response had one.
@@ -174,8 +174,8 @@ impl History {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} acked {values:?} at {offset:?}"));
         state.counts.acked += values.len() as u64;
-        let promise = self.promise;
-        state.check(partition, |log| log.acked(values, offset, promise));
+        let guarantees = self.guarantees;
+        state.check(partition, |log| log.acked(values, offset, guarantees));
     }
 
     /// Whether the partition has acknowledged a record. If it never does, that is a violation.
@@ -189,14 +189,14 @@ impl History {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} abandoned {values:?}, uncertain: {uncertain}"));
         state.counts.given_up += values.len() as u64;
-        state.of(partition).abandoned(values, uncertain);
+        state.partition_mut(partition).abandoned(values, uncertain);
     }
 
     /// Records a sequence error for a batch whose predecessors were all acknowledged.
     pub fn sequence_lost(&self, partition: &Partition, code: ErrorCode, guarantee: Guarantee) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} lost a sequence: {code:?}"));
-        if self.promise.keeps(guarantee) {
+        if self.guarantees.keeps(guarantee) {
             let text = format!("{partition}: {code:?} for the next batch in sequence");
             state.report(ViolationKind::SequenceLost, text);
         }
@@ -210,15 +210,15 @@ impl History {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} read {} from {from}", reads.len()));
         state.counts.read += reads.len() as u64;
-        let promise = self.promise;
-        state.check(partition, |log| log.read(from, reads, promise));
+        let guarantees = self.guarantees;
+        state.check(partition, |log| log.read(from, reads, guarantees));
     }
 
     /// Records below an offset are about to be deleted.
     pub fn deleting(&self, partition: &Partition, before: i64) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} deleting records before {before}"));
-        state.of(partition).deleting(before);
+        state.partition_mut(partition).deleting(before);
     }
 
     /// Records an acknowledged deletion and the resulting log start offset.
@@ -233,14 +233,14 @@ impl History {
     /// The highest offset in any DeleteRecords request.
     #[must_use]
     pub fn start(&self, partition: &Partition) -> i64 {
-        self.state().of(partition).start()
+        self.state().partition_mut(partition).start()
     }
 
     /// A consumer that had read everything below the offset got `OFFSET_OUT_OF_RANGE` for it.
     pub fn out_of_range(&self, partition: &Partition, offset: i64) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} has no offset {offset}"));
-        if self.promise.durable && offset >= state.of(partition).start() {
+        if self.guarantees.durable && offset >= state.partition_mut(partition).start() {
             state.report(ViolationKind::Vanished, format!("{partition}: {offset} is out of range"));
         }
     }
@@ -250,7 +250,7 @@ impl History {
     #[must_use]
     pub fn end(&self, partition: &Partition) -> i64 {
         let mut state = self.state();
-        if self.promise.durable { state.of(partition).end() } else { 0 }
+        if self.guarantees.durable { state.partition_mut(partition).end() } else { 0 }
     }
 
     /// Records a fetched batch with an invalid checksum.
@@ -258,7 +258,7 @@ impl History {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} has a corrupt batch at {base}"));
         state.counts.damaged += 1;
-        state.of(partition).corrupt_batch(base, end);
+        state.partition_mut(partition).corrupt_batch(base, end);
     }
 
     /// Checks that every corrupt batch is explained by an injected bit flip.
@@ -266,10 +266,11 @@ impl History {
         let mut state = self.state();
         let mut findings = Vec::new();
         for (partition, log) in &state.partitions {
-            let noticed =
+            let unexplained =
                 log.corrupt_batches().filter(|base| !flipped.contains(&(partition.clone(), *base)));
             findings.extend(
-                noticed.map(|base| format!("{partition} is corrupt at {base} without a bit flip")),
+                unexplained
+                    .map(|base| format!("{partition} is corrupt at {base} without a bit flip")),
             );
         }
         for text in findings {
@@ -280,8 +281,8 @@ impl History {
     /// Checks the final full read of a partition, after all faults have ended.
     pub fn read_finally(&self, partition: &Partition, reads: &[Read]) {
         let mut state = self.state();
-        let promise = self.promise;
-        state.check(partition, |log| log.finish(reads, promise));
+        let guarantees = self.guarantees;
+        state.check(partition, |log| log.finish(reads, guarantees));
     }
 
     /// An offset is about to be committed.
@@ -301,7 +302,7 @@ impl History {
     pub fn fetched_commit(&self, group: &str, partition: &Partition, offset: i64) {
         let mut state = self.state();
         self.trace.event(|| format!("{group} has {offset}"));
-        let found = state.commits.fetched(group, partition, offset, self.promise);
+        let found = state.commits.fetched(group, partition, offset, self.guarantees);
         if let Some((kind, text)) = found {
             state.report(kind, text);
         }
@@ -309,7 +310,7 @@ impl History {
 
     /// Records that a member was assigned a partition in a generation.
     pub fn owned(&self, group: &str, generation: i32, partition: &Partition, member: &str) {
-        if !self.promise.durable {
+        if !self.guarantees.durable {
             // Generations restart if the coordinator loses the group.
             return;
         }
@@ -344,7 +345,7 @@ impl History {
 }
 
 impl State {
-    fn of(&mut self, partition: &Partition) -> &mut PartitionHistory {
+    fn partition_mut(&mut self, partition: &Partition) -> &mut PartitionHistory {
         self.partitions.entry(partition.clone()).or_default()
     }
 
@@ -353,7 +354,7 @@ impl State {
         partition: &Partition,
         check: impl FnOnce(&mut PartitionHistory) -> Vec<(ViolationKind, String)>,
     ) {
-        for (kind, text) in check(self.of(partition)) {
+        for (kind, text) in check(self.partition_mut(partition)) {
             self.report(kind, format!("{partition}: {text}"));
         }
     }

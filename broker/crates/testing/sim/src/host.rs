@@ -75,7 +75,7 @@ pub struct Host {
 struct Process {
     sandbox: Sandbox,
     started_at: Instant,
-    /// Operations of the disk that injected faults had failed before the process started.
+    /// Number of injected disk failures before the process started.
     disk_failures: u64,
     node: Arc<OnceLock<Arc<Node>>>,
     stop: Option<oneshot::Sender<()>>,

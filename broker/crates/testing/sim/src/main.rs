@@ -62,8 +62,9 @@ fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
             scope.spawn(|| {
                 loop {
                     let seed = next.fetch_add(1, Ordering::Relaxed);
-                    let is_over = stop.load(Ordering::Relaxed) || arguments.is_over();
-                    if seed >= seeds.end || is_over {
+                    let should_stop =
+                        stop.load(Ordering::Relaxed) || arguments.is_budget_exhausted();
+                    if seed >= seeds.end || should_stop {
                         return;
                     }
                     let outcome = check(arguments, seed);
@@ -90,11 +91,11 @@ fn check(arguments: &Arguments, seed: u64) -> SimulationResult {
     let scenario = Scenario::new(seed, scale);
     let mut outcome = simulate(&scenario, arguments.trace);
     if arguments.twice {
-        let again = simulate(&scenario, false);
-        if again.trace != outcome.trace {
+        let rerun = simulate(&scenario, false);
+        if rerun.trace != outcome.trace {
             outcome.violations.push(barnabas_sim::history::Violation {
                 kind: barnabas_sim::history::ViolationKind::Indeterminate,
-                text: format!("{:x} and {:x}", outcome.trace, again.trace),
+                text: format!("{:x} and {:x}", outcome.trace, rerun.trace),
             });
         }
     }

@@ -37,7 +37,7 @@ const FLIPS_MAX: u64 = 12;
 /// Maximum free bytes left on a filled volume.
 const SPACE_MAX: u64 = 200_000;
 /// Interval for polling for disk crashes and process exits.
-const STEP: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The operations that fail on a read-only volume, and those that also fail on a dead one.
 const WRITES: [&str; 6] = ["write", "sync", "create", "rename", "remove", "truncate"];
 const READS: [&str; 4] = ["read", "open", "list", "stat"];
@@ -113,7 +113,7 @@ impl Nemesis {
             if let Some(split_votes) = &mut self.split_votes {
                 split_votes.poll(cluster);
             }
-            tokio::time::sleep(STEP).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             self.reap_exited(cluster).await;
             self.handle_offline_dirs(cluster);
             if self.healed_at.is_some() {
@@ -431,20 +431,20 @@ impl Nemesis {
         if self.random.chance(0.75) {
             self.fail_volume(host, volume);
         }
-        let work = if only_removes || self.random.chance(0.5) {
+        let task = if only_removes || self.random.chance(0.5) {
             MaintenanceTask::Remove(volume)
         } else {
             MaintenanceTask::Replace(volume)
         };
-        let work = if host.can_remove(volume) { work } else { MaintenanceTask::Replace(volume) };
-        self.schedule(300..5_000, Recovery::Service(index, work));
+        let task = if host.can_remove(volume) { task } else { MaintenanceTask::Replace(volume) };
+        self.schedule(300..5_000, Recovery::Service(index, task));
     }
 
     fn inject_file_fault(&mut self, host: &mut Host, index: usize) {
-        let of_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
+        let targets_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
         let candidates: &[FileFault] = if self.scenario.faults.segment_loss {
             &FileFault::OF_SEGMENTS
-        } else if of_metadata {
+        } else if targets_metadata {
             &FileFault::OF_METADATA
         } else {
             &FileFault::OF_PARTITIONS
@@ -476,12 +476,12 @@ impl Nemesis {
                     host.terminate();
                 }
             }
-            Recovery::Service(index, work) => {
-                self.maintenance.schedule(&hosts[index], work);
+            Recovery::Service(index, task) => {
+                self.maintenance.schedule(&hosts[index], task);
                 hosts[index].terminate();
                 // At full speed, a replica that copies its lost log is only briefly incomplete.
                 let is_lost =
-                    matches!(work, MaintenanceTask::Remove(_) | MaintenanceTask::Replace(_));
+                    matches!(task, MaintenanceTask::Remove(_) | MaintenanceTask::Replace(_));
                 if is_lost && self.healed_at.is_none() {
                     links::slow_replication(cluster, index, self.random.millis(3_000..10_000));
                 }

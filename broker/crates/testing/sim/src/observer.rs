@@ -87,7 +87,7 @@ impl Observer {
             |node: &Node| placement::accepts_topics(&before, &node.cluster.image.load());
         let are_placeable = nodes.iter().all(|(_, node)| is_placeable(node));
         history.brokers_placeable(are_placeable && !nodes.is_empty());
-        let durable = history.promise().durable;
+        let durable = history.guarantees().durable;
         for (id, node) in &nodes {
             self.replicas(*id, node, history, &mut findings);
         }
@@ -232,7 +232,7 @@ impl Observer {
                     history.leads_share_partition(&partition, id, epoch.0);
                 }
             }
-            if history.promise().durable && !replica.is_offline() {
+            if history.guarantees().durable && !replica.is_offline() {
                 let epochs = replica.log.epochs();
                 // After a kill, deleted records may reappear.
                 let partition = Partition::new(replica.topic(), replica.key.partition);

@@ -53,7 +53,7 @@ pub struct SimulationResult {
 }
 
 impl SimulationResult {
-    fn of(seed: u64) -> Self {
+    fn empty(seed: u64) -> Self {
         let counts = Counts::default();
         Self { seed, trace: 0, events: 0, simulated_ms: 0, counts, violations: Vec::new() }
     }
@@ -81,14 +81,14 @@ pub fn simulate(scenario: &Scenario, print: bool) -> SimulationResult {
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&scenario.seed.to_le_bytes()));
     #[cfg(tokio_unstable)]
     crate::livelock::forbid(&mut builder);
-    let runtime = builder.build().expect("a runtime");
+    let runtime = builder.build().expect("runtime should build");
     let run = AssertUnwindSafe(|| runtime.block_on(Box::pin(run(scenario, print))));
     SIMULATING.set(true);
     let outcome = catch_unwind(run);
     drop(runtime);
     SIMULATING.set(false);
     let panics = PANICS.with_borrow_mut(std::mem::take);
-    let mut outcome = outcome.unwrap_or_else(|_| SimulationResult::of(scenario.seed));
+    let mut outcome = outcome.unwrap_or_else(|_| SimulationResult::empty(scenario.seed));
     let panics = panics.into_iter().map(|text| Violation { kind: ViolationKind::Panic, text });
     outcome.violations.extend(panics);
     outcome
@@ -117,8 +117,8 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     trace.event(|| format!("{scenario:?}"));
     let network = SimNetwork::new(random.fork(), trace.clone());
     let world = World { network, trace: trace.clone(), random, start };
-    let history = Arc::new(History::new(trace.clone(), scenario.promise));
-    let mut cluster = Cluster::new(&world, scenario).expect("valid settings");
+    let history = Arc::new(History::new(trace.clone(), scenario.guarantees));
+    let mut cluster = Cluster::new(&world, scenario).expect("scenario settings should be valid");
     cluster.start();
     let run = Run { scenario, world: &world, history: &history };
     let mut observer = Observer::default();
@@ -185,13 +185,13 @@ impl Run<'_> {
         let partitions = flipped.map(|(partition, _)| partition.clone()).collect();
         let mut exempt = Exemptions { partitions, brokers: nemesis.impaired() };
         if !exempt.brokers.is_empty() {
-            self.settle(cluster, &mut nemesis, observer, &exempt).await;
+            self.await_recovery(cluster, &mut nemesis, observer, &exempt).await;
             nemesis.lift(cluster);
             exempt.brokers.clear();
         }
         let finished = Box::pin(self.finish(self.router(cluster), &mut clients));
         self.watch_during(cluster, &mut nemesis, observer, finished).await;
-        if self.settle(cluster, &mut nemesis, observer, &exempt).await {
+        if self.await_recovery(cluster, &mut nemesis, observer, &exempt).await {
             observer.check_keys(cluster, self.history);
             let image = Arc::clone(observer.newest());
             let probed = Box::pin(self.probe(self.router(cluster), &image, &exempt));
@@ -237,7 +237,7 @@ impl Run<'_> {
     }
 
     /// Waits for everything not exempted to recover. Returns `false` on timeout.
-    async fn settle(
+    async fn await_recovery(
         &self,
         cluster: &mut Cluster,
         nemesis: &mut Nemesis,
@@ -263,19 +263,19 @@ impl Run<'_> {
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }
-        let left = tokio::runtime::Handle::current().metrics().num_alive_tasks();
-        if left > 0 {
-            let text = format!("{left} tasks are still running after all nodes stopped");
+        let alive = tokio::runtime::Handle::current().metrics().num_alive_tasks();
+        if alive > 0 {
+            let text = format!("{alive} tasks are still running after all nodes stopped");
             self.history.violation(ViolationKind::Survivor, text);
         }
     }
 
     fn partitions(&self) -> Vec<Partition> {
-        let of = |topic: &crate::client::TopicSpec| {
+        let topic_partitions = |topic: &crate::client::TopicSpec| {
             let name = topic.name.clone();
             (0..topic.partitions).map(move |number| Partition::new(&name, number))
         };
-        self.scenario.topics.iter().flat_map(of).collect()
+        self.scenario.topics.iter().flat_map(topic_partitions).collect()
     }
 
     fn router(&self, cluster: &Cluster) -> Router {

@@ -31,12 +31,12 @@ const SESSION_MS: &str = "16000";
 struct Choices(u64);
 
 impl Choices {
-    fn of(self, choice: &str) -> Random {
+    fn stream(self, choice: &str) -> Random {
         Random::named(self.0, choice)
     }
 
-    fn may(self, choice: &str, probability: f64) -> bool {
-        self.of(choice).chance(probability)
+    fn chance(self, choice: &str, probability: f64) -> bool {
+        self.stream(choice).chance(probability)
     }
 }
 
@@ -182,7 +182,7 @@ pub struct Scenario {
     /// Number of groups without members.
     pub groups: usize,
     /// Number of classic group members.
-    pub members_of_group: usize,
+    pub classic_members: usize,
     /// Number of consumer group members (KIP-848).
     pub subscribers: usize,
     /// Number of streams group members.
@@ -200,7 +200,7 @@ pub struct Scenario {
     /// The id of the only node that loses data or has a lasting fault.
     pub victim: i32,
     /// The cluster's guarantees under these faults.
-    pub promise: ClusterGuarantees,
+    pub guarantees: ClusterGuarantees,
     /// `min.insync.replicas`.
     pub min_isr: usize,
     /// How long faults are injected, simulated seconds.
@@ -216,15 +216,16 @@ impl Scenario {
         let choices = Choices(seed);
         let nodes = scale.nodes.unwrap_or_else(|| {
             let counts = [1, 3, 3, 3, 3, 3, 4, 5];
-            choices.of("nodes").pick(&counts)
+            choices.stream("nodes").pick(&counts)
         });
-        let members = with_racks(members(&choices.of("members"), nodes), &choices.of("racks"));
-        let dynamic = choices.may("dynamic voters", 0.75);
+        let members =
+            with_racks(members(&choices.stream("members"), nodes), &choices.stream("racks"));
+        let dynamic = choices.chance("dynamic voters", 0.75);
         let replication = nodes.min(3);
         let min_isr = if replication == 3 { 2 } else { 1 };
         let controllers = members.iter().filter(|member| member.controller).count();
         let mut faults = faults(choices, nodes, controllers);
-        let synced = !(faults.power || faults.blackout) || choices.may("synced", 0.8);
+        let synced = !(faults.power || faults.blackout) || choices.chance("synced", 0.8);
         faults.deletion &= synced;
         faults.voters &= dynamic && controllers > MIN_VOTERS;
         faults.upgrade &= !dynamic;
@@ -245,16 +246,16 @@ impl Scenario {
         faults.orphans &= !faults.clock;
         // Where bits flip, only one broker may be killed.
         faults.coordinators &= !faults.rot;
-        let victim = victim(&choices.of("victim"), &members, &faults);
+        let victim = victim(&choices.stream("victim"), &members, &faults);
         faults.restrict_lasting(victim, nodes, controllers);
         let workload = workload(choices, nodes, synced, &mut faults);
         let length = length(choices, &workload);
-        let producers = choices.of("producers");
-        let has_share_group = synced && choices.may("sharers", 0.125);
-        let mix = FaultMix::new(&choices.of("mix"), faults.flaky);
+        let producers = choices.stream("producers");
+        let has_share_group = synced && choices.chance("sharers", 0.125);
+        let mix = FaultMix::new(&choices.stream("mix"), faults.flaky);
         let mut settings = settings(choices, replication, min_isr, synced, &faults, mix);
         if has_share_group {
-            settings.extend(share_group_settings(&choices.of("settings of sharers"), min_isr));
+            settings.extend(share_group_settings(&choices.stream("settings of sharers"), min_isr));
         }
         settings.extend(workload.settings());
         Self {
@@ -264,20 +265,20 @@ impl Scenario {
             dynamic,
             // The administrator who changes the voters would compete with the controllers.
             auto_join: dynamic && !faults.voters,
-            topics: topics(&choices.of("topics"), nodes, min_isr, faults.data_loss),
+            topics: topics(&choices.stream("topics"), nodes, min_isr, faults.data_loss),
             producers: (0..producers.within(1..4)).map(|_| guarantee(&producers)).collect(),
-            groups: usize::try_from(choices.of("groups").within(1..3)).unwrap_or(1),
-            members_of_group: choices.of("members of a group").pick(&[0, 0, 2, 3]),
-            subscribers: choices.of("subscribers").pick(&[0, 0, 0, 2, 3]),
-            streams_members: choices.of("streams members").pick(&[0, 0, 0, 0, 0, 0, 0, 2]),
+            groups: usize::try_from(choices.stream("groups").within(1..3)).unwrap_or(1),
+            classic_members: choices.stream("members of a group").pick(&[0, 0, 2, 3]),
+            subscribers: choices.stream("subscribers").pick(&[0, 0, 0, 2, 3]),
+            streams_members: choices.stream("streams members").pick(&[0, 0, 0, 0, 0, 0, 0, 2]),
             share_consumers: if has_share_group { 3 } else { 0 },
-            pause_ms: choices.of("pause").pick(&[20, 100, 300]) * length,
+            pause_ms: choices.stream("pause").pick(&[20, 100, 300]) * length,
             settings,
             faults,
             mix,
             victim: victim.id,
             // Committed records are on `min_isr` disks, and must be synced to survive a power loss.
-            promise: ClusterGuarantees { durable: synced },
+            guarantees: ClusterGuarantees { durable: synced },
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds * length,
         }
@@ -286,7 +287,7 @@ impl Scenario {
     /// The random stream of the named choice, independent of all other choices of the seed.
     #[must_use]
     pub fn choice(&self, name: &str) -> Random {
-        Choices(self.seed).of(name)
+        Choices(self.seed).stream(name)
     }
 
     /// The value of a setting that all nodes share, or `None` if it has its default.
@@ -361,8 +362,8 @@ impl Scenario {
     /// with a new directory id, and the other voters must be a majority.
     #[must_use]
     pub fn may_lose_metadata(&self) -> bool {
-        let votes = self.controllers().any(|member| member.id == self.victim);
-        !votes || self.auto_join && self.controllers().count() > 2
+        let is_voter = self.controllers().any(|member| member.id == self.victim);
+        !is_voter || self.auto_join && self.controllers().count() > 2
     }
 
     /// Settings of one node, apart from those of its layout.
@@ -384,10 +385,10 @@ impl Scenario {
         let (name, voters): (_, Vec<String>) = if self.dynamic {
             ("controller.quorum.bootstrap.servers", self.controllers().map(voter).collect())
         } else {
-            let named = |member: &Member| format!("{}@{}", member.id, voter(member));
-            ("controller.quorum.voters", self.controllers().map(named).collect())
+            let voter_with_id = |member: &Member| format!("{}@{}", member.id, voter(member));
+            ("controller.quorum.voters", self.controllers().map(voter_with_id).collect())
         };
-        let own = [
+        let node_settings = [
             ("process.roles", roles.join(",")),
             ("node.id", id.to_string()),
             ("listeners", listeners.join(",")),
@@ -395,10 +396,14 @@ impl Scenario {
             (name, voters.join(",")),
             ("controller.quorum.auto.join.enable", (controller && self.auto_join).to_string()),
         ];
-        let own = own.into_iter().chain(rack.map(|rack| ("broker.rack", rack.to_owned())));
-        let own = own.map(|(name, value)| (name.to_owned(), value));
+        let node_settings =
+            node_settings.into_iter().chain(rack.map(|rack| ("broker.rack", rack.to_owned())));
+        let node_settings = node_settings.map(|(name, value)| (name.to_owned(), value));
         let identity = self.faults.access.then(|| identity::settings(broker));
-        own.chain(identity.into_iter().flatten()).chain(self.settings.iter().cloned()).collect()
+        node_settings
+            .chain(identity.into_iter().flatten())
+            .chain(self.settings.iter().cloned())
+            .collect()
     }
 }
 
@@ -433,7 +438,7 @@ fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
     let is_any = !needs_broker && random.chance(0.3);
     let mut candidates = members.to_vec();
     candidates.retain(|member| is_any || member.broker);
-    // Most brokers vote, and those that do not handle their metadata log differently.
+    // Favor broker-only nodes, which are rarer and handle the metadata log differently.
     if random.chance(0.5) && candidates.iter().any(|member| !member.controller) {
         candidates.retain(|member| !member.controller);
     }
@@ -457,50 +462,50 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
 /// The factor by which the faults last longer than usual.
 fn length(choices: Choices, workload: &Workload) -> u64 {
     // Leaders check for hanging transactions only every 10 s.
-    let least = if workload.long_transactions { 2 } else { 1 };
-    choices.of("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]).max(least)
+    let min_factor = if workload.long_transactions { 2 } else { 1 };
+    choices.stream("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]).max(min_factor)
 }
 
 /// Chooses the faults, before incompatible combinations are removed.
 fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
-    let may = |fault, probability| choices.may(fault, probability);
-    let data_loss = may("data loss", 0.3);
+    let chance = |fault, probability| choices.chance(fault, probability);
+    let data_loss = chance("data loss", 0.3);
     // A replica that copies its lost log at full speed is incomplete only for a moment.
-    let refills_slowly = data_loss && may("slow refill", 0.4);
-    let lasting = if refills_slowly { 0 } else { choices.of("lasting fault").index(6) };
+    let refills_slowly = data_loss && chance("slow refill", 0.4);
+    let lasting = if refills_slowly { 0 } else { choices.stream("lasting fault").index(6) };
     Faults {
-        kill: may("kill", 0.5),
-        restart: may("restart", 0.5),
-        power: may("power", 0.5),
-        blackout: nodes > 1 && may("blackout", 0.3),
-        partition: may("partition", 0.5),
-        delay: may("delay", 0.5),
-        reset: may("reset", 0.5),
-        pause: may("pause", 0.5),
-        slow_disk: may("slow disk", 0.5),
-        disk_error: may("disk error", 0.25),
-        disk_full: may("disk full", 0.25),
-        clock: may("clock", 0.5),
-        moves: nodes > 1 && may("moves", 0.4),
-        voters: may("voters", 0.4),
-        split_votes: controllers > 2 && may("split votes", 0.12),
-        rot: may("rot", 0.4),
-        upgrade: may("upgrade", 0.4),
-        deletion: may("deletion", 0.4),
-        remaking: may("remaking", 0.3),
-        full_volumes: may("full volumes", 0.25),
-        access: may("access", 0.3),
-        late: may("late", 0.5),
-        coordinators: may("coordinators", 0.5),
-        orphans: may("orphans", 0.4),
-        flaky: may("flaky", 0.6),
-        narrow: may("narrow", 0.25),
-        metadata_lag: may("metadata lag", 0.4),
-        absence: may("absence", 0.3),
-        failed_volumes: may("failed volumes", 0.25),
+        kill: chance("kill", 0.5),
+        restart: chance("restart", 0.5),
+        power: chance("power", 0.5),
+        blackout: nodes > 1 && chance("blackout", 0.3),
+        partition: chance("partition", 0.5),
+        delay: chance("delay", 0.5),
+        reset: chance("reset", 0.5),
+        pause: chance("pause", 0.5),
+        slow_disk: chance("slow disk", 0.5),
+        disk_error: chance("disk error", 0.25),
+        disk_full: chance("disk full", 0.25),
+        clock: chance("clock", 0.5),
+        moves: nodes > 1 && chance("moves", 0.4),
+        voters: chance("voters", 0.4),
+        split_votes: controllers > 2 && chance("split votes", 0.12),
+        rot: chance("rot", 0.4),
+        upgrade: chance("upgrade", 0.4),
+        deletion: chance("deletion", 0.4),
+        remaking: chance("remaking", 0.3),
+        full_volumes: chance("full volumes", 0.25),
+        access: chance("access", 0.3),
+        late: chance("late", 0.5),
+        coordinators: chance("coordinators", 0.5),
+        orphans: chance("orphans", 0.4),
+        flaky: chance("flaky", 0.6),
+        narrow: chance("narrow", 0.25),
+        metadata_lag: chance("metadata lag", 0.4),
+        absence: chance("absence", 0.3),
+        failed_volumes: chance("failed volumes", 0.25),
         data_loss,
-        removed_log_dirs: may("removed log directories", 0.3),
-        segment_loss: data_loss && may("segment loss", 0.25),
+        removed_log_dirs: chance("removed log directories", 0.3),
+        segment_loss: data_loss && chance("segment loss", 0.25),
         lasting_narrow_link: lasting == 0,
         lasting_metadata_failure: lasting == 1,
         small_volume: lasting == 2,
@@ -550,7 +555,7 @@ fn settings(
         settings.insert("log.flush.interval.messages", "1".to_owned());
     }
     let mut sometimes = |name, probability, values| {
-        let random = choices.of(name);
+        let random = choices.stream(name);
         let is_set = random.chance(probability);
         if is_set {
             settings.insert(name, random.within(values).to_string());
@@ -562,19 +567,19 @@ fn settings(
     if sometimes(SNAPSHOT_BYTES, 0.3, 2_000..50_000) {
         sometimes("metadata.max.retention.bytes", 0.5, 1_000..40_000);
     } else if faults.remaking || faults.access {
-        let bytes = choices.of("frequent snapshots").within(500..5_000);
+        let bytes = choices.stream("frequent snapshots").within(500..5_000);
         settings.insert(SNAPSHOT_BYTES, bytes.to_string());
     }
     settings.extend(limits::settings(choices.0));
     let needs_snapshots = faults.data_loss || mix.flaky_traffic == Some(Traffic::Metadata);
-    if needs_snapshots || choices.may("short metadata log", 0.2) {
-        settings.extend(limits::short_metadata_log(&choices.of("limits of the metadata log")));
+    if needs_snapshots || choices.chance("short metadata log", 0.2) {
+        settings.extend(limits::short_metadata_log(&choices.stream("limits of the metadata log")));
     }
     if faults.deletion {
-        let interval = choices.of("deletion, interval").within(300..5_000);
+        let interval = choices.stream("deletion, interval").within(300..5_000);
         settings.insert("log.retention.check.interval.ms", interval.to_string());
     }
-    let compaction = choices.of("compaction");
+    let compaction = choices.stream("compaction");
     if compaction.chance(0.6) {
         settings.extend(compacted(&compaction, rolls));
     }
@@ -618,7 +623,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_fault_happens_in_some_scenarios_and_not_in_others() {
+    fn toggles_every_fault_across_seeds() {
         let mut seen = BTreeMap::<String, [usize; 2]>::new();
         for seed in 0..500 {
             let faults = Scenario::new(seed, Scale::default()).faults;

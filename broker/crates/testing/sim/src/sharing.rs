@@ -25,7 +25,7 @@ const FIRST: u32 = 20_000;
 /// Mean pause of a producer, ms: members deliver some records again, and must keep up.
 const PAUSE_MS: u64 = 500;
 
-/// The group; none in most simulations.
+/// The share group, if the scenario enables it.
 #[must_use]
 pub fn group(scenario: &Scenario) -> Option<ShareGroup> {
     let partitions: Vec<Partition> =

@@ -34,7 +34,7 @@ pub struct Workload {
     pub hang_ups: bool,
     /// One more idempotent producer sends some batches with a wrong checksum.
     pub corrupt_batches: bool,
-    /// Members of the share group, if there is one, often need longer than a lock lasts.
+    /// Share group members often exceed the acquisition lock duration.
     pub slow_sharers: bool,
     /// Size of the large records that one more producer per partition writes; 0 for none.
     pub burst_bytes: usize,
@@ -51,31 +51,31 @@ impl Workload {
     #[must_use]
     pub fn new(seed: u64, brokers: i32, is_durable: bool) -> Self {
         let choice = |name| Random::named(seed, name);
-        let may = |name, probability| choice(name).chance(probability);
-        let transactions = is_durable && may("transactions", 0.5);
-        let epoch_keepers = transactions && may("epoch keepers", 0.4);
-        let long_transactions = transactions && may("long transactions", 0.3);
-        let compaction = is_durable && may("compacted topic", 0.2);
+        let chance = |name, probability| choice(name).chance(probability);
+        let transactions = is_durable && chance("transactions", 0.5);
+        let epoch_keepers = transactions && chance("epoch keepers", 0.4);
+        let long_transactions = transactions && chance("long transactions", 0.3);
+        let compaction = is_durable && chance("compacted topic", 0.2);
         let is_rotation_useful = epoch_keepers || long_transactions || compaction;
         Self {
             transactions,
-            epoch_bumps: transactions && may("epoch bumps", 0.25),
+            epoch_bumps: transactions && chance("epoch bumps", 0.25),
             epoch_keepers,
             long_transactions,
             compaction,
-            leader_rotation: brokers > 1 && is_rotation_useful && may("leader rotation", 0.8),
-            sharer_churn: may("sharer churn", 0.3),
-            throttles: brokers > 1 && may("throttles", 0.25),
-            fetcher_changes: brokers > 1 && may("fetcher changes", 0.12),
-            administration: may("administration", 0.4),
-            hang_ups: may("hang-ups", 0.15),
-            corrupt_batches: is_durable && may("corrupt batches", 0.15),
-            slow_sharers: may("slow sharers", 0.4),
+            leader_rotation: brokers > 1 && is_rotation_useful && chance("leader rotation", 0.8),
+            sharer_churn: chance("sharer churn", 0.3),
+            throttles: brokers > 1 && chance("throttles", 0.25),
+            fetcher_changes: brokers > 1 && chance("fetcher changes", 0.12),
+            administration: chance("administration", 0.4),
+            hang_ups: chance("hang-ups", 0.15),
+            corrupt_batches: is_durable && chance("corrupt batches", 0.15),
+            slow_sharers: chance("slow sharers", 0.4),
             burst_bytes: choice("bursts").pick(&[0, 0, 0, 0, 0, 0, 4_000, 16_000]),
             hanging_transaction: is_durable
                 && !transactions
                 && !compaction
-                && may("hanging transaction", 0.25),
+                && chance("hanging transaction", 0.25),
             cleaner_backoff_ms: choice("cleaner backoff").within(100..500),
         }
     }
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_workload_runs_in_some_seeds_and_not_in_others() {
+    fn toggles_every_workload_across_seeds() {
         let mut seen = BTreeMap::<String, [usize; 2]>::new();
         for seed in 0..500 {
             let workload = serde_json::to_value(Workload::new(seed, 3, true)).unwrap();

@@ -8,7 +8,7 @@ use barnabas_sim::scenario::Traffic;
 /// A condition, and the bugs that need it.
 type Precondition = (fn(&Scenario) -> bool, &'static [Bug]);
 
-/// A bug needs every condition that lists it. Any seed may find a bug that none lists.
+/// A bug requires every precondition that lists it. Unlisted bugs can be detected by any seed.
 const PRECONDITIONS: &[Precondition] = &[
     // Replication and storage.
     (
@@ -40,7 +40,7 @@ const PRECONDITIONS: &[Precondition] = &[
         ],
     ),
     (
-        |it| it.promise.durable,
+        |it| it.guarantees.durable,
         &[
             Bug::AckWithoutReplicas,
             Bug::AcknowledgeFailures,
@@ -71,7 +71,7 @@ const PRECONDITIONS: &[Precondition] = &[
     (|it| it.faults.split_votes, &[Bug::VoteTwice]),
     (|it| it.faults.lasting_metadata_failure, &[Bug::IgnoreMetadataWriteErrors]),
     (|it| it.mix.flaky_traffic == Some(Traffic::Metadata), &[Bug::FetchMetadataTwice]),
-    (damages_metadata, &[Bug::ReplayWithoutSnapshot]),
+    (corrupts_metadata, &[Bug::ReplayWithoutSnapshot]),
     (|it| snapshot_bytes(it).is_some(), &[Bug::LoseRecordOfSnapshot]),
     (restarts_from_old_snapshots, &[Bug::ShowPastMetadata]),
     (|it| it.workload.administration, &[Bug::SkipStoppedBrokers]),
@@ -143,10 +143,10 @@ pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
     PRECONDITIONS.iter().all(|(holds, bugs)| !bugs.contains(&bug) || holds(scenario))
 }
 
-fn damages_metadata(scenario: &Scenario) -> bool {
+fn corrupts_metadata(scenario: &Scenario) -> bool {
     let faults = scenario.faults;
-    let damages_files = faults.data_loss && !faults.removed_log_dirs && !faults.segment_loss;
-    damages_files && scenario.may_lose_metadata()
+    let corrupts_files = faults.data_loss && !faults.removed_log_dirs && !faults.segment_loss;
+    corrupts_files && scenario.may_lose_metadata()
 }
 
 /// A broker restarts from a snapshot that has an earlier topic of the same name.
@@ -156,7 +156,7 @@ fn restarts_from_old_snapshots(scenario: &Scenario) -> bool {
     faults.remaking && restarts && snapshot_bytes(scenario).is_some_and(|bytes| bytes >= 1_000)
 }
 
-/// `None` for the default, with which no simulation lasts until the first snapshot.
+/// The configured snapshot threshold, or `None` for the default, which no simulation reaches.
 fn snapshot_bytes(scenario: &Scenario) -> Option<u64> {
     scenario.setting("metadata.log.max.record.bytes.between.snapshots")?.parse().ok()
 }

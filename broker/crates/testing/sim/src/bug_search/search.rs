@@ -9,10 +9,10 @@ const SKIPPED_MAX: usize = 2_000;
 /// Round-robin scheduler, so that hard bugs do not starve the others. Cached seeds are tried first.
 #[derive(Debug)]
 pub(super) struct Search {
-    /// By bug: the seeds to try; none once it is found.
-    left: Vec<Option<Seeds>>,
+    /// Remaining seeds per bug, or `None` once the bug is detected.
+    remaining: Vec<Option<Seeds>>,
     /// Index of the next bug.
-    turn: usize,
+    next_bug: usize,
 }
 
 #[derive(Debug)]
@@ -28,24 +28,27 @@ impl Search {
             cached.dedup();
             Some(Seeds { cached: cached.into(), others: others.clone() })
         };
-        Self { left: cached.map(seeds).collect(), turn: 0 }
+        Self { remaining: cached.map(seeds).collect(), next_bug: 0 }
     }
 
     /// Returns the next bug and seed, or `None` when all seeds are exhausted. Unsuitable seeds are
     /// skipped unless cached.
-    pub(super) fn next(&mut self, suits: impl Fn(usize, u64) -> bool) -> Option<(usize, u64)> {
-        (0..self.left.len()).find_map(|_| {
-            let bug = self.turn;
-            self.turn = (bug + 1) % self.left.len();
-            let Seeds { cached, others } = self.left[bug].as_mut()?;
-            let other = || others.by_ref().take(SKIPPED_MAX).find(|seed| suits(bug, *seed));
+    pub(super) fn next(
+        &mut self,
+        is_suitable: impl Fn(usize, u64) -> bool,
+    ) -> Option<(usize, u64)> {
+        (0..self.remaining.len()).find_map(|_| {
+            let bug = self.next_bug;
+            self.next_bug = (bug + 1) % self.remaining.len();
+            let Seeds { cached, others } = self.remaining[bug].as_mut()?;
+            let other = || others.by_ref().take(SKIPPED_MAX).find(|seed| is_suitable(bug, *seed));
             Some((bug, cached.pop_front().or_else(other)?))
         })
     }
 
     /// Removes a detected bug from the search.
     pub(super) fn found(&mut self, bug: usize) {
-        self.left[bug] = None;
+        self.remaining[bug] = None;
     }
 }
 
@@ -54,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeds_that_found_a_bug_come_first_and_the_rest_is_shared() {
+    fn tries_cached_seeds_first_in_round_robin() {
         let cached = [vec![7, 7], vec![], vec![8, 9]];
         let mut search = Search::new(cached.into_iter(), &(0..2));
         let first = [(); 3].map(|()| search.next(|_, _| true));
@@ -65,10 +68,10 @@ mod tests {
     }
 
     #[test]
-    fn a_seed_that_does_not_suit_is_skipped_unless_it_found_the_bug() {
+    fn skips_unsuitable_seeds_unless_cached() {
         let mut search = Search::new([vec![7]].into_iter(), &(0..u64::MAX));
-        let suits = |_: usize, seed: u64| seed == 3;
-        let seeds: Vec<_> = std::iter::from_fn(|| search.next(suits)).collect();
+        let is_suitable = |_: usize, seed: u64| seed == 3;
+        let seeds: Vec<_> = std::iter::from_fn(|| search.next(is_suitable)).collect();
         assert_eq!(seeds, [(0, 7), (0, 3)]);
     }
 }

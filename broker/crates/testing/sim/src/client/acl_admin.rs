@@ -66,9 +66,9 @@ impl AclAdmin {
             let index = self.router.random().index(USERS);
             let mut user = self.users[index].clone();
             let change = user.any_change(self.router.random());
-            let done = self.change(&user, change).await;
-            self.trace.event(|| format!("{} {change:?}: {done:?}", user.name));
-            if done.is_ok() {
+            let result = self.change(&user, change).await;
+            self.trace.event(|| format!("{} {change:?}: {result:?}", user.name));
+            if result.is_ok() {
                 user.apply(change);
                 self.users[index] = user.clone();
                 let broker = self.router.random().pick(self.router.bootstrap());
@@ -146,8 +146,8 @@ impl AclAdmin {
         for user in users {
             // Also try the previous password, which must be rejected.
             for password in user.passwords.saturating_sub(1).max(1)..=user.passwords {
-                let found = self.access(broker, user, password).await?;
-                self.history.accessed(&user.name, broker, user.expected_access(password), found);
+                let actual = self.access(broker, user, password).await?;
+                self.history.accessed(&user.name, broker, user.expected_access(password), actual);
             }
         }
         Ok(true)
@@ -176,8 +176,9 @@ impl AclAdmin {
         let users = Some(vec![UserName { name: SENTINEL.to_owned() }]);
         let request = DescribeUserScramCredentialsRequest { users };
         let response = self.router.at(broker, DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
-        let known = response.results.first().and_then(|result| result.credential_infos.first());
-        Ok(known.is_some_and(|known| known.iterations == sentinel))
+        let credential =
+            response.results.first().and_then(|result| result.credential_infos.first());
+        Ok(credential.is_some_and(|credential| credential.iterations == sentinel))
     }
 
     /// Returns the access that a broker grants to `user` with the given password.

@@ -48,7 +48,7 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
     let mut are_new = true;
     while !missing.is_empty() {
         let request = CreateTopicsRequest {
-            topics: missing.iter().map(|plan| creatable(plan)).collect(),
+            topics: missing.iter().map(|spec| creatable(spec)).collect(),
             timeout_ms: 5_000,
             validate_only: false,
         };
@@ -60,7 +60,7 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
                             .contains(&topic.error_code)
                 })
             };
-            missing.retain(|plan| !exists(&plan.name));
+            missing.retain(|spec| !exists(&spec.name));
             let mut codes = response.topics.iter().map(|topic| topic.error_code);
             are_new &= codes.all(|code| code != ErrorCode::TOPIC_ALREADY_EXISTS);
         }
@@ -107,10 +107,10 @@ pub(super) async fn alter_configs(
 /// Sends one CreateTopics to any broker.
 pub(super) async fn create_topic(
     router: &mut Router,
-    plan: &TopicSpec,
+    spec: &TopicSpec,
     validate_only: bool,
 ) -> Result<CreatableTopicResult, NoResponse> {
-    let topics = vec![creatable(plan)];
+    let topics = vec![creatable(spec)];
     let request = CreateTopicsRequest { topics, timeout_ms: 2_000, validate_only };
     router.any(VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?.topics.pop().ok_or(NoResponse)
 }
@@ -127,16 +127,16 @@ pub(super) async fn elect_preferred(
     router.any(ELECT_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await.map(drop)
 }
 
-fn creatable(plan: &TopicSpec) -> CreatableTopic {
+fn creatable(spec: &TopicSpec) -> CreatableTopic {
     let config = |(name, value): &(String, String)| CreatableTopicConfig {
         name: name.clone(),
         value: Some(value.clone()),
     };
     CreatableTopic {
-        name: plan.name.clone(),
-        num_partitions: plan.partitions,
-        replication_factor: plan.replication,
-        configs: plan.configs.iter().map(config).collect(),
+        name: spec.name.clone(),
+        num_partitions: spec.partitions,
+        replication_factor: spec.replication,
+        configs: spec.configs.iter().map(config).collect(),
         ..CreatableTopic::default()
     }
 }

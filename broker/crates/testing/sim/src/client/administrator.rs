@@ -76,19 +76,20 @@ impl Administrator {
         let is_real = self.requested_partitions < PARTITIONS_MAX && random.chance(0.5);
         self.requested_partitions += usize::from(is_real);
         let name = format!("created{}", self.serial);
-        let plan = TopicSpec { name, partitions: 1, replication, ..self.template.clone() };
+        let spec = TopicSpec { name, partitions: 1, replication, ..self.template.clone() };
         let since = Instant::now();
-        let result = create_topic(&mut self.router, &plan, !is_real).await?;
+        let result = create_topic(&mut self.router, &spec, !is_real).await?;
         match result.error_code {
             ErrorCode::NONE if is_real => {
-                let (name, id) = (plan.name, result.topic_id);
+                let (name, id) = (spec.name, result.topic_id);
                 let topic =
                     Created { name, id, partitions: 1, unset_configs: TOPIC_CONFIGS.into() };
                 self.history.metadata_acknowledged(topic.fact());
                 self.topics.push(topic);
             }
             ErrorCode::INVALID_REPLICATION_FACTOR => {
-                // Once a later change is acknowledged, some node shows the state that caused this.
+                // Wait for a later change, so that some node has published the state behind the
+                // rejection.
                 self.configure_group().await?;
                 tokio::time::sleep(OBSERVED).await;
                 self.history.placement_rejected(since, &result.error_message.unwrap_or_default());

@@ -19,7 +19,7 @@ pub struct Committer {
     pub router: Router,
     /// The history that records the results.
     pub history: Arc<History>,
-    /// The group that it commits offsets for.
+    /// The group id.
     pub group: String,
     /// The partition of the committed offsets.
     pub partition: Partition,

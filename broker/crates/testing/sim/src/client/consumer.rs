@@ -191,11 +191,11 @@ struct Decoded {
 
 /// The records of batches, at and above an offset.
 fn decode(bytes: Bytes, offset: i64) -> Result<Decoded, BatchError> {
-    let mut found = Decoded::default();
+    let mut decoded = Decoded::default();
     for batch in Batches::new(bytes) {
         let batch = batch?;
         if batch.verify().is_err() {
-            found.corrupt = Some((batch.header.base_offset, batch.header.next_offset()));
+            decoded.corrupt = Some((batch.header.base_offset, batch.header.next_offset()));
             break;
         }
         if batch.header.is_control() {
@@ -207,9 +207,9 @@ fn decode(bytes: Bytes, offset: i64) -> Result<Decoded, BatchError> {
             if record.offset >= offset {
                 let value = record.value.and_then(Value::parse);
                 let epoch = batch.header.partition_leader_epoch;
-                found.reads.push(Read { offset: record.offset, epoch, value });
+                decoded.reads.push(Read { offset: record.offset, epoch, value });
             }
         }
     }
-    Ok(found)
+    Ok(decoded)
 }

@@ -22,7 +22,7 @@ pub struct Deleter {
     pub router: Router,
     /// The history that records the results.
     pub history: Arc<History>,
-    /// The partitions that it may delete records from.
+    /// The partitions to delete records from.
     pub partitions: Vec<Partition>,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
@@ -37,8 +37,8 @@ impl Deleter {
             let partition = self.router.random().index(self.partitions.len());
             let partition = self.partitions[partition].clone();
             // Keep half of the log for the final checks.
-            let most = self.history.end(&partition).unsigned_abs() / 2;
-            let before = self.router.random().within(0..most + 1);
+            let max_offset = self.history.end(&partition).unsigned_abs() / 2;
+            let before = self.router.random().within(0..max_offset + 1);
             let before = i64::try_from(before).unwrap_or(0);
             self.history.deleting(&partition, before);
             match self.delete(&partition, before).await {

@@ -25,7 +25,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Members whose departure is checked.
 const CHECKED: usize = 3;
 
-/// Joins, commits, leaves and disconnects, as one member after the other.
+/// Repeatedly joins as a new member, commits, leaves and disconnects.
 #[derive(Debug)]
 pub struct LeavingMember {
     /// The client's connections.
@@ -51,8 +51,8 @@ impl LeavingMember {
         let mut stayed = Vec::new();
         let rounds = async {
             while stayed.len() < CHECKED {
-                match self.stays().await {
-                    Ok(stays) => stayed.push(stays),
+                match self.remains_after_leave().await {
+                    Ok(remains_after_leave) => stayed.push(remains_after_leave),
                     Err(NoResponse) => tokio::time::sleep(BACKOFF).await,
                 }
             }
@@ -63,7 +63,7 @@ impl LeavingMember {
         }
     }
 
-    async fn stays(&mut self) -> Result<bool, NoResponse> {
+    async fn remains_after_leave(&mut self) -> Result<bool, NoResponse> {
         let member = self.join_and_leave().await?;
         let deadline = Instant::now() + LEAVE_TIMEOUT;
         let request = ConsumerGroupDescribeRequest {
@@ -104,9 +104,11 @@ impl LeavingMember {
             return Err(NoResponse);
         }
         let generation = joined.member_epoch;
-        let by = CommitIdentity { member: member.clone(), generation, version: CONSUMER_VERSION };
-        let commit = commit_request(GROUP, &by, &self.partition, i64::from(generation));
-        let commit = encode_request(by.version, 0, Some("sim"), &commit).map_err(|_| NoResponse)?;
+        let identity =
+            CommitIdentity { member: member.clone(), generation, version: CONSUMER_VERSION };
+        let commit = commit_request(GROUP, &identity, &self.partition, i64::from(generation));
+        let commit =
+            encode_request(identity.version, 0, Some("sim"), &commit).map_err(|_| NoResponse)?;
         let leave = heartbeat(LEAVE_EPOCH);
         let leave =
             encode_request(HEARTBEAT_VERSION, 0, Some("sim"), &leave).map_err(|_| NoResponse)?;

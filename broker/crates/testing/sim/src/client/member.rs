@@ -35,7 +35,7 @@ pub struct Member {
     pub router: Router,
     /// The history that records the results.
     pub history: Arc<History>,
-    /// The id of the group that it joins.
+    /// The group id.
     pub group: String,
     /// The partitions that the group shares: all of one topic.
     pub partitions: Vec<Partition>,
@@ -48,7 +48,7 @@ pub struct Member {
 }
 
 struct Generation {
-    by: CommitIdentity,
+    identity: CommitIdentity,
     /// Next offset of each assigned partition.
     next: BTreeMap<Partition, i64>,
 }
@@ -111,14 +111,14 @@ impl Member {
             return None;
         }
         let (member, generation) = (self.id.clone(), joined.generation_id);
-        let by = CommitIdentity { member, generation, version: CLASSIC_VERSION };
-        let mut current = Generation { by, next: BTreeMap::new() };
+        let identity = CommitIdentity { member, generation, version: CLASSIC_VERSION };
+        let mut current = Generation { identity, next: BTreeMap::new() };
         for number in &synced.assignment {
             let partition = self.partitions.get(usize::from(*number))?.clone();
-            let CommitIdentity { member, generation, .. } = &current.by;
+            let CommitIdentity { member, generation, .. } = &current.identity;
             self.history.owned(&self.group, *generation, &partition, member);
-            let found = committed(&mut self.router, &self.group, &partition).await;
-            let Ok(Ok(offset)) = found else {
+            let result = committed(&mut self.router, &self.group, &partition).await;
+            let Ok(Ok(offset)) = result else {
                 self.router.invalidate_coordinator(&self.group);
                 return None;
             };
@@ -129,9 +129,9 @@ impl Member {
     }
 
     /// Indexes of the partitions that a member gets.
-    fn assignment_for(&self, index: usize, of: usize) -> Bytes {
+    fn assignment_for(&self, index: usize, member_count: usize) -> Bytes {
         let numbers = 0..u8::try_from(self.partitions.len()).unwrap_or(u8::MAX);
-        numbers.filter(|number| usize::from(*number) % of == index).collect()
+        numbers.filter(|number| usize::from(*number) % member_count == index).collect()
     }
 
     /// Sends one heartbeat and commits. Returns `false` if the member must rejoin.
@@ -140,8 +140,8 @@ impl Member {
         tokio::time::sleep(pause).await;
         let heartbeat = HeartbeatRequest {
             group_id: self.group.clone(),
-            generation_id: current.by.generation,
-            member_id: current.by.member.clone(),
+            generation_id: current.identity.generation,
+            member_id: current.identity.member.clone(),
             ..HeartbeatRequest::default()
         };
         let Ok(response) = self.send(HEARTBEAT_VERSION, &heartbeat).await else { return true };
@@ -150,7 +150,8 @@ impl Member {
         }
         for (partition, next) in &mut current.next {
             self.history.committing(&self.group, partition, *next);
-            let code = commit(&mut self.router, &self.group, &current.by, partition, *next).await;
+            let code =
+                commit(&mut self.router, &self.group, &current.identity, partition, *next).await;
             match code {
                 Ok(ErrorCode::NONE) => {
                     self.history.committed(&self.group, partition, *next);

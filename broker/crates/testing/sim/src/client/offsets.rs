@@ -37,20 +37,20 @@ impl CommitIdentity {
 pub(super) async fn commit(
     router: &mut Router,
     group: &str,
-    by: &CommitIdentity,
+    identity: &CommitIdentity,
     partition: &Partition,
     offset: i64,
 ) -> Result<ErrorCode, NoResponse> {
     let connection = router.coordinator(group).await?;
-    let request = commit_request(group, by, partition, offset);
-    let response = connection.call(by.version, &request, REQUEST_TIMEOUT).await?;
+    let request = commit_request(group, identity, partition, offset);
+    let response = connection.call(identity.version, &request, REQUEST_TIMEOUT).await?;
     let result = response.topics.first().and_then(|topic| topic.partitions.first());
     Ok(result.ok_or(NoResponse)?.error_code)
 }
 
 pub(super) fn commit_request(
     group: &str,
-    by: &CommitIdentity,
+    identity: &CommitIdentity,
     partition: &Partition,
     offset: i64,
 ) -> OffsetCommitRequest {
@@ -61,8 +61,8 @@ pub(super) fn commit_request(
     };
     OffsetCommitRequest {
         group_id: group.to_owned(),
-        generation_id_or_member_epoch: by.generation,
-        member_id: by.member.clone(),
+        generation_id_or_member_epoch: identity.generation,
+        member_id: identity.member.clone(),
         topics: vec![OffsetCommitRequestTopic {
             name: partition.topic.to_string(),
             partitions: vec![committed],
@@ -98,9 +98,9 @@ pub(super) async fn committed(
         return Ok(Err(group.error_code));
     }
     let topic = group.topics.first();
-    let found = topic.and_then(|topic| topic.partitions.first()).ok_or(NoResponse)?;
-    if found.error_code != ErrorCode::NONE {
-        return Ok(Err(found.error_code));
+    let result = topic.and_then(|topic| topic.partitions.first()).ok_or(NoResponse)?;
+    if result.error_code != ErrorCode::NONE {
+        return Ok(Err(result.error_code));
     }
-    Ok(Ok(found.committed_offset))
+    Ok(Ok(result.committed_offset))
 }

@@ -173,7 +173,7 @@ impl Producer {
             let values: Vec<Value> = values.collect();
             let sequence = session.next_sequence;
             session.next_sequence += i32::try_from(values.len()).unwrap_or(0);
-            // A leader accepts any sequence from a producer of which it has no batch yet.
+            // A leader accepts any sequence number from an unknown producer.
             let is_known = window.front().map_or(sequence, |first| first.sequence) > 0;
             let is_corrupt = self.corrupts && is_known && random.chance(CORRUPT_SHARE);
             let since = Instant::now();

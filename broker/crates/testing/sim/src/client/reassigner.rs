@@ -26,9 +26,9 @@ pub struct Reassigner {
     pub router: Router,
     /// The event trace.
     pub trace: Trace,
-    /// The partitions that it may move.
+    /// The partitions to reassign.
     pub partitions: Vec<Partition>,
-    /// The ids of the brokers that it may move replicas to.
+    /// The ids of the candidate brokers.
     pub brokers: Vec<i32>,
     /// Minimum replication factor.
     pub least: usize,
@@ -63,7 +63,7 @@ impl Reassigner {
     pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
         let deadline = tokio::time::Instant::now() + max_wait;
         loop {
-            let Err(missing) = self.settled().await else { return Ok(()) };
+            let Err(missing) = self.check_complete().await else { return Ok(()) };
             if tokio::time::Instant::now() > deadline {
                 return Err(missing);
             }
@@ -74,10 +74,10 @@ impl Reassigner {
     /// Picks a random replica list.
     fn target(&self) -> Vec<i32> {
         let random = self.router.random();
-        let mut left = self.brokers.clone();
-        let most = left.len().min(self.least + 2);
-        let count = random.within(self.least as u64..most as u64 + 1);
-        (0..count).map(|_| left.swap_remove(random.index(left.len()))).collect()
+        let mut candidates = self.brokers.clone();
+        let max_replicas = candidates.len().min(self.least + 2);
+        let count = random.within(self.least as u64..max_replicas as u64 + 1);
+        (0..count).map(|_| candidates.swap_remove(random.index(candidates.len()))).collect()
     }
 
     /// `None` cancels.
@@ -97,9 +97,9 @@ impl Reassigner {
         };
         let response = self.router.any(VERSION, &request, REQUEST_TIMEOUT).await;
         let code = response.map(|response| {
-            let of = |topic: &barnabas_wire::api::alter_partition_reassignments::
+            let first_error = |topic: &barnabas_wire::api::alter_partition_reassignments::
                 ReassignableTopicResponse| Some(topic.partitions.first()?.error_code);
-            response.responses.first().and_then(of).unwrap_or(response.error_code)
+            response.responses.first().and_then(first_error).unwrap_or(response.error_code)
         });
         self.trace.event(|| format!("{partition} moves to {target:?}: {code:?}"));
         match code {
@@ -113,7 +113,7 @@ impl Reassigner {
         }
     }
 
-    async fn settled(&mut self) -> Result<(), String> {
+    async fn check_complete(&mut self) -> Result<(), String> {
         let request = ListPartitionReassignmentsRequest { timeout_ms: 5_000, topics: None };
         let lost = |NoResponse| "the brokers are unreachable".to_owned();
         let ongoing =

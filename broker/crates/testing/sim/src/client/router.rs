@@ -102,7 +102,7 @@ impl Router {
 
     /// The connection to a group's coordinator.
     pub(super) async fn coordinator(&mut self, group: &str) -> Result<Connection, NoResponse> {
-        self.coordinator_of(GROUP, group).await
+        self.find_coordinator(GROUP, group).await
     }
 
     /// The connection to the coordinator of a transactional id. No group has the same name.
@@ -110,10 +110,14 @@ impl Router {
         &mut self,
         transactional_id: &str,
     ) -> Result<Connection, NoResponse> {
-        self.coordinator_of(TRANSACTION, transactional_id).await
+        self.find_coordinator(TRANSACTION, transactional_id).await
     }
 
-    async fn coordinator_of(&mut self, key_type: i8, key: &str) -> Result<Connection, NoResponse> {
+    async fn find_coordinator(
+        &mut self,
+        key_type: i8,
+        key: &str,
+    ) -> Result<Connection, NoResponse> {
         if !self.coordinators.contains_key(key) {
             let request = FindCoordinatorRequest {
                 key_type,
@@ -202,7 +206,7 @@ impl Router {
     }
 
     async fn connection(&mut self, address: SocketAddr) -> Result<Connection, NoResponse> {
-        if let Some(open) = self.connections.get(&address).filter(|known| known.is_open()) {
+        if let Some(open) = self.connections.get(&address).filter(|cached| cached.is_open()) {
             return Ok(open.clone());
         }
         let connection = match &self.login {
@@ -239,12 +243,12 @@ impl Drop for Router {
 
 /// Builds a request for one topic or all topics.
 pub(super) fn metadata_request(topic: Option<&str>) -> MetadataRequest {
-    let named = |name: &str| MetadataRequestTopic {
+    let request_topic = |name: &str| MetadataRequestTopic {
         name: Some(name.to_owned()),
         ..MetadataRequestTopic::default()
     };
     MetadataRequest {
-        topics: topic.map(|name| vec![named(name)]),
+        topics: topic.map(|name| vec![request_topic(name)]),
         allow_auto_topic_creation: false,
         ..MetadataRequest::default()
     }

@@ -44,7 +44,7 @@ pub struct ShareGroup {
     pub producers: Arc<AtomicUsize>,
     /// Randomness for lock renewals.
     pub renewals: Random,
-    /// Whether members often need longer than a lock lasts, with and without a renewal.
+    /// Whether processing often exceeds the lock duration, with or without a renewal.
     pub is_slow: bool,
 }
 
@@ -58,7 +58,7 @@ impl ShareGroup {
 /// initialization would reset their state.
 pub async fn create_share_group(router: &mut Router, group: &ShareGroup) {
     let mut member = Membership::new(router.random());
-    while member.numbers.len() < group.partitions.len() {
+    while member.partition_ids.len() < group.partitions.len() {
         member.send_heartbeat(router, group).await;
         tokio::time::sleep(BACKOFF).await;
     }
@@ -114,8 +114,8 @@ impl ShareConsumer {
         let pause = self.router.random().millis(0..PAUSE_MS);
         tokio::time::sleep(pause).await;
         self.membership.send_heartbeat(&mut self.router, &self.group).await;
-        let numbers = &self.membership.numbers;
-        let session = self.session.take().filter(|it| numbers.contains(&it.partition.number));
+        let partition_ids = &self.membership.partition_ids;
+        let session = self.session.take().filter(|it| partition_ids.contains(&it.partition.number));
         let session = match session {
             Some(session) => Ok(session),
             None => self.open_session().await,
@@ -124,7 +124,7 @@ impl ShareConsumer {
         let partition = session.partition.clone();
         match self.consume(&mut session, accepts).await {
             // Move on to another partition. Acquired records stay locked.
-            Ok(0) if self.membership.numbers.len() > 1 => {}
+            Ok(0) if self.membership.partition_ids.len() > 1 => {}
             Ok(_) => self.session = Some(session),
             Err(NoResponse) => {
                 self.router.invalidate_leader(&partition);

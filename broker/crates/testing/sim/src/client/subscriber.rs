@@ -44,7 +44,7 @@ pub struct Subscription {
     /// How many members there are.
     pub members: usize,
     /// Members that have not reached a balanced assignment since the faults ended.
-    pub unsettled: Arc<AtomicUsize>,
+    pub unconverged: Arc<AtomicUsize>,
 }
 
 /// Joins, commits increasing offsets, releases revoked partitions, leaves or crashes, and rejoins.
@@ -54,7 +54,7 @@ pub struct Subscriber {
     pub router: Router,
     /// The history that records the results.
     pub history: Arc<History>,
-    /// The group that it joins, and the partitions that the members share.
+    /// The group and its subscribed partitions.
     pub subscription: Subscription,
     /// Mean pause between two heartbeats, ms.
     pub pause_ms: u64,
@@ -81,7 +81,7 @@ impl Subscriber {
                 self.leave().await;
             }
         }
-        self.settle().await;
+        self.await_convergence().await;
         self.leave().await;
     }
 
@@ -91,7 +91,7 @@ impl Subscriber {
         if !self.send_heartbeat().await {
             return;
         }
-        for number in self.membership.numbers() {
+        for number in self.membership.partition_ids() {
             if !self.consume(number).await {
                 return;
             }
@@ -101,21 +101,21 @@ impl Subscriber {
 
     /// Waits until all partitions are assigned and balanced. Leaving earlier could hide that one
     /// member owned all of them.
-    async fn settle(&mut self) {
+    async fn await_convergence(&mut self) {
         let deadline = Instant::now() + CONVERGENCE_TIMEOUT;
-        let unsettled = Arc::clone(&self.subscription.unsettled);
-        let mut is_settled = false;
+        let unconverged = Arc::clone(&self.subscription.unconverged);
+        let mut has_converged = false;
         while Instant::now() < deadline {
             self.round().await;
-            if !is_settled && self.is_balanced() {
-                is_settled = true;
-                unsettled.fetch_sub(1, Ordering::Relaxed);
+            if !has_converged && self.is_balanced() {
+                has_converged = true;
+                unconverged.fetch_sub(1, Ordering::Relaxed);
             }
-            if unsettled.load(Ordering::Relaxed) == 0 {
+            if unconverged.load(Ordering::Relaxed) == 0 {
                 return;
             }
         }
-        if !is_settled {
+        if !has_converged {
             self.history.unavailable(&format!("a balanced assignment in {}", self.group()));
         }
     }
@@ -123,7 +123,7 @@ impl Subscriber {
     fn is_balanced(&self) -> bool {
         let Subscription { partitions, members, .. } = &self.subscription;
         self.membership.is_stable()
-            && self.membership.numbers().len() >= partitions.len() / members
+            && self.membership.partition_ids().len() >= partitions.len() / members
             && self.history.are_held(self.group(), partitions)
     }
 
@@ -157,7 +157,7 @@ impl Subscriber {
         if let Ok(response) = response {
             self.membership.apply(response);
         }
-        for number in self.membership.numbers() {
+        for number in self.membership.partition_ids() {
             let (partition, member) = (self.partition(number), &self.membership.id);
             self.history.holds(self.group(), &partition, member, since + OWNERSHIP_LEASE);
         }
@@ -168,8 +168,8 @@ impl Subscriber {
     async fn consume(&mut self, number: i32) -> bool {
         let (group, partition) = (self.group().to_owned(), self.partition(number));
         let Some(next) = self.membership.next(number) else {
-            let found = committed(&mut self.router, &group, &partition).await;
-            let Ok(Ok(offset)) = found else {
+            let result = committed(&mut self.router, &group, &partition).await;
+            let Ok(Ok(offset)) = result else {
                 self.router.invalidate_coordinator(&group);
                 return false;
             };
@@ -177,9 +177,9 @@ impl Subscriber {
             self.membership.set_position(number, offset.max(0) + 1);
             return true;
         };
-        let by = self.committing(self.membership.epoch);
+        let identity = self.committing(self.membership.epoch);
         self.history.committing(&group, &partition, next);
-        match commit(&mut self.router, &group, &by, &partition, next).await {
+        match commit(&mut self.router, &group, &identity, &partition, next).await {
             Ok(ErrorCode::NONE) => {
                 self.history.committed(&group, &partition, next);
                 self.membership.set_position(number, next + 1);
@@ -214,7 +214,7 @@ impl Subscriber {
 
     /// Releases all partitions and resets the membership.
     fn abandon(&mut self) {
-        for number in self.membership.numbers() {
+        for number in self.membership.partition_ids() {
             let (partition, member) = (self.partition(number), &self.membership.id);
             self.history.releases(self.group(), &partition, member);
         }
@@ -244,11 +244,11 @@ impl Subscriber {
         let coordinator = self.router.coordinator(group).await?;
         Ok(match protocol {
             Protocol::Consumer => {
-                let request = heartbeat.of_consumer(group, topic);
+                let request = heartbeat.to_consumer_request(group, topic);
                 coordinator.call(CONSUMER_HEARTBEAT, &request, REQUEST_TIMEOUT).await?.into()
             }
             Protocol::Streams => {
-                let request = heartbeat.of_streams(group, topic);
+                let request = heartbeat.to_streams_request(group, topic);
                 coordinator.call(STREAMS_HEARTBEAT, &request, REQUEST_TIMEOUT).await?.into()
             }
         })

@@ -121,7 +121,7 @@ impl TopicRecreator {
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         loop {
             let found = self.end(partition).await;
-            if found.is_ok_and(|found| found >= end) || !self.history.promise().durable {
+            if found.is_ok_and(|found| found >= end) || !self.history.guarantees().durable {
                 return;
             }
             if Instant::now() > deadline {

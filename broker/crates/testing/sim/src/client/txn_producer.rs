@@ -89,11 +89,11 @@ impl TxnProducer {
     /// Runs until it is stopped and has committed a transaction after that.
     pub async fn run(mut self) {
         let (mut session, mut next_value) = (None, 0);
-        let mut known: Option<(i64, i16)> = None;
+        let mut id_and_epoch: Option<(i64, i16)> = None;
         loop {
             let is_last = *self.stop.borrow();
             if session.is_none() {
-                session = self.init(&mut known).await;
+                session = self.init(&mut id_and_epoch).await;
             }
             let Some(mut current) = session.take() else {
                 tokio::time::sleep(BACKOFF).await;
@@ -118,8 +118,8 @@ impl TxnProducer {
                 continue;
             }
             session = self.end(current, commits).await;
-            if let (Some(known), Some(next)) = (&mut known, &session) {
-                *known = (next.id, next.epoch);
+            if let (Some(id_and_epoch), Some(next)) = (&mut id_and_epoch, &session) {
+                *id_and_epoch = (next.id, next.epoch);
             }
             if is_last && commits && session.is_some() {
                 while self.profile.commits_offsets && !self.check_offset().await {
@@ -164,9 +164,9 @@ impl TxnProducer {
     }
 
     /// Sends InitProducerId, which fences the previous producer and aborts its open transaction.
-    /// `known` is the id and epoch to bump, if any.
-    async fn init(&mut self, known: &mut Option<(i64, i16)>) -> Option<Session> {
-        let (producer_id, producer_epoch) = known.unwrap_or((-1, -1));
+    /// `id_and_epoch` is the producer id and epoch to bump, if any.
+    async fn init(&mut self, id_and_epoch: &mut Option<(i64, i16)>) -> Option<Session> {
+        let (producer_id, producer_epoch) = id_and_epoch.unwrap_or((-1, -1));
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
             transaction_timeout_ms: self.profile.timeout_ms,
@@ -175,10 +175,10 @@ impl TxnProducer {
             ..InitProducerIdRequest::default()
         };
         let response = self.send(INIT_VERSION, &request).await.ok();
-        // A bump without a response may still arrive, and would pass for a retry. A new producer
-        // fences it.
+        // An epoch bump without a response may still arrive and be treated as a retry. Start as a
+        // new producer to fence it.
         if response.as_ref().is_none_or(|response| !response.error_code.is_retriable()) {
-            *known = None;
+            *id_and_epoch = None;
         }
         let Some(response) = response.filter(|response| response.error_code == ErrorCode::NONE)
         else {
@@ -189,7 +189,7 @@ impl TxnProducer {
         let keeps_epoch = self.profile.keeps_epoch;
         self.history.transactional_id(&self.transactional_id, response.producer_id, keeps_epoch);
         self.has_stray_request = false;
-        *known =
+        *id_and_epoch =
             self.profile.bumps_epoch.then_some((response.producer_id, response.producer_epoch));
         Some(Session::new(response.producer_id, response.producer_epoch))
     }

@@ -76,8 +76,8 @@ impl VoterAdmin {
         let deadline = Instant::now() + max_wait;
         loop {
             let now = self.current_voters().await;
-            let known = now.clone().unwrap_or_default();
-            let missing = self.voters.iter().find(|voter| !known.contains(&voter.key.id.0));
+            let current = now.clone().unwrap_or_default();
+            let missing = self.voters.iter().find(|voter| !current.contains(&voter.key.id.0));
             let Some(missing) = missing.cloned() else { return Ok(()) };
             if Instant::now() > deadline {
                 return Err(format!("{:?} is not a voter: {now:?}", missing.key.id));
@@ -95,7 +95,7 @@ impl VoterAdmin {
         loop {
             let now = self.current_voters().await;
             let differs = |now: &BTreeSet<i32>| {
-                self.known.iter().any(|(id, votes)| now.contains(id) != *votes)
+                self.known.iter().any(|(id, is_voter)| now.contains(id) != *is_voter)
             };
             match now {
                 Ok(now) if !differs(&now) => return,
@@ -159,12 +159,12 @@ impl VoterAdmin {
     fn record_result(
         &mut self,
         voter: &Voter,
-        votes: bool,
+        is_voter: bool,
         start: Instant,
         code: Result<ErrorCode, NoResponse>,
     ) {
         let id = voter.key.id.0;
-        self.trace.event(|| format!("set voter {id} to {votes}: {code:?}"));
+        self.trace.event(|| format!("set voter {id} to {is_voter}: {code:?}"));
         // The broker may have retried and returned the result of the second attempt.
         let rejected = match code {
             Ok(ErrorCode::DUPLICATE_VOTER | ErrorCode::VOTER_NOT_FOUND) => true,
@@ -173,7 +173,7 @@ impl VoterAdmin {
         };
         self.known.remove(&id);
         if code == Ok(ErrorCode::NONE) && !self.lost.contains(&id) {
-            self.known.insert(id, votes);
+            self.known.insert(id, is_voter);
         } else if !rejected {
             self.lost.insert(id);
         }

@@ -37,7 +37,7 @@ pub enum MetadataFact {
 #[derive(Debug, Default)]
 pub(super) struct Catalog {
     acknowledged: Vec<MetadataFact>,
-    /// Since when every broker has been able to take replicas, as far as the observer can tell.
+    /// Start of the period in which every broker was observed to be eligible for new replicas.
     placeable_since: Option<Instant>,
     /// The voters whose removal was requested.
     removed_voters: BTreeSet<i32>,
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn acknowledged_metadata_exists_at_the_end() {
+    fn detects_lost_metadata() {
         let mut delta = Delta::new(&Image::default());
         let resource = ConfigResource::group("g");
         let record = ConfigRecord {
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_is_wrong_only_if_brokers_were_placeable_throughout() {
+    fn detects_unjustified_placement_rejection() {
         let history = history();
         let later = Instant::now() + Duration::from_secs(3_600);
         let earlier = Instant::now();

@@ -12,20 +12,20 @@ pub(super) struct Commits {
 #[derive(Debug)]
 struct Committed {
     /// Highest offset acknowledged or fetched.
-    known: i64,
+    confirmed: i64,
     /// Highest offset attempted. A fenced member may later attempt a lower one.
-    tried: i64,
+    attempted: i64,
 }
 
 impl Commits {
     pub(super) fn committing(&mut self, group: &str, partition: &Partition, offset: i64) {
         let entry = self.entry(group, partition);
-        entry.tried = entry.tried.max(offset);
+        entry.attempted = entry.attempted.max(offset);
     }
 
     pub(super) fn committed(&mut self, group: &str, partition: &Partition, offset: i64) {
         let entry = self.entry(group, partition);
-        entry.known = entry.known.max(offset);
+        entry.confirmed = entry.confirmed.max(offset);
     }
 
     pub(super) fn fetched(
@@ -33,26 +33,29 @@ impl Commits {
         group: &str,
         partition: &Partition,
         offset: i64,
-        promise: ClusterGuarantees,
+        guarantees: ClusterGuarantees,
     ) -> Option<(ViolationKind, String)> {
         let entry = self.entry(group, partition);
-        if offset > entry.tried {
-            let tried = entry.tried;
+        if offset > entry.attempted {
+            let attempted = entry.attempted;
             return Some((
                 ViolationKind::CommitForeign,
-                format!("{group}: {offset} is above {tried}"),
+                format!("{group}: {offset} is above {attempted}"),
             ));
         }
-        if offset < entry.known && promise.durable {
-            let known = entry.known;
-            return Some((ViolationKind::CommitLost, format!("{group}: {offset} after {known}")));
+        if offset < entry.confirmed && guarantees.durable {
+            let confirmed = entry.confirmed;
+            return Some((
+                ViolationKind::CommitLost,
+                format!("{group}: {offset} after {confirmed}"),
+            ));
         }
-        entry.known = offset;
+        entry.confirmed = offset;
         None
     }
 
     fn entry(&mut self, group: &str, partition: &Partition) -> &mut Committed {
         let key = (group.to_owned(), partition.clone());
-        self.groups.entry(key).or_insert(Committed { known: -1, tried: -1 })
+        self.groups.entry(key).or_insert(Committed { confirmed: -1, attempted: -1 })
     }
 }

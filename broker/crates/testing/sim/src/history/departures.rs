@@ -1,10 +1,10 @@
-//! Members that leave their group and disconnect are gone before their session ends.
+//! Checks that members that leave and disconnect are removed before their session expires.
 
 use super::{History, ViolationKind};
 
 impl History {
-    /// Reports for several such members whether each stayed in its group. One may: its coordinator
-    /// can move at that moment.
+    /// Records whether each departed member remained in its group. One failure is tolerated,
+    /// because the coordinator may have moved.
     pub fn members_left(&self, stayed: &[bool]) {
         let count = stayed.iter().filter(|stayed| **stayed).count();
         if count > 1 {
@@ -21,7 +21,7 @@ mod tests {
     use crate::trace::Trace;
 
     #[test]
-    fn at_most_one_member_stays_after_it_left() {
+    fn tolerates_one_dropped_leave() {
         let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         history.members_left(&[false, true, false]);
         assert_eq!(history.violations(), []);

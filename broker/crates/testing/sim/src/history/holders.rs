@@ -28,7 +28,7 @@ impl History {
         let is_new = holders.insert(member.to_owned(), until).is_none();
         let other = holders.keys().find(|holder| holder.as_str() != member).cloned();
         // A coordinator that lost the group reassigns everything.
-        if let Some(other) = other.filter(|_| is_new && self.promise.durable) {
+        if let Some(other) = other.filter(|_| is_new && self.guarantees.durable) {
             let text = format!("{group}: {member} was assigned {partition}, which {other} owns");
             state.report(ViolationKind::TwoOwners, text);
         }
@@ -54,7 +54,7 @@ impl History {
 
     /// Records that a request with a stale member epoch was accepted.
     pub fn accepted_stale_epoch(&self, group: &str, what: &str, epoch: i32, newest: i32) {
-        if self.promise.durable {
+        if self.guarantees.durable {
             let text = format!("{group}: {what} of epoch {epoch} was accepted in epoch {newest}");
             self.violation(ViolationKind::NotFenced, text);
         }

@@ -40,37 +40,38 @@ impl History {
             KeyedWrite::Failed | KeyedWrite::NoResponse => TxnOutcome::Uncertain,
             KeyedWrite::Transactional(number) => state.transactions.outcome(number),
         };
-        let mut keys = state.keys.iter().filter(|((of, _), _)| of == partition);
-        let wrong = keys.find_map(|((_, key), writes)| {
-            let found = view.get(key).copied();
-            let kind = check(writes, outcome, found)?;
+        let mut keys =
+            state.keys.iter().filter(|((key_partition, _), _)| key_partition == partition);
+        let violation = keys.find_map(|((_, key), writes)| {
+            let actual = view.get(key).copied();
+            let kind = check(writes, outcome, actual)?;
             let writes: Vec<_> = writes.iter().map(|(it, write)| (it, outcome(*write))).collect();
-            Some((kind, format!("{partition} of {broker}: {key} is {found:?} after {writes:?}")))
+            Some((kind, format!("{partition} of {broker}: {key} is {actual:?} after {writes:?}")))
         });
-        if let Some((kind, text)) = wrong {
+        if let Some((kind, text)) = violation {
             state.report(kind, text);
         }
     }
 }
 
-/// Returns the violation, if any, when a key with these writes ends with the value `found`.
+/// Returns the violation, if any, when a key with these writes ends with the value `actual`.
 fn check(
     writes: &[(Value, KeyedWrite)],
     outcome: impl Fn(KeyedWrite) -> TxnOutcome,
-    found: Option<Value>,
+    actual: Option<Value>,
 ) -> Option<ViolationKind> {
     let last = writes.iter().rposition(|(_, write)| outcome(*write) == TxnOutcome::Committed);
     let explains = |(index, (value, write)): (usize, &(Value, KeyedWrite))| {
         let may_be_last = Some(index) >= last || *write == KeyedWrite::NoResponse;
         let result = (!value.is_tombstone()).then_some(*value);
-        may_be_last && outcome(*write) != TxnOutcome::Aborted && result == found
+        may_be_last && outcome(*write) != TxnOutcome::Aborted && result == actual
     };
-    if writes.iter().enumerate().any(explains) || (last.is_none() && found.is_none()) {
+    if writes.iter().enumerate().any(explains) || (last.is_none() && actual.is_none()) {
         return None;
     }
-    let source = writes.iter().find(|(value, _)| Some(*value) == found);
+    let source = writes.iter().find(|(value, _)| Some(*value) == actual);
     Some(match source {
-        None if found.is_some() => ViolationKind::Foreign,
+        None if actual.is_some() => ViolationKind::Foreign,
         Some((_, write)) if outcome(*write) == TxnOutcome::Aborted => ViolationKind::AbortedRead,
         _ if last.is_some_and(|last| writes[last].0.is_tombstone()) => ViolationKind::NotDeleted,
         _ => ViolationKind::AckedLost,
@@ -88,38 +89,41 @@ mod tests {
         [(); 2].map(|()| matching.next().unwrap())
     }
 
-    fn checked(writes: &[(Value, KeyedWrite)], found: Option<Value>) -> Option<ViolationKind> {
+    fn find_violation(
+        writes: &[(Value, KeyedWrite)],
+        actual: Option<Value>,
+    ) -> Option<ViolationKind> {
         let outcome = |write| match write {
             Acknowledged => TxnOutcome::Committed,
             Transactional(_) => TxnOutcome::Aborted,
             _ => TxnOutcome::Uncertain,
         };
-        check(writes, outcome, found)
+        check(writes, outcome, actual)
     }
 
     #[test]
-    fn a_key_ends_with_its_last_committed_value() {
+    fn requires_last_committed_value_per_key() {
         let ([old, new], [tombstone, _]) = (values(false), values(true));
         let replaced = [(old, Acknowledged), (new, Acknowledged)];
-        assert_eq!(checked(&replaced, Some(new)), None);
-        assert_eq!(checked(&replaced, Some(old)), Some(ViolationKind::AckedLost));
-        assert_eq!(checked(&replaced, None), Some(ViolationKind::AckedLost));
+        assert_eq!(find_violation(&replaced, Some(new)), None);
+        assert_eq!(find_violation(&replaced, Some(old)), Some(ViolationKind::AckedLost));
+        assert_eq!(find_violation(&replaced, None), Some(ViolationKind::AckedLost));
         let deleted = [(old, Acknowledged), (tombstone, Acknowledged)];
-        assert_eq!(checked(&deleted, None), None);
-        assert_eq!(checked(&deleted, Some(old)), Some(ViolationKind::NotDeleted));
-        assert_eq!(checked(&deleted, Some(new)), Some(ViolationKind::Foreign));
+        assert_eq!(find_violation(&deleted, None), None);
+        assert_eq!(find_violation(&deleted, Some(old)), Some(ViolationKind::NotDeleted));
+        assert_eq!(find_violation(&deleted, Some(new)), Some(ViolationKind::Foreign));
         let aborted = [(old, Acknowledged), (new, Transactional(0))];
-        assert_eq!(checked(&aborted, Some(old)), None);
-        assert_eq!(checked(&aborted, Some(new)), Some(ViolationKind::AbortedRead));
-        assert_eq!(checked(&aborted[1..], None), None);
+        assert_eq!(find_violation(&aborted, Some(old)), None);
+        assert_eq!(find_violation(&aborted, Some(new)), Some(ViolationKind::AbortedRead));
+        assert_eq!(find_violation(&aborted[1..], None), None);
     }
 
     #[test]
-    fn only_a_write_without_a_response_may_overtake_a_later_one() {
+    fn allows_reordering_only_without_response() {
         let [old, new] = values(false);
-        assert_eq!(checked(&[(old, Acknowledged), (new, Failed)], Some(new)), None);
-        assert_eq!(checked(&[(old, NoResponse), (new, Acknowledged)], Some(old)), None);
+        assert_eq!(find_violation(&[(old, Acknowledged), (new, Failed)], Some(new)), None);
+        assert_eq!(find_violation(&[(old, NoResponse), (new, Acknowledged)], Some(old)), None);
         let failed = [(old, Failed), (new, Acknowledged)];
-        assert_eq!(checked(&failed, Some(old)), Some(ViolationKind::AckedLost));
+        assert_eq!(find_violation(&failed, Some(old)), Some(ViolationKind::AckedLost));
     }
 }

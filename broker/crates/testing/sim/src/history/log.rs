@@ -42,7 +42,7 @@ impl PartitionHistory {
         &mut self,
         values: &[Value],
         base: Option<i64>,
-        promise: ClusterGuarantees,
+        guarantees: ClusterGuarantees,
     ) -> Findings {
         let mut findings = Findings::new();
         for (index, value) in values.iter().enumerate() {
@@ -52,7 +52,7 @@ impl PartitionHistory {
             sent.offset = base.filter(|base| *base >= 0).map(|base| base + index as i64);
             let seen = sent.offset.and_then(|offset| self.seen.get(&offset));
             if let Some(seen) = seen.filter(|seen| **seen != Some(*value))
-                && promise.keeps(sent.guarantee)
+                && guarantees.keeps(sent.guarantee)
             {
                 let offset = sent.offset;
                 let text = format!("{value} was acknowledged at {offset:?}, which has {seen:?}");
@@ -78,7 +78,7 @@ impl PartitionHistory {
         &mut self,
         from: i64,
         reads: &[Read],
-        promise: ClusterGuarantees,
+        guarantees: ClusterGuarantees,
     ) -> Findings {
         let mut findings = Findings::new();
         let mut expected = from;
@@ -86,22 +86,22 @@ impl PartitionHistory {
             if read.offset < expected {
                 let text = format!("{} came after {}", read.offset, expected - 1);
                 findings.push((ViolationKind::NonMonotonicRead, text));
-            } else if read.offset > expected && promise.durable {
+            } else if read.offset > expected && guarantees.durable {
                 let text = format!("{} came where {expected} was expected", read.offset);
                 findings.push((ViolationKind::SkippedRead, text));
             }
             expected = read.offset + 1;
-            findings.extend(self.check_record(read, promise));
+            findings.extend(self.check_record(read, guarantees));
         }
         findings
     }
 
-    fn check_record(&mut self, read: &Read, promise: ClusterGuarantees) -> Findings {
+    fn check_record(&mut self, read: &Read, guarantees: ClusterGuarantees) -> Findings {
         let mut findings = Findings::new();
         let Read { offset, value, epoch } = *read;
         let before = self.seen.insert(offset, value);
         if let Some(before) = before.filter(|before| *before != value)
-            && promise.durable
+            && guarantees.durable
         {
             let text = format!("offset {offset} had {before:?}, now {value:?} of epoch {epoch}");
             findings.push((ViolationKind::InconsistentOffset, text));
@@ -115,7 +115,7 @@ impl PartitionHistory {
         }
         if sent.outcome == SendOutcome::Acked
             && sent.offset.is_some_and(|acked| acked != offset)
-            && promise.keeps(sent.guarantee)
+            && guarantees.keeps(sent.guarantee)
             && sent.guarantee.idempotent
         {
             let text = format!("{value:?} is at {offset}, was acknowledged at {:?}", sent.offset);
@@ -147,7 +147,7 @@ impl PartitionHistory {
     }
 
     /// Values of one idempotent producer are in the order in which it sent them.
-    fn order(&self, reads: &[Read]) -> Findings {
+    fn check_order(&self, reads: &[Read]) -> Findings {
         let mut findings = Findings::new();
         let mut last: BTreeMap<u32, Value> = BTreeMap::new();
         for value in reads.iter().filter_map(|read| read.value) {
@@ -163,12 +163,12 @@ impl PartitionHistory {
     /// Lower bound of the log end offset, from client responses.
     pub(super) fn end(&self) -> i64 {
         let seen = self.seen.last_key_value().map(|(offset, _)| *offset);
-        let kept = self.values.values().filter(|sent| sent.outcome == SendOutcome::Acked);
-        let acked = kept.filter(|sent| sent.guarantee.acks == -1).filter_map(|sent| sent.offset);
+        let acked = self.values.values().filter(|sent| sent.outcome == SendOutcome::Acked);
+        let acked = acked.filter(|sent| sent.guarantee.acks == -1).filter_map(|sent| sent.offset);
         acked.chain(seen).max().map_or(0, |last| last + 1)
     }
 
-    pub(super) fn finish(&mut self, reads: &[Read], promise: ClusterGuarantees) -> Findings {
+    pub(super) fn finish(&mut self, reads: &[Read], guarantees: ClusterGuarantees) -> Findings {
         let mut findings = Findings::new();
         let mut offsets: BTreeMap<Value, Vec<i64>> = BTreeMap::new();
         for read in reads {
@@ -183,8 +183,9 @@ impl PartitionHistory {
                 Some(offset) => offset < self.start || self.is_corrupt(offset),
                 None => self.start > 0 || !self.corrupt_batches.is_empty(),
             };
-            let kept = sent.outcome == SendOutcome::Acked && promise.keeps(sent.guarantee);
-            if found == 0 && kept && !exempt {
+            let must_survive =
+                sent.outcome == SendOutcome::Acked && guarantees.keeps(sent.guarantee);
+            if found == 0 && must_survive && !exempt {
                 let text = format!("{value}, acknowledged at {:?}", sent.offset);
                 findings.push((ViolationKind::AckedLost, text));
             }
@@ -195,14 +196,14 @@ impl PartitionHistory {
                 ));
             }
         }
-        findings.extend(self.order(reads));
+        findings.extend(self.check_order(reads));
         if !self.has_acked() {
             findings.push((ViolationKind::Unavailable, "nothing was ever acknowledged".to_owned()));
         }
         let end = reads.last().map_or(self.start, |read| read.offset + 1);
         let mut beyond = self.seen.range(end..).filter(|(offset, _)| !self.is_corrupt(**offset));
         if let Some((offset, value)) = beyond.next()
-            && promise.durable
+            && guarantees.durable
         {
             let text = format!("{value:?} at {offset} was read, the log ends at {end}");
             findings.push((ViolationKind::Vanished, text));

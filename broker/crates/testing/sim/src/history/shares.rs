@@ -18,7 +18,7 @@ pub const LOCK_MS: u64 = 3_000;
 /// `share.delivery.count.limit`.
 pub const DELIVERIES_MAX: i16 = 5;
 /// Guaranteed lock duration, allowing for the brokers' millisecond rounding.
-const HELD: Duration = Duration::from_millis(LOCK_MS - 10);
+const MIN_LOCK_DURATION: Duration = Duration::from_millis(LOCK_MS - 10);
 
 /// The interval between a request and its response, during which the request took effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct Delivery {
     /// The delivering broker.
     pub broker: i32,
     /// Interval of the ShareFetch request.
-    pub given: Span,
+    pub fetch_interval: Span,
     /// Earliest time at which the lock was acquired or renewed.
     pub locked: Instant,
     /// Delivery count reported by the broker.
@@ -110,7 +110,7 @@ impl History {
     pub fn leads_share_partition(&self, partition: &Partition, broker: i32, epoch: i32) {
         let now = Instant::now();
         let mut state = self.state();
-        let leaders = &mut state.shares.of(partition).leaders;
+        let leaders = &mut state.shares.partition_mut(partition).leaders;
         leaders.entry((broker, epoch)).or_insert(Span { from: now, to: now }).to = now;
     }
 
@@ -126,7 +126,7 @@ impl History {
             format!("{partition} {offsets:?} went to {member:x} from {broker}, count {count}")
         });
         let mut state = self.state();
-        let records = &mut state.shares.of(partition).records;
+        let records = &mut state.shares.partition_mut(partition).records;
         for offset in offsets {
             records.entry(offset).or_default().push((delivery, None));
         }
@@ -134,7 +134,7 @@ impl History {
 
     /// Records a ShareFetch request that got no response.
     pub fn delivery_lost(&self, partition: &Partition) {
-        self.state().shares.of(partition).lost += 1;
+        self.state().shares.partition_mut(partition).lost += 1;
     }
 
     /// Records an acknowledgement.
@@ -147,7 +147,7 @@ impl History {
     ) {
         let Acknowledged { intent, outcome, .. } = acknowledged;
         self.trace.event(|| format!("{partition} {offset}: {member:x} {intent:?}, {outcome:?}"));
-        self.state().shares.of(partition).acknowledge(offset, member, acknowledged);
+        self.state().shares.partition_mut(partition).acknowledge(offset, member, acknowledged);
     }
 
     /// Whether the latest delivery of a record went to another member, which has not acknowledged
@@ -155,7 +155,8 @@ impl History {
     #[must_use]
     pub fn is_held_by_another(&self, partition: &Partition, offset: i64, member: u64) -> bool {
         let mut state = self.state();
-        let last = state.shares.of(partition).records.get(&offset).and_then(|all| all.last());
+        let last =
+            state.shares.partition_mut(partition).records.get(&offset).and_then(|all| all.last());
         last.is_some_and(|(delivery, ack)| delivery.member != member && ack.is_none())
     }
 
@@ -164,7 +165,7 @@ impl History {
     #[must_use]
     pub fn first_undelivered(&self, partition: &Partition, lenient: bool) -> Option<i64> {
         let end = self.end(partition);
-        self.state().shares.of(partition).first_undelivered(end, lenient)
+        self.state().shares.partition_mut(partition).first_undelivered(end, lenient)
     }
 
     /// Runs the final checks, after the members have had time to consume everything.
@@ -173,7 +174,7 @@ impl History {
         let left = left
             .map(|offset| (ViolationKind::Undelivered, format!("{offset} still awaits delivery")));
         let mut state = self.state();
-        let findings = state.shares.of(partition).check();
+        let findings = state.shares.partition_mut(partition).check();
         for (kind, text) in findings.into_iter().chain(left) {
             state.report(kind, format!("{partition}: {text}"));
         }
@@ -181,7 +182,7 @@ impl History {
 }
 
 impl Shares {
-    fn of(&mut self, partition: &Partition) -> &mut SharePartition {
+    fn partition_mut(&mut self, partition: &Partition) -> &mut SharePartition {
         self.0.entry(partition.clone()).or_default()
     }
 }
@@ -190,19 +191,19 @@ impl SharePartition {
     fn acknowledge(&mut self, offset: i64, member: u64, acknowledged: Acknowledged) {
         let deliveries = self.records.entry(offset).or_default();
         let last = deliveries.iter_mut().rev().find(|(delivery, _)| delivery.member == member);
-        let Some((delivery, known)) = last else { return };
+        let Some((delivery, last_ack)) = last else { return };
         let Acknowledged { intent, interval, outcome } = acknowledged;
         let is_renewed = intent == AckIntent::Renew && outcome == AckOutcome::Applied;
         // After lock expiry, success proves nothing: the broker also accepts completed records.
-        if is_renewed && interval.to < delivery.locked + HELD {
+        if is_renewed && interval.to < delivery.locked + MIN_LOCK_DURATION {
             delivery.locked = interval.from;
         }
-        *known = Some(acknowledged);
+        *last_ack = Some(acknowledged);
     }
 
     fn first_undelivered(&self, end: i64, lenient: bool) -> Option<i64> {
         let lost = if lenient { self.lost } else { 0 };
-        let most = usize::from(DELIVERIES_MAX.unsigned_abs());
+        let delivery_limit = usize::from(DELIVERIES_MAX.unsigned_abs());
         let is_complete = |offset: i64| {
             let deliveries = self.records.get(&offset).map_or(&[][..], Vec::as_slice);
             let may_be_done = |(_, acknowledged): &(Delivery, Option<Acknowledged>)| {
@@ -212,7 +213,7 @@ impl SharePartition {
             };
             let count = deliveries.iter().map(|(delivery, _)| delivery.count).max().unwrap_or(0);
             let count = usize::try_from(count).unwrap_or(0) + lost;
-            deliveries.iter().any(may_be_done) || count >= most
+            deliveries.iter().any(may_be_done) || count >= delivery_limit
         };
         (0..end).find(|offset| !is_complete(*offset))
     }
@@ -239,26 +240,27 @@ impl SharePartition {
             .filter(|(delivery, acknowledged)| self.is_certain(delivery, acknowledged))
             .collect();
         for (delivery, acknowledged) in &certain {
-            let Delivery { member, broker, given, .. } = *delivery;
+            let Delivery { member, broker, fetch_interval, .. } = *delivery;
             if acknowledged.outcome == AckOutcome::NotHeld {
                 let text = format!("was taken from {member:x} before its lock expired");
                 return Some((ViolationKind::TakenAway, text));
             }
             let is_between = |(other, _): &&(Delivery, _)| {
                 other.broker == broker
-                    && given.is_before(other.given)
-                    && other.given.is_before(acknowledged.interval)
+                    && fetch_interval.is_before(other.fetch_interval)
+                    && other.fetch_interval.is_before(acknowledged.interval)
             };
             if let Some((other, _)) = deliveries.iter().find(is_between) {
                 let text = format!("was delivered to {:x} while {member:x} held it", other.member);
                 return Some((ViolationKind::TwoHolders, text));
             }
-            let intrudes = |(other, its): &&(Delivery, Option<Acknowledged>)| {
-                let kept = its.filter(|it| it.outcome == AckOutcome::Applied).map(|it| it.interval);
+            let intrudes = |(other, other_ack): &&(Delivery, Option<Acknowledged>)| {
+                let applied =
+                    other_ack.filter(|it| it.outcome == AckOutcome::Applied).map(|it| it.interval);
                 other.member != member
                     && other.broker == broker
-                    && kept.is_some_and(|it| {
-                        given.is_before(it) && it.is_before(acknowledged.interval)
+                    && applied.is_some_and(|it| {
+                        fetch_interval.is_before(it) && it.is_before(acknowledged.interval)
                     })
             };
             if let Some((other, _)) = deliveries.iter().find(intrudes) {
@@ -268,11 +270,12 @@ impl SharePartition {
             }
         }
         let pairs = certain.iter().flat_map(|first| certain.iter().map(move |next| (first, next)));
-        let mut later = pairs.filter(|((_, ack), (next, _))| ack.interval.is_before(next.given));
+        let mut later =
+            pairs.filter(|((_, ack), (next, _))| ack.interval.is_before(next.fetch_interval));
         later.find_map(|((before, acknowledged), (next, _))| match acknowledged.intent {
             AckIntent::Done => {
-                let (done, again) = (before.member, next.member);
-                let text = format!("was redelivered to {again:x} after {done:x} completed it");
+                let (done, recipient) = (before.member, next.member);
+                let text = format!("was redelivered to {recipient:x} after {done:x} completed it");
                 Some((ViolationKind::Redelivered, text))
             }
             AckIntent::Release if next.count <= before.count => {
@@ -286,12 +289,14 @@ impl SharePartition {
     /// Whether the member must have held the record until the response arrived. After lock expiry,
     /// the broker accepts any acknowledgement of a completed record.
     fn is_certain(&self, delivery: &Delivery, acknowledged: &Acknowledged) -> bool {
-        let (from, to) = (delivery.given.from, acknowledged.interval.to);
+        let (from, to) = (delivery.fetch_interval.from, acknowledged.interval.to);
         let mut leaders = self.leaders.iter();
         let has_led = leaders.any(|((broker, _), seen)| {
             *broker == delivery.broker && seen.from <= from && to <= seen.to
         });
-        acknowledged.outcome != AckOutcome::Unknown && to < delivery.locked + HELD && has_led
+        acknowledged.outcome != AckOutcome::Unknown
+            && to < delivery.locked + MIN_LOCK_DURATION
+            && has_led
     }
 }
 
@@ -326,8 +331,9 @@ mod tests {
         let term = Span { from: start, to: start + Duration::from_secs(60) };
         partition.leaders.insert((1, 7), term);
         for (member, at_ms, count, ack) in deliveries {
-            let (member, given, count) = (*member, span(*at_ms), *count);
-            let delivery = Delivery { member, broker: 1, given, locked: given.from, count };
+            let (member, fetch_interval, count) = (*member, span(*at_ms), *count);
+            let delivery =
+                Delivery { member, broker: 1, fetch_interval, locked: fetch_interval.from, count };
             partition.records.entry(0).or_default().push((delivery, None));
             let renewals = renewals.iter().filter(|_| member == A);
             let renewals =
@@ -359,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_member_that_has_a_record_can_acknowledge_it() {
+    fn detects_acknowledgement_by_non_holder() {
         use AckOutcome::{Applied, NotHeld};
         let late =
             |after_ms, outcome| (A, 0, 1, Some((LOCK_MS + after_ms, AckIntent::Done, outcome)));
@@ -399,7 +405,7 @@ mod tests {
         assert_eq!(
             checked_with_renewals(&lost, &done(4_000, NotHeld)),
             [],
-            "it may not have arrived"
+            "the renewal may have been lost"
         );
         let rejected = [(2_000, NotHeld)];
         assert_eq!(
@@ -435,16 +441,16 @@ mod tests {
     fn acknowledgements_survive_leader_changes() {
         use AckOutcome::{Applied, Unknown};
         let done = Some((10, AckIntent::Done, Applied));
-        let again = Some((10, AckIntent::Release, Applied));
+        let released = Some((10, AckIntent::Release, Applied));
         assert_eq!(checked(&[(A, 0, 1, done), (B, 50, 1, done)]), [ViolationKind::Redelivered]);
         assert_eq!(
             checked(&[(A, 0, 1, done), (B, 50, 1, None)]),
             [],
             "delivered by a stale leader"
         );
-        assert_eq!(checked(&[(A, 0, 1, again), (B, 50, 2, done)]), []);
+        assert_eq!(checked(&[(A, 0, 1, released), (B, 50, 2, done)]), []);
         assert_eq!(
-            checked(&[(A, 0, 1, again), (B, 50, 1, done)]),
+            checked(&[(A, 0, 1, released), (B, 50, 1, done)]),
             [ViolationKind::DeliveriesForgotten]
         );
         let lost = Some((10, AckIntent::Release, Unknown));
@@ -457,17 +463,23 @@ mod tests {
     fn records_are_redelivered_until_completed() {
         let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
-        let given = Span::since(Instant::now());
+        let fetch_interval = Span::since(Instant::now());
         let deliver = |count| {
-            let delivery = Delivery { member: A, broker: 1, given, locked: given.from, count };
+            let delivery = Delivery {
+                member: A,
+                broker: 1,
+                fetch_interval,
+                locked: fetch_interval.from,
+                count,
+            };
             history.delivered(&partition, 0..=0, delivery);
         };
         let is_complete = |lenient: bool| {
             let mut state = history.state();
-            state.shares.of(&partition).first_undelivered(1, lenient).is_none()
+            state.shares.partition_mut(&partition).first_undelivered(1, lenient).is_none()
         };
         let acknowledge = |intent, outcome| {
-            let acknowledged = Acknowledged { intent, interval: given, outcome };
+            let acknowledged = Acknowledged { intent, interval: fetch_interval, outcome };
             history.acknowledged(&partition, 0, A, acknowledged);
             is_complete(false)
         };
@@ -477,7 +489,10 @@ mod tests {
         assert!(!acknowledge(AckIntent::Release, AckOutcome::Applied));
         assert!(!acknowledge(AckIntent::Renew, AckOutcome::Applied));
         assert!(!acknowledge(AckIntent::Done, AckOutcome::NotHeld));
-        assert!(acknowledge(AckIntent::Done, AckOutcome::Unknown), "it may have arrived");
+        assert!(
+            acknowledge(AckIntent::Done, AckOutcome::Unknown),
+            "the acknowledgement may have been applied"
+        );
         assert!(!acknowledge(AckIntent::Release, AckOutcome::Unknown));
         deliver(DELIVERIES_MAX - 1);
         history.delivery_lost(&partition);

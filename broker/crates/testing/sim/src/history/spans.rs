@@ -71,11 +71,11 @@ impl History {
         let Some(spans) = state.spans.get(partition) else { return };
         // A former leader lacks the later writes.
         let mut committed = spans.iter().filter(|(_, span)| span.last.offset < high_watermark);
-        let wrong = committed.find_map(|(id, span)| {
+        let violation = committed.find_map(|(id, span)| {
             let problem = span.problem(producer(*id)?)?;
             Some(format!("{partition}: transaction {} {problem}", span.last.transaction))
         });
-        if let Some(text) = wrong {
+        if let Some(text) = violation {
             self.trace.event(|| format!("violation: {text}"));
             state.spans.remove(partition);
             state.report(ViolationKind::TornTransaction, text);
@@ -119,10 +119,10 @@ mod tests {
     }
 
     #[test]
-    fn each_transaction_is_ended_by_its_own_marker() {
+    fn detects_missing_or_stray_marker() {
         assert!(is_accepted(false, 0, Some(8)));
         assert!(is_accepted(true, 0, None));
-        assert!(is_accepted(false, 1, None), "it timed out");
+        assert!(is_accepted(false, 1, None), "a timeout abort should be accepted");
         assert!(!is_accepted(false, 0, None));
         assert!(!is_accepted(true, 0, Some(3)));
     }

@@ -12,7 +12,7 @@ const fn value(number: u32) -> Value {
     Value { producer: 1, number }
 }
 
-/// Records with these values, one after the other from an offset.
+/// Builds records with consecutive offsets, starting at `from`.
 fn reads(from: i64, values: &[u32]) -> Vec<Read> {
     let read = |(index, number): (usize, &u32)| Read {
         offset: from + index as i64,
@@ -38,7 +38,7 @@ impl Fixture {
         Self::new(true)
     }
 
-    /// Each value is sent alone and acknowledged at the offset beside it.
+    /// Records one acknowledged batch per `(value, offset)` pair.
     fn acked(self, guarantee: Guarantee, batches: &[(u32, i64)]) -> Self {
         for (number, offset) in batches {
             self.history.sent(&self.partition, value(*number), guarantee);
@@ -58,18 +58,18 @@ impl Fixture {
         self
     }
 
-    fn finally(self, found: &[Read]) -> Self {
+    fn final_read(self, found: &[Read]) -> Self {
         self.history.read_finally(&self.partition, found);
         self
     }
 
     #[track_caller]
-    fn is_accepted(&self) {
+    fn assert_valid(&self) {
         assert_eq!(self.history.violations(), []);
     }
 
     #[track_caller]
-    fn is_rejected(&self, kind: ViolationKind) {
+    fn assert_violation(&self, kind: ViolationKind) {
         let kinds: Vec<ViolationKind> =
             self.history.violations().iter().map(|found| found.kind).collect();
         assert!(!kinds.is_empty() && kinds.iter().all(|found| *found == kind), "{kinds:?}");
@@ -79,51 +79,54 @@ impl Fixture {
 #[test]
 fn acknowledged_records_must_survive() {
     let acked = || Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1)]);
-    acked().finally(&reads(0, &[0, 1])).is_accepted();
-    acked().finally(&reads(0, &[0])).is_rejected(ViolationKind::AckedLost);
+    acked().final_read(&reads(0, &[0, 1])).assert_valid();
+    acked().final_read(&reads(0, &[0])).assert_violation(ViolationKind::AckedLost);
 }
 
 #[test]
 fn acks_1_records_may_be_lost() {
-    Fixture::durable().acked(LEADER_ONLY, &[(0, 0), (1, 1)]).finally(&reads(0, &[0])).is_accepted();
+    Fixture::durable()
+        .acked(LEADER_ONLY, &[(0, 0), (1, 1)])
+        .final_read(&reads(0, &[0]))
+        .assert_valid();
     let undurable = Fixture::new(false).acked(PLAIN, &[(0, 0), (1, 1)]);
-    undurable.finally(&reads(0, &[0])).is_accepted();
+    undurable.final_read(&reads(0, &[0])).assert_valid();
 }
 
 #[test]
 fn idempotent_producer_has_no_duplicates() {
     let found = reads(0, &[0, 1, 1]);
-    Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1)]).finally(&found).is_accepted();
+    Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1)]).final_read(&found).assert_valid();
     Fixture::durable()
         .acked(ALL, &[(0, 0), (1, 1)])
-        .finally(&found)
-        .is_rejected(ViolationKind::Duplicate);
+        .final_read(&found)
+        .assert_violation(ViolationKind::Duplicate);
 }
 
 #[test]
-fn values_of_an_idempotent_producer_are_in_order() {
+fn detects_reordered_idempotent_writes() {
     let found = reads(0, &[1, 0]);
-    Fixture::durable().acked(PLAIN, &[(0, 1), (1, 0)]).finally(&found).is_accepted();
+    Fixture::durable().acked(PLAIN, &[(0, 1), (1, 0)]).final_read(&found).assert_valid();
     Fixture::durable()
         .acked(ALL, &[(0, 1), (1, 0)])
-        .finally(&found)
-        .is_rejected(ViolationKind::Reordered);
+        .final_read(&found)
+        .assert_violation(ViolationKind::Reordered);
 }
 
 #[test]
-fn an_offset_keeps_its_value() {
+fn detects_changed_value_at_offset() {
     let read = || Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1)]).read(0, &reads(0, &[0, 1]));
-    read().read(0, &reads(0, &[0, 1])).is_accepted();
-    read().read(1, &reads(1, &[0])).is_rejected(ViolationKind::InconsistentOffset);
+    read().read(0, &reads(0, &[0, 1])).assert_valid();
+    read().read(1, &reads(1, &[0])).assert_violation(ViolationKind::InconsistentOffset);
 }
 
 #[test]
-fn records_come_in_order_and_without_a_gap() {
+fn detects_skipped_and_reordered_reads() {
     let acked = || Fixture::durable().acked(PLAIN, &[(0, 0), (1, 1), (2, 2)]);
     let mut found = reads(0, &[0, 1, 2]);
-    acked().read(0, &found).is_accepted();
-    acked().read(0, &[found[0], found[2]]).is_rejected(ViolationKind::SkippedRead);
-    acked().read(1, &found).is_rejected(ViolationKind::NonMonotonicRead);
+    acked().read(0, &found).assert_valid();
+    acked().read(0, &[found[0], found[2]]).assert_violation(ViolationKind::SkippedRead);
+    acked().read(1, &found).assert_violation(ViolationKind::NonMonotonicRead);
     found.swap(1, 2);
     let fixture = acked().read(0, &found);
     let kinds: Vec<ViolationKind> = fixture.history.violations().iter().map(|it| it.kind).collect();
@@ -134,19 +137,19 @@ fn records_come_in_order_and_without_a_gap() {
 fn consumed_records_must_not_vanish() {
     let read = || Fixture::durable().acked(LEADER_ONLY, &[(0, 0), (1, 1)]);
     let read = || read().read(0, &reads(0, &[0, 1]));
-    read().finally(&reads(0, &[0, 1])).is_accepted();
-    read().finally(&reads(0, &[0])).is_rejected(ViolationKind::Vanished);
+    read().final_read(&reads(0, &[0, 1])).assert_valid();
+    read().final_read(&reads(0, &[0])).assert_violation(ViolationKind::Vanished);
     let fixture = read();
     fixture.history.out_of_range(&fixture.partition, 2);
-    fixture.is_rejected(ViolationKind::Vanished);
+    fixture.assert_violation(ViolationKind::Vanished);
 }
 
 #[test]
 fn record_is_at_acknowledged_offset() {
     let acked = |offset| Fixture::durable().acked(ALL, &[(0, 0), (1, offset)]);
-    acked(1).read(0, &reads(0, &[0, 1])).is_accepted();
-    acked(0).read(0, &reads(0, &[0, 1])).is_rejected(ViolationKind::WrongOffset);
-    // The other way round: read first, acknowledged then.
+    acked(1).read(0, &reads(0, &[0, 1])).assert_valid();
+    acked(0).read(0, &reads(0, &[0, 1])).assert_violation(ViolationKind::WrongOffset);
+    // The record is read before it is acknowledged.
     let early = |offset| {
         let fixture = Fixture::durable();
         fixture.history.sent(&fixture.partition, value(0), ALL);
@@ -155,8 +158,8 @@ fn record_is_at_acknowledged_offset() {
         fixture.history.acked(&fixture.partition, &[value(1)], Some(offset));
         fixture
     };
-    early(1).is_accepted();
-    early(0).is_rejected(ViolationKind::WrongOffset);
+    early(1).assert_valid();
+    early(0).assert_violation(ViolationKind::WrongOffset);
 }
 
 #[test]
@@ -165,16 +168,16 @@ fn duplicate_response_may_omit_offset() {
         let fixture = Fixture::durable();
         fixture.history.sent(&fixture.partition, value(0), ALL);
         fixture.history.acked(&fixture.partition, &[value(0)], unknown);
-        fixture.read(0, &reads(0, &[0])).finally(&reads(0, &[0])).is_accepted();
+        fixture.read(0, &reads(0, &[0])).final_read(&reads(0, &[0])).assert_valid();
     }
 }
 
 #[test]
 fn failed_records_must_not_be_read() {
     let abandoned = |uncertain| Fixture::durable().acked(ALL, &[(0, 0)]).abandoned(1, uncertain);
-    abandoned(true).read(0, &reads(0, &[0, 1])).is_accepted();
-    abandoned(true).read(0, &reads(0, &[0])).is_accepted();
-    abandoned(false).read(0, &reads(0, &[0, 1])).is_rejected(ViolationKind::FailedRead);
+    abandoned(true).read(0, &reads(0, &[0, 1])).assert_valid();
+    abandoned(true).read(0, &reads(0, &[0])).assert_valid();
+    abandoned(false).read(0, &reads(0, &[0, 1])).assert_violation(ViolationKind::FailedRead);
 }
 
 #[test]
@@ -182,36 +185,39 @@ fn unsent_records_must_not_be_read() {
     Fixture::durable()
         .acked(ALL, &[(0, 0)])
         .read(0, &reads(0, &[0, 1]))
-        .is_rejected(ViolationKind::Foreign);
+        .assert_violation(ViolationKind::Foreign);
 }
 
 #[test]
-fn a_partition_that_acknowledges_nothing_is_not_available() {
-    Fixture::durable().abandoned(0, true).finally(&[]).is_rejected(ViolationKind::Unavailable);
+fn reports_partition_without_acks_as_unavailable() {
+    Fixture::durable()
+        .abandoned(0, true)
+        .final_read(&[])
+        .assert_violation(ViolationKind::Unavailable);
 }
 
 #[test]
-fn producers_learn_whether_a_partition_still_lacks_an_acknowledgement() {
+fn tracks_whether_partition_has_acks() {
     let has_acked = |fixture: &Fixture| fixture.history.has_acked(&fixture.partition);
     assert!(!has_acked(&Fixture::durable()));
     let fixture = Fixture::durable().abandoned(0, true).read(0, &reads(0, &[0]));
     assert!(!has_acked(&fixture));
     let fixture = fixture.acked(ALL, &[(1, 1)]);
     assert!(has_acked(&fixture));
-    fixture.finally(&reads(0, &[0, 1])).is_accepted();
+    fixture.final_read(&reads(0, &[0, 1])).assert_valid();
 }
 
 #[test]
-fn a_producer_keeps_its_sequence() {
+fn detects_lost_producer_sequence() {
     let lost = |durable, guarantee| {
         let fixture = Fixture::new(durable);
         let code = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
         fixture.history.sequence_lost(&fixture.partition, code, guarantee);
         fixture
     };
-    lost(false, ALL).is_accepted();
-    lost(true, LEADER_ONLY).is_accepted();
-    lost(true, ALL).is_rejected(ViolationKind::SequenceLost);
+    lost(false, ALL).assert_valid();
+    lost(true, LEADER_ONLY).assert_valid();
+    lost(true, ALL).assert_violation(ViolationKind::SequenceLost);
 }
 
 #[test]
@@ -223,9 +229,9 @@ fn producer_ids_are_unique() {
         }
         fixture
     };
-    given([(1, 0), (2, 0)]).is_accepted();
-    given([(1, 0), (1, 1)]).is_accepted();
-    given([(1, 0), (1, 0)]).is_rejected(ViolationKind::ProducerId);
+    given([(1, 0), (2, 0)]).assert_valid();
+    given([(1, 0), (1, 1)]).assert_valid();
+    given([(1, 0), (1, 0)]).assert_violation(ViolationKind::ProducerId);
 }
 
 /// A group that attempts the commits in `tried` and then fetches the offsets in `fetched`.
@@ -245,29 +251,29 @@ fn commits(durable: bool, tried: &[(i64, bool)], fetched: &[i64]) -> Fixture {
 }
 
 #[test]
-fn a_committed_offset_is_neither_lost_nor_older() {
-    commits(true, &[(5, true)], &[5]).is_accepted();
-    commits(true, &[(5, true)], &[-1]).is_rejected(ViolationKind::CommitLost);
-    commits(true, &[(5, true), (7, true)], &[5]).is_rejected(ViolationKind::CommitLost);
-    commits(false, &[(5, true)], &[-1]).is_accepted();
+fn detects_lost_offset_commit() {
+    commits(true, &[(5, true)], &[5]).assert_valid();
+    commits(true, &[(5, true)], &[-1]).assert_violation(ViolationKind::CommitLost);
+    commits(true, &[(5, true), (7, true)], &[5]).assert_violation(ViolationKind::CommitLost);
+    commits(false, &[(5, true)], &[-1]).assert_valid();
 }
 
 #[test]
 fn unacknowledged_commit_must_persist_once_fetched() {
     let tried = [(5, true), (7, false)];
-    commits(true, &tried, &[5, 7]).is_accepted();
-    commits(true, &tried, &[7]).is_accepted();
-    commits(true, &tried, &[7, 5]).is_rejected(ViolationKind::CommitLost);
+    commits(true, &tried, &[5, 7]).assert_valid();
+    commits(true, &tried, &[7]).assert_valid();
+    commits(true, &tried, &[7, 5]).assert_violation(ViolationKind::CommitLost);
 }
 
 #[test]
-fn an_offset_that_was_never_committed_is_not_found() {
-    commits(true, &[(5, true)], &[6]).is_rejected(ViolationKind::CommitForeign);
-    commits(true, &[], &[0]).is_rejected(ViolationKind::CommitForeign);
-    commits(true, &[], &[-1]).is_accepted();
+fn detects_fetch_of_uncommitted_offset() {
+    commits(true, &[(5, true)], &[6]).assert_violation(ViolationKind::CommitForeign);
+    commits(true, &[], &[0]).assert_violation(ViolationKind::CommitForeign);
+    commits(true, &[], &[-1]).assert_valid();
 }
 
-/// A partition of a group is given to members, each in a generation.
+/// Assigns one partition to each `(member, generation)` pair.
 fn owned(durable: bool, owners: &[(&str, i32)]) -> Fixture {
     let fixture = Fixture::new(durable);
     for (member, generation) in owners {
@@ -277,18 +283,18 @@ fn owned(durable: bool, owners: &[(&str, i32)]) -> Fixture {
 }
 
 #[test]
-fn a_partition_of_a_group_has_one_owner_in_a_generation() {
-    owned(true, &[("a", 1), ("a", 1), ("b", 2), ("a", 3)]).is_accepted();
-    owned(true, &[("a", 1), ("b", 2), ("b", 1)]).is_rejected(ViolationKind::TwoOwners);
-    owned(false, &[("a", 1), ("b", 1)]).is_accepted();
+fn detects_two_owners_in_one_generation() {
+    owned(true, &[("a", 1), ("a", 1), ("b", 2), ("a", 3)]).assert_valid();
+    owned(true, &[("a", 1), ("b", 2), ("b", 1)]).assert_violation(ViolationKind::TwoOwners);
+    owned(false, &[("a", 1), ("b", 1)]).assert_valid();
 }
 
 #[test]
-fn another_group_and_another_partition_have_their_own_owners() {
+fn tracks_owners_per_group_and_partition() {
     let fixture = owned(true, &[("a", 1)]);
     fixture.history.owned("other", 1, &fixture.partition, "b");
     fixture.history.owned("group", 1, &Partition::new("topic", 1), "b");
-    fixture.is_accepted();
+    fixture.assert_valid();
 }
 
 #[test]
@@ -298,8 +304,8 @@ fn corrupt_batches_need_not_be_read() {
         fixture.history.corrupt_batch(&fixture.partition, base, end);
         fixture
     };
-    corrupt_batch(1, 3).finally(&reads(0, &[0])).is_accepted();
-    corrupt_batch(1, 2).finally(&reads(0, &[0])).is_rejected(ViolationKind::AckedLost);
+    corrupt_batch(1, 3).final_read(&reads(0, &[0])).assert_valid();
+    corrupt_batch(1, 2).final_read(&reads(0, &[0])).assert_violation(ViolationKind::AckedLost);
 }
 
 #[test]
@@ -311,19 +317,19 @@ fn corruption_requires_injected_bit_flip() {
         fixture.history.check_corruption(&flipped);
         fixture
     };
-    corrupt_batch(&[3, 7]).is_accepted();
-    corrupt_batch(&[8]).is_rejected(ViolationKind::Damaged);
+    corrupt_batch(&[3, 7]).assert_valid();
+    corrupt_batch(&[8]).assert_violation(ViolationKind::Damaged);
 }
 
 #[test]
-fn the_first_violations_are_kept() {
+fn retains_earliest_violations() {
     let fixture = Fixture::durable();
     for number in 0..100 {
         fixture.history.violation(ViolationKind::Panic, number.to_string());
     }
-    let kept = fixture.history.violations();
-    assert_eq!(kept.len(), VIOLATIONS_MAX);
-    assert_eq!(kept[0], Violation { kind: ViolationKind::Panic, text: "0".to_owned() });
+    let violations = fixture.history.violations();
+    assert_eq!(violations.len(), VIOLATIONS_MAX);
+    assert_eq!(violations[0], Violation { kind: ViolationKind::Panic, text: "0".to_owned() });
 }
 
 #[test]
@@ -333,27 +339,27 @@ fn only_deleted_records_may_be_missing() {
         fixture.history.deleting(&fixture.partition, before);
         fixture
     };
-    deleted(2).finally(&reads(2, &[2])).is_accepted();
-    deleted(2).finally(&reads(0, &[0, 1, 2])).is_accepted();
-    deleted(1).finally(&reads(2, &[2])).is_rejected(ViolationKind::AckedLost);
+    deleted(2).final_read(&reads(2, &[2])).assert_valid();
+    deleted(2).final_read(&reads(0, &[0, 1, 2])).assert_valid();
+    deleted(1).final_read(&reads(2, &[2])).assert_violation(ViolationKind::AckedLost);
     let fixture = deleted(2);
     fixture.history.out_of_range(&fixture.partition, 1);
-    fixture.is_accepted();
+    fixture.assert_valid();
     fixture.history.out_of_range(&fixture.partition, 2);
-    fixture.is_rejected(ViolationKind::Vanished);
+    fixture.assert_violation(ViolationKind::Vanished);
 }
 
 #[test]
-fn an_acknowledged_deletion_is_done() {
+fn detects_unapplied_record_deletion() {
     let fixture = Fixture::durable();
     fixture.history.deleted(&fixture.partition, 5, 7);
-    fixture.is_accepted();
+    fixture.assert_valid();
     fixture.history.deleted(&fixture.partition, 8, 7);
-    fixture.is_rejected(ViolationKind::NotDeleted);
+    fixture.assert_violation(ViolationKind::NotDeleted);
 }
 
 #[test]
-fn users_have_the_access_that_they_should_have() {
+fn detects_wrong_access_level() {
     let levels = [Access::Unauthenticated, Access::Unauthorized, Access::Allowed];
     for (expected, found) in
         levels.iter().flat_map(|expected| levels.map(|found| (*expected, found)))
@@ -361,9 +367,9 @@ fn users_have_the_access_that_they_should_have() {
         let fixture = Fixture::durable();
         fixture.history.accessed("ann", ([10, 0, 0, 1], 9092).into(), expected, found);
         match found.cmp(&expected) {
-            Ordering::Equal => fixture.is_accepted(),
-            Ordering::Greater => fixture.is_rejected(ViolationKind::AccessKept),
-            Ordering::Less => fixture.is_rejected(ViolationKind::AccessLost),
+            Ordering::Equal => fixture.assert_valid(),
+            Ordering::Greater => fixture.assert_violation(ViolationKind::AccessKept),
+            Ordering::Less => fixture.assert_violation(ViolationKind::AccessLost),
         }
     }
 }

@@ -88,8 +88,8 @@ impl History {
     /// Records of a transaction were acknowledged up to this offset.
     pub fn transaction_written(&self, partition: &Partition, end: i64) {
         let mut state = self.state();
-        let known = state.transactions.ends.entry(partition.clone()).or_default();
-        *known = end.max(*known);
+        let max_end = state.transactions.ends.entry(partition.clone()).or_default();
+        *max_end = end.max(*max_end);
     }
 
     /// Lower bound of the log end offset, from transactional Produce responses.
@@ -196,7 +196,7 @@ impl Reader {
     }
 }
 
-/// A partition has the committed records of a producer in the order in which they were sent.
+/// Checks that each producer's committed records are in send order.
 fn out_of_order(reads: &[Read]) -> Vec<Finding> {
     let (mut last, mut findings) = (BTreeMap::new(), Vec::new());
     for value in reads.iter().filter_map(|read| read.value) {
@@ -280,14 +280,14 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_has_the_values_of_a_producer_in_order() {
+    fn detects_reordered_committed_records() {
         assert_eq!(out_of_order(&reads(&[0, 1, 4])), []);
         let kinds = out_of_order(&reads(&[0, 4, 1])).into_iter().map(|(kind, _)| kind);
         assert_eq!(kinds.collect::<Vec<_>>(), [ViolationKind::Reordered]);
     }
 
     #[test]
-    fn an_offset_is_committed_with_the_records_of_its_transaction() {
+    fn requires_atomic_offset_and_record_commit() {
         let checked = |outcome: TxnOutcome, offset: i64, finally: &[u32]| -> Vec<ViolationKind> {
             let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
             for (value, outcome) in [(0, TxnOutcome::Committed), (1, outcome)] {

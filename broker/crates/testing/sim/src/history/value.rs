@@ -3,12 +3,12 @@
 use std::fmt::{self, Debug, Display, Formatter};
 use std::sync::Arc;
 
-/// A partition, as a client names it.
+/// A topic partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Partition {
     /// Topic name.
     pub topic: Arc<str>,
-    /// Number, from 0.
+    /// Partition index.
     pub number: i32,
 }
 
@@ -88,6 +88,6 @@ pub struct Read {
     pub offset: i64,
     /// The leader epoch of its batch.
     pub epoch: i32,
-    /// Its value, if it is one of the simulation's.
+    /// The value, if it parses as a [`Value`].
     pub value: Option<Value>,
 }

@@ -33,15 +33,17 @@ pub enum ExitCause {
 impl ExitCause {
     pub(super) fn of(error: &StartError) -> Self {
         match error {
-            StartError::Metadata(error) => Self::of_metadata(error),
-            StartError::Lifecycle(LifecycleError::Metadata(error)) => Self::of_metadata(error),
+            StartError::Metadata(error) => Self::from_metadata_error(error),
+            StartError::Lifecycle(LifecycleError::Metadata(error)) => {
+                Self::from_metadata_error(error)
+            }
             StartError::Lifecycle(LifecycleError::Registration(_)) => Self::Registration,
             StartError::Lifecycle(LifecycleError::Replaced(_)) => Self::Defect,
             _ => Self::Other,
         }
     }
 
-    fn of_metadata(error: &MetadataError) -> Self {
+    fn from_metadata_error(error: &MetadataError) -> Self {
         match error {
             MetadataError::Encode(_)
             | MetadataError::Load(_)

@@ -68,11 +68,12 @@ impl Host {
         self.replace_volume(volume);
         if self.can_remove(volume) {
             self.layout.log_dirs.retain(|dir| *dir != volume);
-            self.config = config(&self.layout, &self.settings).expect("valid settings");
+            self.config =
+                config(&self.layout, &self.settings).expect("remaining settings should be valid");
         }
     }
 
-    /// Changes files durably while no process runs. Injected faults do not get in the way.
+    /// Durably edits files while the node is down, bypassing injected faults.
     pub fn edit_files<T>(&self, edit: impl FnOnce(&SimDisk) -> T) -> T {
         self.disk.heal();
         self.disk.cancel_crash();

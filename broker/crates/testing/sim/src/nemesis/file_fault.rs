@@ -118,8 +118,8 @@ fn has_partition_number(name: &str) -> bool {
     name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<i32>().is_ok())
 }
 
-/// The partition directories of the clients' uncompacted topics. After a crash, a broker takes a
-/// gap in a compacted log for the cleaner's work.
+/// The partition directories of uncompacted client topics. After a crash, a broker attributes gaps
+/// in a compacted log to the cleaner.
 fn uncompacted(disk: &SimDisk, log_dir: &Path) -> Vec<PathBuf> {
     let is_uncompacted = |name: &str| name.starts_with("topic") || name.starts_with("transfers");
     entries(disk, log_dir, |name| is_uncompacted(name) && has_partition_number(name))
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_loses_only_files_whose_loss_a_broker_notices() {
+    fn removes_only_detectable_segment_files() {
         let path = |base: u8, extension: &str| format!("/data/transfers-0/{base:020}.{extension}");
         let disk = SimDisk::new(0);
         for base in 0..4 {
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_volume_stays_full_across_a_crash_and_leaves_other_volumes_alone() {
+    fn volume_limit_survives_crash_and_is_per_volume() {
         let disk = SimDisk::new(0);
         disk.limit_volume(Path::new("/data"), 1_000, 100);
         write(&disk, "/data/a", 60).unwrap();

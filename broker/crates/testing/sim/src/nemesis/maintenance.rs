@@ -54,8 +54,8 @@ impl Maintenance {
     }
 
     /// Schedules work for the next time that the host is down.
-    pub(super) fn schedule(&mut self, host: &Host, work: MaintenanceTask) {
-        self.pending.entry(host.id).or_default().push(work);
+    pub(super) fn schedule(&mut self, host: &Host, task: MaintenanceTask) {
+        self.pending.entry(host.id).or_default().push(task);
     }
 
     /// Does the pending work and starts a process, unless one runs.
@@ -63,8 +63,8 @@ impl Maintenance {
         if host.has_process() {
             return;
         }
-        for work in self.pending.remove(&host.id).unwrap_or_default() {
-            self.perform(host, work);
+        for task in self.pending.remove(&host.id).unwrap_or_default() {
+            self.perform(host, task);
         }
         host.start();
     }
@@ -119,10 +119,10 @@ impl Maintenance {
         }
     }
 
-    fn perform(&mut self, host: &mut Host, work: MaintenanceTask) {
-        host.event(&format!("is serviced: {work:?}"));
+    fn perform(&mut self, host: &mut Host, task: MaintenanceTask) {
+        host.event(&format!("is serviced: {task:?}"));
         let metadata_dir = host.layout().metadata_dir;
-        match work {
+        match task {
             MaintenanceTask::Repair(volume) => host.repair_volume(volume),
             MaintenanceTask::Replace(volume) => self.replace(host, volume),
             MaintenanceTask::Remove(volume) => host.remove_log_dir(volume),

@@ -1,4 +1,4 @@
-//! Stops of a broker that is still starting.
+//! Tests for stopping a broker during startup.
 
 use barnabas_storage::directory::CleanShutdown;
 
@@ -11,8 +11,8 @@ use crate::trace::Trace;
 /// Simulated time within which a node starts or stops.
 const TIMEOUT: Duration = Duration::from_secs(90);
 
-/// A cluster that was just started and whose victim loses data, and the index of another broker,
-/// which is not a controller.
+/// Starts a cluster with data loss enabled. Also returns the index of a broker-only node other than
+/// the victim.
 fn start() -> (Cluster, Nemesis, usize) {
     let with_bystander = |seed| {
         let scenario = Scenario::new(seed, Scale::default());
@@ -22,7 +22,7 @@ fn start() -> (Cluster, Nemesis, usize) {
     };
     let (scenario, index) = (0..1_000).find_map(with_bystander).unwrap();
     let (trace, random) = (Trace::new(false), Random::new(scenario.seed));
-    let history = Arc::new(History::new(trace.clone(), scenario.promise));
+    let history = Arc::new(History::new(trace.clone(), scenario.guarantees));
     let nemesis = Nemesis::new(random.fork(), &scenario, history);
     let network = SimNetwork::new(random.fork(), trace.clone());
     let world = World { network, trace, random, start: Instant::now() };
@@ -31,23 +31,23 @@ fn start() -> (Cluster, Nemesis, usize) {
     (cluster, nemesis, index)
 }
 
-async fn until(condition: impl Fn() -> bool) {
+async fn wait_until(condition: impl Fn() -> bool) {
     let deadline = Instant::now() + TIMEOUT;
     while !condition() {
         assert!(Instant::now() < deadline, "timed out");
-        tokio::time::sleep(STEP).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_the_victim_loses_data_no_other_broker_is_stopped_while_it_starts() {
+async fn does_not_stop_starting_broker_during_data_loss() {
     let (mut cluster, mut nemesis, index) = start();
     assert!(!nemesis.may_stop(&cluster.hosts[index]));
     assert!(nemesis.may_stop(&cluster.hosts[nemesis.victim]));
     let faults = std::mem::take(&mut nemesis.scenario.faults);
-    assert!(nemesis.may_stop(&cluster.hosts[index]), "no data is lost");
+    assert!(nemesis.may_stop(&cluster.hosts[index]), "stop should be allowed without data loss");
     nemesis.scenario.faults = faults;
-    until(|| cluster.hosts[index].node().is_some()).await;
+    wait_until(|| cluster.hosts[index].node().is_some()).await;
     assert!(nemesis.may_stop(&cluster.hosts[index]));
     cluster.stop(TIMEOUT).await;
 }
@@ -55,21 +55,21 @@ async fn where_the_victim_loses_data_no_other_broker_is_stopped_while_it_starts(
 /// Stops a broker, and returns the epoch in its clean-shutdown file.
 async fn stop(host: &mut Host) -> i64 {
     host.terminate();
-    until(|| !host.is_running()).await;
+    wait_until(|| !host.is_running()).await;
     host.reap().await.unwrap();
     let dir = Path::new(host.layout().log_dirs[0]);
     CleanShutdown::load(&host.disk, dir).unwrap().unwrap().broker_epoch.unwrap()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_broker_that_is_stopped_while_it_catches_up_records_its_new_epoch() {
+async fn records_new_epoch_when_stopped_during_catch_up() {
     let (mut cluster, _, index) = start();
-    until(|| cluster.hosts.iter().all(|host| host.node().is_some())).await;
+    wait_until(|| cluster.hosts.iter().all(|host| host.node().is_some())).await;
     let first = stop(&mut cluster.hosts[index]).await;
     links::withhold_metadata(&cluster, index, TIMEOUT);
     cluster.hosts[index].start();
     tokio::time::sleep(Duration::from_secs(5)).await;
-    assert!(cluster.hosts[index].node().is_none(), "it cannot catch up");
+    assert!(cluster.hosts[index].node().is_none(), "broker should still be catching up");
     assert!(stop(&mut cluster.hosts[index]).await > first);
     cluster.stop(TIMEOUT).await;
 }

@@ -31,8 +31,8 @@ pub(super) struct Hub {
     trace: Trace,
     disks: BTreeMap<IpAddr, SimDisk>,
     pub(super) nodes: BTreeMap<IpAddr, NodeView>,
-    off: BTreeSet<IpAddr>,
-    cuts: BTreeSet<(IpAddr, IpAddr)>,
+    powered_off: BTreeSet<IpAddr>,
+    blocked_links: BTreeSet<(IpAddr, IpAddr)>,
     delays: BTreeMap<(IpAddr, IpAddr), Range<u64>>,
     ports: BTreeMap<SocketAddr, Port>,
     connections: BTreeMap<u64, Connection>,
@@ -62,7 +62,7 @@ struct Connection {
     /// When each side sees the connection reset.
     reset: [Option<Instant>; 2],
     /// Whether each side has been dropped.
-    gone: [bool; 2],
+    dropped: [bool; 2],
     /// Inspects the traffic of connections to controllers.
     tap: Option<Tap>,
     /// The server address, if the server is a broker.
@@ -95,8 +95,8 @@ impl Hub {
             trace,
             disks: BTreeMap::new(),
             nodes: BTreeMap::new(),
-            off: BTreeSet::new(),
-            cuts: BTreeSet::new(),
+            powered_off: BTreeSet::new(),
+            blocked_links: BTreeSet::new(),
             delays: BTreeMap::new(),
             ports: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -122,12 +122,12 @@ impl Hub {
     }
 
     pub(super) fn power_off(&mut self, host: IpAddr) {
-        self.off.insert(host);
+        self.powered_off.insert(host);
         self.close_ports(host);
         for connection in self.connections.values_mut() {
             for side in 0..2 {
                 if connection.hosts[side] == host {
-                    connection.gone[side] = true;
+                    connection.dropped[side] = true;
                 }
             }
         }
@@ -135,7 +135,7 @@ impl Hub {
     }
 
     pub(super) fn power_on(&mut self, host: IpAddr) {
-        self.off.remove(&host);
+        self.powered_off.remove(&host);
     }
 
     pub(super) fn reset_host(&mut self, host: IpAddr) {
@@ -149,7 +149,7 @@ impl Hub {
                     let cut = self.is_cut(host, hosts[1 - side]);
                     let at = now + self.latency(host, hosts[1 - side]);
                     if let Some(connection) = self.connections.get_mut(&id) {
-                        connection.gone[side] = true;
+                        connection.dropped[side] = true;
                         if !cut {
                             connection.break_for(1 - side, at);
                         }
@@ -171,21 +171,21 @@ impl Hub {
     }
 
     pub(super) fn cut(&mut self, from: IpAddr, to: IpAddr) {
-        self.cuts.insert((from, to));
+        self.blocked_links.insert((from, to));
     }
 
     pub(super) fn is_cut(&self, from: IpAddr, to: IpAddr) -> bool {
-        self.cuts.contains(&(from, to))
+        self.blocked_links.contains(&(from, to))
     }
 
     pub(super) fn heal(&mut self) {
-        let cuts = std::mem::take(&mut self.cuts);
+        let blocked_links = std::mem::take(&mut self.blocked_links);
         self.delays.clear();
         let now = Instant::now();
         for connection in self.connections.values_mut() {
             for side in 0..2 {
                 let link = (connection.hosts[1 - side], connection.hosts[side]);
-                if cuts.contains(&link) {
+                if blocked_links.contains(&link) {
                     let until = now + self.random.millis(0..400);
                     connection.pipes[side].postpone(until);
                 }
@@ -239,7 +239,7 @@ impl Hub {
 
     pub(super) fn connect(&mut self, from: IpAddr, to: SocketAddr) -> ConnectOutcome {
         let unreachable = self.is_cut(from, to.ip()) || self.is_cut(to.ip(), from);
-        if unreachable || self.off.contains(&to.ip()) || self.silent(from) {
+        if unreachable || self.powered_off.contains(&to.ip()) || self.is_powered_off(from) {
             return ConnectOutcome::Unreachable;
         }
         self.next_id += 1;
@@ -258,7 +258,7 @@ impl Hub {
                 hosts: [from, to.ip()],
                 pipes: [Pipe::new(now), Pipe::new(now)],
                 reset: [None, None],
-                gone: [false, false],
+                dropped: [false, false],
                 tap: (to.port() == CONTROLLER_PORT).then(Tap::default),
                 broker: (to.port() != CONTROLLER_PORT).then_some(to),
                 pending_markers: None,
@@ -305,13 +305,13 @@ impl Hub {
         }
         let from = connection.hosts[1 - side];
         let pipe = &mut connection.pipes[side];
-        let found = if self.cuts.contains(&(from, connection.hosts[side])) {
+        let result = if self.blocked_links.contains(&(from, connection.hosts[side])) {
             PipeRead::Nothing
         } else {
             let exchange = connection.exchange.filter(|_| side == 0);
             pipe.receive(now, into, exchange.and_then(|it| self.shaping.bandwidth(it)))
         };
-        let later = match found {
+        let later = match result {
             PipeRead::Bytes(count) => return Ok(IoStatus::Done(count)),
             PipeRead::End => return Ok(IoStatus::Done(0)),
             PipeRead::Later(at) => Some(at),
@@ -337,13 +337,15 @@ impl Hub {
         if connection.reset[side].is_some_and(|at| at <= now) {
             return Err(io::ErrorKind::BrokenPipe.into());
         }
-        if self.silent(me) {
+        if self.is_powered_off(me) {
             return Ok(IoStatus::Done(bytes.len()));
         }
         let latency = self.latency(me, peer);
-        let gone = connection.gone[1 - side];
-        let gets_reset =
-            gone && !self.off.contains(&peer) && !self.is_cut(me, peer) && !self.is_cut(peer, me);
+        let dropped = connection.dropped[1 - side];
+        let gets_reset = dropped
+            && !self.powered_off.contains(&peer)
+            && !self.is_cut(me, peer)
+            && !self.is_cut(peer, me);
         let back = now + latency + self.latency(peer, me);
         let fault = self.fault(id, side, bytes);
         let Some(connection) = self.connections.get_mut(&id) else {
@@ -414,26 +416,26 @@ impl Hub {
         Some(())
     }
 
-    /// Shuts down one side for writing. `gone` is true if that side was dropped.
-    pub(super) fn close(&mut self, id: u64, side: usize, gone: bool) {
+    /// Shuts down one side for writing. `dropped` is true if that side was dropped.
+    pub(super) fn close(&mut self, id: u64, side: usize, dropped: bool) {
         let now = Instant::now();
         let Some(connection) = self.connections.get(&id) else { return };
         let (me, peer) = (connection.hosts[side], connection.hosts[1 - side]);
-        let silent = self.silent(me);
+        let is_powered_off = self.is_powered_off(me);
         let at = now + self.latency(me, peer);
         let Some(connection) = self.connections.get_mut(&id) else { return };
-        if !silent && !connection.gone[side] {
+        if !is_powered_off && !connection.dropped[side] {
             connection.pipes[1 - side].finish(at);
         }
-        connection.gone[side] |= gone;
-        if connection.gone == [true, true] {
+        connection.dropped[side] |= dropped;
+        if connection.dropped == [true, true] {
             self.connections.remove(&id);
         }
     }
 
     /// Whether the host cannot send because it has lost power.
-    fn silent(&self, host: IpAddr) -> bool {
-        self.off.contains(&host) || self.disks.get(&host).is_some_and(SimDisk::crashed)
+    fn is_powered_off(&self, host: IpAddr) -> bool {
+        self.powered_off.contains(&host) || self.disks.get(&host).is_some_and(SimDisk::crashed)
     }
 
     fn latency(&self, from: IpAddr, to: IpAddr) -> Duration {
@@ -450,7 +452,7 @@ impl Hub {
     }
 
     fn remove_dropped(&mut self) {
-        self.connections.retain(|_, connection| connection.gone != [true, true]);
+        self.connections.retain(|_, connection| connection.dropped != [true, true]);
     }
 }
 

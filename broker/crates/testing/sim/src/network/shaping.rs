@@ -1,4 +1,4 @@
-//! Faults of single connections between nodes: late messages, broken requests, narrow links.
+//! Traffic shaping between nodes: delays, connection resets and bandwidth limits.
 
 use std::net::IpAddr;
 use std::ops::Range;
@@ -16,35 +16,35 @@ const SETUP: [ApiKey; 3] = [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Apis {
     /// One bit per API key.
-    of_brokers: u128,
-    of_controllers: u128,
+    broker_apis: u128,
+    controller_apis: u128,
 }
 
 impl Apis {
     /// The requests by which a node follows the metadata log.
     pub const METADATA_FETCHES: Self = Self {
-        of_brokers: 0,
-        of_controllers: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
+        broker_apis: 0,
+        controller_apis: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
     };
     /// Vote, including pre-votes.
-    pub const VOTES: Self = Self { of_brokers: 0, of_controllers: 1 << ApiKey::Vote as i16 };
+    pub const VOTES: Self = Self { broker_apis: 0, controller_apis: 1 << ApiKey::Vote as i16 };
     /// WriteTxnMarkers.
     pub const MARKERS: Self =
-        Self { of_brokers: 1 << ApiKey::WriteTxnMarkers as i16, of_controllers: 0 };
+        Self { broker_apis: 1 << ApiKey::WriteTxnMarkers as i16, controller_apis: 0 };
     /// Every request to a broker.
-    pub const BROKERS: Self = Self { of_brokers: u128::MAX, of_controllers: 0 };
+    pub const BROKERS: Self = Self { broker_apis: u128::MAX, controller_apis: 0 };
     /// Every request.
-    pub const ALL: Self = Self { of_brokers: u128::MAX, of_controllers: u128::MAX };
+    pub const ALL: Self = Self { broker_apis: u128::MAX, controller_apis: u128::MAX };
 
     /// A random half of all APIs.
     #[must_use]
     pub fn half(random: &Random) -> Self {
         let bits = || u128::from(random.number()) << 64 | u128::from(random.number());
-        Self { of_brokers: bits(), of_controllers: bits() }
+        Self { broker_apis: bits(), controller_apis: bits() }
     }
 
     fn contains(self, exchange: Exchange) -> bool {
-        let bits = if exchange.to_controller { self.of_controllers } else { self.of_brokers };
+        let bits = if exchange.to_controller { self.controller_apis } else { self.broker_apis };
         let key = u32::try_from(exchange.api_key).ok();
         key.and_then(|key| bits.checked_shr(key)).is_some_and(|bits| bits & 1 == 1)
     }

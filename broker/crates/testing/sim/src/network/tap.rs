@@ -132,7 +132,7 @@ impl Tap {
         let pending = match header.api_key {
             ApiKey::Vote => {
                 let request = VoteRequest::decode(&mut decoder, version).ok()?;
-                events.extend(own_votes(&request));
+                events.extend(self_votes(&request));
                 PendingRequest::Vote(request)
             }
             ApiKey::BeginQuorumEpoch => {
@@ -228,7 +228,7 @@ fn snapshot_fetch(request: &FetchSnapshotRequest) -> Option<WireEvent> {
 }
 
 /// A candidate has implicitly voted for itself.
-fn own_votes(request: &VoteRequest) -> impl Iterator<Item = WireEvent> {
+fn self_votes(request: &VoteRequest) -> impl Iterator<Item = WireEvent> {
     let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
     partitions.filter(|data| !data.pre_vote).map(|data| {
         let candidate = (data.replica_id, data.replica_directory_id);

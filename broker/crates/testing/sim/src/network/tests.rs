@@ -18,13 +18,13 @@ impl Wake for Wakes {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_writer_whose_peer_is_gone_waits_for_the_reset() {
+async fn write_to_dropped_peer_blocks_until_reset() {
     let trace = Trace::new(false);
     let network = SimNetwork::new(Random::new(1), trace);
     let [near, far] = [1, 2].map(|last| IpAddr::from([10, 0, 0, last]));
     let address = SocketAddr::new(far, 9);
-    let claim = network.host(far).bind(address, SocketBuffers::default()).unwrap();
-    let acceptor = claim.listen().unwrap();
+    let socket = network.host(far).bind(address, SocketBuffers::default()).unwrap();
+    let acceptor = socket.listen().unwrap();
     let (stream, accepted) =
         tokio::join!(async { network.host(near).connect(address).await }, acceptor.accept());
     network.delay(near, far, 50..51);
@@ -43,7 +43,7 @@ async fn a_writer_whose_peer_is_gone_waits_for_the_reset() {
     for _ in 0..10 {
         assert!(write().is_pending());
     }
-    assert_eq!(wakes.0.load(Ordering::Relaxed), before, "nothing happened");
+    assert_eq!(wakes.0.load(Ordering::Relaxed), before, "blocked writer should not be woken");
     tokio::time::sleep(Duration::from_secs(5)).await;
     assert!(matches!(write(), Poll::Ready(Err(_))));
 }
@@ -53,8 +53,8 @@ async fn connection_to_controller(network: &SimNetwork) -> (SimStream, Box<dyn S
     let [near, far] = [1, 2].map(|last| IpAddr::from([10, 0, 0, last]));
     network.attach_disk(near, SimDisk::new(0));
     let address = SocketAddr::new(far, CONTROLLER_PORT);
-    let claim = network.host(far).bind(address, SocketBuffers::default()).unwrap();
-    let acceptor = claim.listen().unwrap();
+    let socket = network.host(far).bind(address, SocketBuffers::default()).unwrap();
+    let acceptor = socket.listen().unwrap();
     let stream = network.host(near).connect(address).await.unwrap();
     (stream, acceptor.accept().await.unwrap().0)
 }
@@ -79,7 +79,7 @@ fn network_with(effect: Effect) -> SimNetwork {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_rule_delays_only_the_responses_of_its_apis_and_only_until_it_ends() {
+async fn delays_matching_apis_until_rule_expires() {
     let network = network_with(Effect::Stalled);
     assert!(response_time(&network, ApiKey::BrokerHeartbeat).await.as_millis() < 10);
     assert!(response_time(&network, ApiKey::Fetch).await.as_secs() >= 59);
@@ -87,7 +87,7 @@ async fn a_rule_delays_only_the_responses_of_its_apis_and_only_until_it_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_narrow_link_takes_time_in_proportion_to_the_size() {
+async fn limits_response_bandwidth() {
     let network = network_with(Effect::Narrow(100));
     assert!((9..=10).contains(&response_time(&network, ApiKey::Fetch).await.as_secs()));
     network.unshape();

@@ -48,8 +48,9 @@ impl IsrChecker {
         cluster: &ClusterImage,
     ) -> Option<Finding> {
         let before = self.partitions.insert(partition, now.clone());
-        if let Some(wrong) = before.and_then(|before| check_transition(partition, &before, now)) {
-            return Some(wrong);
+        if let Some(violation) = before.and_then(|before| check_transition(partition, &before, now))
+        {
+            return Some(violation);
         }
         let fenced = |id: i32| cluster.broker(id).is_none_or(|broker| broker.fenced);
         let offender = now.isr.iter().find(|id| now.has_leader() && fenced(**id));
@@ -83,7 +84,7 @@ fn check_transition(
     before: &PartitionImage,
     now: &PartitionImage,
 ) -> Option<Finding> {
-    let epochs = |of: &PartitionImage| (of.leader_epoch, of.partition_epoch);
+    let epochs = |state: &PartitionImage| (state.leader_epoch, state.partition_epoch);
     if now.leader_epoch < before.leader_epoch || now.partition_epoch < before.partition_epoch {
         let (before, now) = (epochs(before), epochs(now));
         let text = format!("{partition}: the epochs were {before:?}, then {now:?}");
@@ -93,8 +94,9 @@ fn check_transition(
     if now.is_reassigning() || now.partition_epoch != before.partition_epoch + 1 {
         return None;
     }
-    let settled = |id: &i32| before.replicas.contains(id) && !before.adding_replicas.contains(id);
-    let late = now.replicas.iter().find(|id| !settled(id) && !now.isr.contains(id))?;
+    let is_existing =
+        |id: &i32| before.replicas.contains(id) && !before.adding_replicas.contains(id);
+    let late = now.replicas.iter().find(|id| !is_existing(id) && !now.isr.contains(id))?;
     let text = format!("{partition} moved to {late}, which is not in the ISR {:?}", now.isr);
     Some((ViolationKind::MovedEarly, text))
 }

@@ -47,14 +47,14 @@ impl CommitChecker {
     ) -> Option<Finding> {
         let prefix = self.partitions.entry(partition).or_default();
         let upper = replica.high_watermark;
-        let own = lineage(replica.epochs, upper);
+        let actual = lineage(replica.epochs, upper);
         if replica.start > prefix.end {
             prefix.start = replica.start;
         }
         let common = replica.start.max(prefix.start)..upper.min(prefix.end);
-        let differs = !common.is_empty() && part(&own, &common) != part(&prefix.epochs, &common);
+        let differs = !common.is_empty() && part(&actual, &common) != part(&prefix.epochs, &common);
         if upper > prefix.end {
-            prefix.epochs.extend(own.range(prefix.end..));
+            prefix.epochs.extend(actual.range(prefix.end..));
         }
         prefix.end = prefix.end.max(upper);
         if !differs
@@ -62,8 +62,8 @@ impl CommitChecker {
         {
             return None;
         }
-        let (broker, known) = (replica.broker, &self.partitions[&partition].epochs);
-        let text = format!("{partition} of {broker} in {common:?} is {own:?}, was {known:?}");
+        let (broker, expected) = (replica.broker, &self.partitions[&partition].epochs);
+        let text = format!("{partition} of {broker} in {common:?} is {actual:?}, was {expected:?}");
         Some((ViolationKind::ReplicasDiffer, text))
     }
 

@@ -36,7 +36,11 @@ pub(super) fn newest(batches: &[RecordBatch]) -> LatestByKey {
                 if ControlType::from_key(key) == Some(ControlType::Commit) {
                     let effective_offset = record.offset;
                     for (key, last) in ended {
-                        keep(&mut newest, key, LatestRecord { effective_offset, ..last });
+                        insert_if_newer(
+                            &mut newest,
+                            key,
+                            LatestRecord { effective_offset, ..last },
+                        );
                     }
                 }
                 continue;
@@ -48,14 +52,14 @@ pub(super) fn newest(batches: &[RecordBatch]) -> LatestByKey {
             if batch.header.is_transactional() {
                 open.entry(producer).or_default().push((key, last));
             } else {
-                keep(&mut newest, key, last);
+                insert_if_newer(&mut newest, key, last);
             }
         }
     }
     newest
 }
 
-fn keep(newest: &mut LatestByKey, key: Bytes, last: LatestRecord) {
+fn insert_if_newer(newest: &mut LatestByKey, key: Bytes, last: LatestRecord) {
     if newest.get(&key).is_none_or(|known| known.offset < last.offset) {
         newest.insert(key, last);
     }

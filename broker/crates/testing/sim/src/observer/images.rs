@@ -24,11 +24,11 @@ impl ImageChecker {
             return None;
         }
         let records = image.records();
-        let Some((known, first)) = self.records.get(&end) else {
+        let Some((expected, first)) = self.records.get(&end) else {
             self.records.insert(end, (records, node));
             return None;
         };
         let text = || format!("{first} and {node} differ at offset {end}");
-        (*known != records).then(|| (ViolationKind::MetadataDiverged, text()))
+        (*expected != records).then(|| (ViolationKind::MetadataDiverged, text()))
     }
 }

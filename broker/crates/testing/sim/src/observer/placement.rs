@@ -1,5 +1,5 @@
-//! Replica placement: a new partition is spread over as many racks as possible. Only a broker in
-//! controlled shutdown takes no replicas; one that has stopped or is fenced does.
+//! Checks that a new partition spans as many racks as possible. Stopped and fenced brokers are
+//! eligible for replicas; brokers in controlled shutdown are not.
 
 use std::collections::BTreeSet;
 
@@ -38,8 +38,9 @@ pub(super) fn check(before: &Image, now: &Image) -> Option<Finding> {
     }
     let racks: BTreeSet<_> = now.cluster.brokers().map(|broker| &broker.rack).collect();
     for topic in now.topics.iter() {
-        let known = before.topics.by_id(topic.id).map_or(0, |topic| topic.partitions.len());
-        for (number, partition) in topic.partitions.iter().skip(known) {
+        let existing_count =
+            before.topics.by_id(topic.id).map_or(0, |topic| topic.partitions.len());
+        for (number, partition) in topic.partitions.iter().skip(existing_count) {
             let brokers = partition.replicas.iter().filter_map(|id| now.cluster.broker(*id));
             let used: BTreeSet<_> = brokers.map(|broker| &broker.rack).collect();
             let is_spread = used.len() >= racks.len().min(partition.replicas.len());

@@ -19,7 +19,8 @@ impl SnapshotChecker {
 
     /// Ignores requests from another epoch, which may have been waiting for a connection.
     pub(super) fn fetches_snapshot(&mut self, node: i32, epoch: i32, end: i64) -> Option<Finding> {
-        let (_, committed) = self.reported.remove(&node).filter(|(known, _)| *known == epoch)?;
+        let (_, committed) =
+            self.reported.remove(&node).filter(|(fetch_epoch, _)| *fetch_epoch == epoch)?;
         (end < committed).then(|| {
             let text =
                 format!("{node} replaces a log committed up to {committed} with one to {end}");
@@ -33,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_snapshot_below_the_high_watermark_is_a_violation() {
+    fn detects_snapshot_below_high_watermark() {
         let check = |epoch, end| {
             let mut snapshots = SnapshotChecker::default();
             snapshots.fetches(1, 3, 50);

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_commits_only_what_it_has_synced() {
+    fn detects_commit_of_unsynced_records() {
         let partition = PartitionKey { topic: Uuid([7; 16]), partition: 0 };
         let mut syncs = SyncChecker::default();
         assert_eq!(syncs.leads(partition, 1, 5, 4), None);

@@ -39,7 +39,7 @@ mod election_checks {
     const C: VoterKey = (3, Uuid([3; 16]));
 
     #[test]
-    fn a_voter_has_one_vote_in_an_epoch() {
+    fn detects_double_vote() {
         let mut elections = ElectionChecker::default();
         assert_eq!(elections.voted(C, 1, A), None);
         assert_eq!(elections.voted(C, 1, A), None);
@@ -56,7 +56,7 @@ mod election_checks {
     }
 
     #[test]
-    fn an_epoch_has_one_controller() {
+    fn detects_two_controllers_in_one_epoch() {
         let mut elections = ElectionChecker::default();
         assert_eq!(elections.leads(1, 1), None);
         assert_eq!(elections.leads(1, 1), None);
@@ -73,7 +73,7 @@ mod leader_checks {
     }
 
     #[test]
-    fn an_epoch_has_one_leader() {
+    fn detects_two_leaders_in_one_epoch() {
         let mut leaders = LeaderChecker::default();
         assert_eq!(leaders.leads(PARTITION, 1, 1, at(0, 0)), None);
         assert_eq!(leaders.leads(PARTITION, 2, 2, at(0, 0)), None);
@@ -84,7 +84,7 @@ mod leader_checks {
     }
 
     #[test]
-    fn offsets_do_not_go_back_within_an_epoch() {
+    fn detects_offset_regression_within_epoch() {
         for back in [at(9, 5), at(10, 4)] {
             let mut leaders = LeaderChecker::default();
             assert_eq!(leaders.leads(PARTITION, 1, 1, at(10, 5)), None);
@@ -141,10 +141,10 @@ mod commit_checks {
 
     #[test]
     fn records_above_high_watermark_may_differ() {
-        let own = [ONE[0], EpochEntry { epoch: 2, start_offset: 6 }];
+        let epochs = [ONE[0], EpochEntry { epoch: 2, start_offset: 6 }];
         let other = [ONE[0], EpochEntry { epoch: 3, start_offset: 5 }];
         let mut committed = CommitChecker::default();
-        assert_eq!(committed.observe(PARTITION, replica(1, 12, 5, &own)), None);
+        assert_eq!(committed.observe(PARTITION, replica(1, 12, 5, &epochs)), None);
         assert_eq!(committed.observe(PARTITION, replica(2, 12, 9, &other)), None);
     }
 
@@ -163,7 +163,7 @@ mod commit_checks {
     }
 
     #[test]
-    fn an_epoch_without_records_leaves_no_trace() {
+    fn ignores_empty_leader_epoch() {
         let [second, third] = [2, 3].map(|epoch| EpochEntry { epoch, start_offset: 5 });
         let (leader, follower) = ([ONE[0], second, third], [ONE[0], third]);
         let mut committed = CommitChecker::default();
@@ -268,7 +268,7 @@ mod isr_checks {
     }
 
     #[test]
-    fn a_leader_is_in_sync() {
+    fn detects_leader_outside_isr() {
         let mut changes = IsrChecker::default();
         assert_eq!(observe(&mut changes, &partition(2, &[1, 2], 5), &[]), None);
         assert_eq!(
@@ -278,7 +278,7 @@ mod isr_checks {
     }
 
     #[test]
-    fn a_reassignment_ends_when_its_replicas_are_in_sync() {
+    fn detects_premature_reassignment_completion() {
         let moving = PartitionImage {
             replicas: vec![1, 2, 3],
             adding_replicas: vec![3],
@@ -304,7 +304,7 @@ mod isr_checks {
     }
 
     #[test]
-    fn the_epochs_of_a_partition_do_not_go_back() {
+    fn detects_partition_epoch_regression() {
         let mut changes = IsrChecker::default();
         assert_eq!(observe(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
         assert_eq!(observe(&mut changes, &partition(1, &[1, 2], 5), &[]), None);
@@ -324,7 +324,7 @@ mod image_checks {
     }
 
     #[test]
-    fn nodes_have_the_same_metadata_at_the_same_offset() {
+    fn detects_diverged_metadata() {
         let mut images = ImageChecker::default();
         assert_eq!(images.observe(1, &image("a", 5)), None);
         assert_eq!(images.observe(2, &image("a", 5)), None);
@@ -339,7 +339,7 @@ mod content_checks {
     use crate::history::Partition;
 
     #[test]
-    fn replicas_have_the_same_batches() {
+    fn detects_diverged_batches() {
         let batches = vec![(0, 1, 77), (3, 2, 78)];
         let same = [(1, batches.clone()), (2, batches.clone()), (3, batches.clone())];
         assert_eq!(different(same), None);
@@ -353,8 +353,8 @@ mod content_checks {
     /// Checks one batch, given each broker's copy and the brokers with an injected bit flip.
     fn checked(holders: &[(i32, bool)], flipped: &[i32]) -> Vec<Finding> {
         let partition = Partition::new("topic", 0);
-        let place = (partition.clone(), 3);
-        let flipped = flipped.iter().map(|id| (*id, [place.clone()].into())).collect();
+        let location = (partition.clone(), 3);
+        let flipped = flipped.iter().map(|id| (*id, [location.clone()].into())).collect();
         let batch = (partition, (3, 1, 77));
         check_corruption(Holders::from([(batch, holders.iter().copied().collect())]), &flipped)
     }
@@ -379,16 +379,16 @@ mod compaction_checks {
     use super::compacted::{LatestByKey, LatestRecord, differing, newest};
 
     fn replica(records: &[(&'static str, i64, Option<&'static str>)]) -> LatestByKey {
-        let of = |(key, offset, value): &(&'static str, i64, Option<&'static str>)| {
+        let entry = |(key, offset, value): &(&'static str, i64, Option<&'static str>)| {
             let value = value.map(|value| Bytes::from_static(value.as_bytes()));
             let last = LatestRecord { offset: *offset, effective_offset: *offset, value };
             (Bytes::from_static(key.as_bytes()), last)
         };
-        records.iter().map(of).collect()
+        records.iter().map(entry).collect()
     }
 
     #[test]
-    fn replicas_agree_on_the_newest_record_of_each_key() {
+    fn detects_diverged_latest_record() {
         let whole = replica(&[("a", 3, Some("x")), ("b", 5, None), ("c", 90, Some("y"))]);
         let found = |other: &[(&'static str, i64, Option<&'static str>)]| {
             differing(&[(1, whole.clone()), (2, replica(other))], 80).map(|(id, _)| id)
@@ -399,13 +399,13 @@ mod compaction_checks {
             "the rest is not committed"
         );
         assert_eq!(found(&[("a", 3, Some("x"))]), None, "a tombstone may be gone");
-        assert_eq!(found(&[("b", 5, None)]), Some(2), "a value may not");
+        assert_eq!(found(&[("b", 5, None)]), Some(2), "a missing value should be reported");
         assert!(found(&[("a", 3, Some("z")), ("b", 5, None)]).is_some(), "values differ");
         assert_eq!(found(&[("a", 3, Some("x")), ("b", 4, Some("old"))]), Some(2), "reappeared");
         assert_eq!(found(&[("a", 7, Some("x"))]), Some(1), "missing on replica 1");
     }
 
-    /// A record without a producer, or of a transaction; a batch of its own.
+    /// Builds a single-record batch, which is transactional if `producer` is set.
     fn batch(base_offset: i64, producer: Option<i64>, key: &[u8], value: &[u8]) -> RecordBatch {
         let mut builder = BatchBuilder::new(BatchOptions {
             base_offset,
@@ -434,7 +434,7 @@ mod compaction_checks {
             let found = newest(batches)[&b"a"[..]].clone();
             (found.offset, found.effective_offset)
         };
-        assert_eq!(a(&batches), (0, 0), "none has ended");
+        assert_eq!(a(&batches), (0, 0), "open transactions should be ignored");
         batches.push(end(3, 8, ControlType::Abort));
         assert_eq!(a(&batches), (0, 0), "aborted");
         batches.push(end(4, 7, ControlType::Commit));
@@ -475,14 +475,14 @@ mod acl_checks {
             (&[ALLOW], &[ALLOW, DENY], Some(ViolationKind::AccessKept)),
             (&[], &[ALLOW], Some(ViolationKind::AccessLost)),
         ];
-        for (applied, known, expected) in cases {
+        for (applied, published, expected) in cases {
             let rules = AccessRules::new(SuperUsers::default(), false);
             let authorizer = StandardAuthorizer::new(rules);
             authorizer.apply(&image(applied, 1).acls);
             let mut decisions = AclChecker::default();
             let found =
-                (1..=3).find_map(|end| decisions.observe(1, &image(known, end), &authorizer));
-            assert_eq!(kind(found), expected, "{applied:?}, {known:?}");
+                (1..=3).find_map(|end| decisions.observe(1, &image(published, end), &authorizer));
+            assert_eq!(kind(found), expected, "{applied:?}, {published:?}");
         }
     }
 

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_needs_a_fetch_unless_the_leader_may_be_the_only_voter() {
+    fn requires_fetch_before_voter_change_ack() {
         let is_reported = |adds, removals, is_fetched| {
             let change = VoterChange { voter: 3, adds, sent: Instant::now() };
             let mut voters = Voters::default();

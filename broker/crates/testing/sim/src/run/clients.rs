@@ -93,7 +93,7 @@ impl Run<'_> {
                 protocol,
                 partitions: self.shared_partitions(),
                 members,
-                unsettled: Arc::new(AtomicUsize::new(members)),
+                unconverged: Arc::new(AtomicUsize::new(members)),
             };
             self.subscribers(cluster, &subscription, &mut clients, stop);
         }
@@ -187,7 +187,8 @@ impl Run<'_> {
     fn rotated_topics(&self) -> Vec<(String, f64)> {
         let mut topics = Vec::new();
         if self.scenario.workload.leader_rotation {
-            // A leader needs two checks, 10 s apart, to take a long transaction for a hanging one.
+            // A leader needs two checks, 10 s apart, to mistake a long transaction for a hanging
+            // transaction.
             let workload = self.scenario.workload;
             if workload.epoch_keepers || !workload.long_transactions {
                 topics.extend(transfers::topic(self.scenario).map(|topic| (topic.name, 1.0)));
@@ -243,7 +244,7 @@ impl Run<'_> {
 
     fn members(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
         let partitions = self.shared_partitions();
-        for _ in 0..self.scenario.members_of_group {
+        for _ in 0..self.scenario.classic_members {
             let member = Member {
                 router: self.router(cluster),
                 history: Arc::clone(self.history),

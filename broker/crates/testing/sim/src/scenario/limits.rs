@@ -1,4 +1,4 @@
-//! Timeouts and limits that a seed moves away from their defaults.
+//! Randomized timeouts and limits.
 
 use std::ops::Range;
 

@@ -12,9 +12,9 @@ fn run(seed: u64, nodes: i32) -> SimulationResult {
 #[cfg_attr(not(tokio_unstable), ignore = "needs --cfg tokio_unstable, as in `make test`")]
 fn the_same_seed_is_the_same_simulation() {
     for nodes in [1, 3] {
-        let (once, again) = (run(0, nodes), run(0, nodes));
-        assert!(once.events > 1000);
-        assert_eq!((once.trace, once.events), (again.trace, again.events));
-        assert_ne!(once.trace, run(1, nodes).trace);
+        let (first, second) = (run(0, nodes), run(0, nodes));
+        assert!(first.events > 1000);
+        assert_eq!((first.trace, first.events), (second.trace, second.events));
+        assert_ne!(first.trace, run(1, nodes).trace);
     }
 }

@@ -10,7 +10,7 @@ fn scenarios(scale: Scale, count: usize) -> Vec<Scenario> {
 }
 
 #[test]
-fn without_faults_a_share_group_gets_every_record() {
+fn share_group_consumes_all_records() {
     for nodes in [1, 3] {
         for mut scenario in scenarios(Scale { nodes: Some(nodes), seconds: 5 }, 1) {
             scenario.faults = Faults::default();

@@ -4,7 +4,7 @@ use barnabas_sim::scenario::{Faults, Scale};
 use barnabas_sim::{Scenario, simulate};
 
 #[test]
-fn without_faults_everything_is_acknowledged_and_read_back() {
+fn acks_and_reads_all_records_without_faults() {
     for nodes in [1, 3] {
         let mut scenario = Scenario::new(0, Scale { nodes: Some(nodes), seconds: 5 });
         scenario.faults = Faults::default();
@@ -28,7 +28,7 @@ fn brokers_enforce_credentials_and_acls() {
 }
 
 #[test]
-fn members_of_a_consumer_group_share_its_partitions() {
+fn consumer_group_balances_partitions() {
     for nodes in [1, 3] {
         let mut scenario = Scenario::new(0, Scale { nodes: Some(nodes), seconds: 10 });
         (scenario.faults, scenario.subscribers) = (Faults::default(), 3);

@@ -29,7 +29,7 @@ pub(super) struct Membership {
     next_heartbeat: Instant,
     pub(super) topic_id: Uuid,
     /// Assigned partitions, which other members may share.
-    pub(super) numbers: Vec<i32>,
+    pub(super) partition_ids: Vec<i32>,
 }
 
 impl Membership {
@@ -41,7 +41,7 @@ impl Membership {
             is_full: true,
             next_heartbeat: Instant::now(),
             topic_id: Uuid::ZERO,
-            numbers: Vec::new(),
+            partition_ids: Vec::new(),
         }
     }
 
@@ -52,7 +52,7 @@ impl Membership {
 
     /// Sends a heartbeat if it is time.
     pub(super) async fn send_heartbeat(&mut self, router: &mut Router, group: &ShareGroup) {
-        if !self.numbers.is_empty() && Instant::now() < self.next_heartbeat {
+        if !self.partition_ids.is_empty() && Instant::now() < self.next_heartbeat {
             return;
         }
         self.next_heartbeat = Instant::now() + INTERVAL;
@@ -60,7 +60,7 @@ impl Membership {
             Ok(response) if response.error_code == ErrorCode::NONE => self.apply(response),
             Ok(response) if must_rejoin(response.error_code) => {
                 self.epoch = JOIN_EPOCH;
-                self.numbers.clear();
+                self.partition_ids.clear();
             }
             _ => {
                 router.invalidate_coordinator(&group.name);
@@ -94,10 +94,10 @@ impl Membership {
     fn apply(&mut self, response: ShareGroupHeartbeatResponse) {
         (self.epoch, self.is_full) = (response.member_epoch, false);
         let Some(assignment) = response.assignment else { return };
-        self.numbers.clear();
+        self.partition_ids.clear();
         for topic in assignment.topic_partitions {
             self.topic_id = topic.topic_id;
-            self.numbers.extend(topic.partitions);
+            self.partition_ids.extend(topic.partitions);
         }
     }
 }

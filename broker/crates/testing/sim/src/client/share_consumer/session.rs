@@ -54,11 +54,11 @@ impl Session {
 impl ShareConsumer {
     /// Finds the leader of one of the member's partitions.
     pub(super) async fn open_session(&mut self) -> Result<Session, NoResponse> {
-        let numbers = &self.membership.numbers;
-        if numbers.is_empty() {
+        let partition_ids = &self.membership.partition_ids;
+        if partition_ids.is_empty() {
             return Err(NoResponse);
         }
-        let number = self.router.random().pick(numbers);
+        let number = self.router.random().pick(partition_ids);
         let partition = Partition::new(self.group.topic(), number);
         let connection = self.router.leader(&partition).await?;
         let broker = self.router.leader_id(&partition).ok_or(NoResponse)?;
@@ -106,20 +106,20 @@ impl ShareConsumer {
         if response.error_code != ErrorCode::NONE {
             return Err(NoResponse);
         }
-        let given = Span::since(since);
+        let fetch_interval = Span::since(since);
         let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
-        let Some(found) = partitions.next() else { return Ok(Vec::new()) };
-        if found.error_code != ErrorCode::NONE {
+        let Some(data) = partitions.next() else { return Ok(Vec::new()) };
+        if data.error_code != ErrorCode::NONE {
             return Err(NoResponse);
         }
-        for run in &found.acquired_records {
+        for run in &data.acquired_records {
             let (member, broker) = (self.membership.id, session.broker);
-            let (locked, count) = (given.from, run.delivery_count);
-            let delivery = Delivery { member, broker, given, locked, count };
+            let (locked, count) = (fetch_interval.from, run.delivery_count);
+            let delivery = Delivery { member, broker, fetch_interval, locked, count };
             let offsets = run.first_offset..=run.last_offset;
             self.history.delivered(&session.partition, offsets, delivery);
         }
-        Ok(found.acquired_records)
+        Ok(data.acquired_records)
     }
 
     /// Acknowledges records in one request. The result shows whether the member held them.
@@ -135,7 +135,7 @@ impl ShareConsumer {
         };
         let (since, epoch) = (Instant::now(), session.next_epoch());
         let response = self.send(session, epoch, intents.iter().map(batch).collect()).await;
-        let code = response.as_ref().ok().and_then(code_of);
+        let code = response.as_ref().ok().and_then(partition_error);
         let outcome = match code {
             Some(ErrorCode::NONE) => AckOutcome::Applied,
             Some(ErrorCode::INVALID_RECORD_STATE) => AckOutcome::NotHeld,
@@ -178,7 +178,7 @@ impl ShareConsumer {
 }
 
 /// The partition's error code, or `None` if the session has failed.
-fn code_of(response: &ShareAcknowledgeResponse) -> Option<ErrorCode> {
+fn partition_error(response: &ShareAcknowledgeResponse) -> Option<ErrorCode> {
     let topic = response.responses.first().filter(|_| response.error_code == ErrorCode::NONE)?;
     Some(topic.partitions.first()?.error_code)
 }

@@ -27,7 +27,7 @@ pub struct Membership {
 
 impl Membership {
     /// The owned partitions.
-    pub(super) fn numbers(&self) -> Vec<i32> {
+    pub(super) fn partition_ids(&self) -> Vec<i32> {
         self.owned.keys().copied().collect()
     }
 
@@ -52,7 +52,7 @@ impl Membership {
             epoch: self.epoch,
             is_full,
             topic_id: self.topic,
-            owned: (is_full || self.reports_owned).then(|| self.numbers()),
+            owned: (is_full || self.reports_owned).then(|| self.partition_ids()),
         }
     }
 

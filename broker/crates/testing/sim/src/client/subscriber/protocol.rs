@@ -49,7 +49,11 @@ pub(super) struct HeartbeatResult {
 }
 
 impl Heartbeat {
-    pub(super) fn of_consumer(&self, group: &str, topic: &str) -> ConsumerGroupHeartbeatRequest {
+    pub(super) fn to_consumer_request(
+        &self,
+        group: &str,
+        topic: &str,
+    ) -> ConsumerGroupHeartbeatRequest {
         let owned = self.owned.as_ref().map(|partitions| {
             let owned = TopicPartitions { topic_id: self.topic_id, partitions: partitions.clone() };
             if partitions.is_empty() { Vec::new() } else { vec![owned] }
@@ -65,7 +69,11 @@ impl Heartbeat {
         }
     }
 
-    pub(super) fn of_streams(&self, group: &str, topic: &str) -> StreamsGroupHeartbeatRequest {
+    pub(super) fn to_streams_request(
+        &self,
+        group: &str,
+        topic: &str,
+    ) -> StreamsGroupHeartbeatRequest {
         let joins = self.epoch == 0;
         let subtopology = Subtopology {
             subtopology_id: SUBTOPOLOGY.to_owned(),

@@ -15,11 +15,11 @@ impl Subscriber {
         let newest = self.membership.epoch;
         let released = self.membership.released.take_if(|(_, _, epoch)| *epoch < newest);
         if let Some((number, offset, epoch)) = released
-            && !self.membership.numbers().contains(&number)
+            && !self.membership.partition_ids().contains(&number)
         {
-            let (group, by) = (self.group().to_owned(), self.committing(epoch));
+            let (group, identity) = (self.group().to_owned(), self.committing(epoch));
             let partition = self.partition(number);
-            let response = commit(&mut self.router, &group, &by, &partition, offset).await;
+            let response = commit(&mut self.router, &group, &identity, &partition, offset).await;
             if response == Ok(ErrorCode::NONE) {
                 self.history.accepted_stale_epoch(&group, "a commit", epoch, newest);
             }

@@ -14,7 +14,7 @@ use crate::client::offsets::committed;
 const ADD_VERSION: i16 = 3;
 
 impl TxnProducer {
-    /// The group whose offsets it commits.
+    /// The group id for transactional offset commits.
     pub(super) fn group(&self) -> String {
         format!("group of {}", self.transactional_id)
     }

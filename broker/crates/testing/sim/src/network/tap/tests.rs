@@ -24,8 +24,8 @@ fn request(pre_vote: bool) -> VoteRequest {
 }
 
 fn response(vote_granted: bool) -> VoteResponse {
-    let given = VoteResult { leader_epoch: 7, vote_granted, ..VoteResult::default() };
-    let topic = ResponseTopicData { partitions: vec![given], ..ResponseTopicData::default() };
+    let vote = VoteResult { leader_epoch: 7, vote_granted, ..VoteResult::default() };
+    let topic = ResponseTopicData { partitions: vec![vote], ..ResponseTopicData::default() };
     VoteResponse { topics: vec![topic], ..VoteResponse::default() }
 }
 
@@ -44,10 +44,10 @@ fn capture(request: &VoteRequest, response: &VoteResponse) -> Vec<WireEvent> {
 
 #[test]
 fn captures_vote_from_fragmented_frames() {
-    let own = WireEvent::Voted { voter: CANDIDATE, epoch: 7, candidate: CANDIDATE };
-    let given = WireEvent::Voted { voter: VOTER, epoch: 7, candidate: CANDIDATE };
-    assert_eq!(capture(&request(false), &response(true)), [own.clone(), given]);
-    assert_eq!(capture(&request(false), &response(false)), [own]);
+    let self_vote = WireEvent::Voted { voter: CANDIDATE, epoch: 7, candidate: CANDIDATE };
+    let vote = WireEvent::Voted { voter: VOTER, epoch: 7, candidate: CANDIDATE };
+    assert_eq!(capture(&request(false), &response(true)), [self_vote.clone(), vote]);
+    assert_eq!(capture(&request(false), &response(false)), [self_vote]);
 }
 
 #[test]

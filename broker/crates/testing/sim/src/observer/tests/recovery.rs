@@ -34,10 +34,14 @@ fn with_partition(brokers: &[MetadataRecord], adjust: impl FnOnce(&mut Partition
 }
 
 #[test]
-fn an_image_has_everything_that_was_committed_below_its_offset() {
+fn detects_missing_committed_metadata() {
     let (mut durability, brokers) = (DurabilityChecker::default(), brokers(|_| {}));
     assert_eq!(durability.observe(1, &with_partition(&brokers, |_| {})), None);
-    assert_eq!(durability.observe(2, &image_of(&brokers, 8)), None, "it is only behind");
+    assert_eq!(
+        durability.observe(2, &image_of(&brokers, 8)),
+        None,
+        "a lagging node should be accepted"
+    );
     assert_eq!(
         kind(durability.observe(1, &image_of(&brokers, 12))),
         Some(ViolationKind::MetadataLost)
@@ -45,7 +49,7 @@ fn an_image_has_everything_that_was_committed_below_its_offset() {
 }
 
 #[test]
-fn a_new_partition_uses_the_rack_of_a_stopped_broker() {
+fn requires_placement_on_stopped_brokers_rack() {
     let checked = |brokers: &[MetadataRecord], replicas: [i32; 3]| {
         let now = with_partition(brokers, |it| (it.replicas, it.isr) = (replicas.into(), vec![1]));
         kind(placement::check(&image_of(brokers, 5), &now))
@@ -56,11 +60,15 @@ fn a_new_partition_uses_the_rack_of_a_stopped_broker() {
     let stopping = brokers(|it| it.in_controlled_shutdown = true);
     assert_eq!(checked(&stopping, [1, 2, 3]), None);
     let (before, now) = (image_of(&brokers(|_| {}), 5), with_partition(&stopped, |_| {}));
-    assert_eq!(placement::check(&before, &now), None, "it was stopping in between");
+    assert_eq!(
+        placement::check(&before, &now),
+        None,
+        "a concurrent controlled shutdown should skip the check"
+    );
 }
 
 #[test]
-fn a_topic_may_be_rejected_if_all_brokers_were_fenced_between_two_images() {
+fn allows_topic_rejection_after_all_brokers_fenced() {
     let brokers = brokers(|_| {});
     let before = with_partition(&brokers, |_| {});
     assert!(placement::accepts_topics(&before, &before));
@@ -80,7 +88,7 @@ fn progress(image: &Image, stable: i64, behind: i32, exempt: &[i32]) -> Option<V
 }
 
 #[test]
-fn partitions_reassignments_and_transactions_make_progress() {
+fn detects_stalled_recovery() {
     let brokers = brokers(|_| {});
     let healthy = with_partition(&brokers, |_| {});
     assert_eq!(progress(&healthy, 7, 0, &[]), None);
@@ -96,7 +104,7 @@ fn partitions_reassignments_and_transactions_make_progress() {
 }
 
 #[test]
-fn only_a_fenced_broker_may_have_frozen_metadata() {
+fn detects_frozen_metadata_on_unfenced_broker() {
     let unfenced = with_partition(&brokers(|_| {}), |_| {});
     assert_eq!(progress(&unfenced, 7, 4, &[4]), Some(ViolationKind::MetadataFrozen));
     let fenced = with_partition(&brokers(|it| it.fenced = true), |_| {});
