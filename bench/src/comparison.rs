@@ -52,18 +52,18 @@ impl Options {
 
     pub(super) fn contenders(&self) -> Result<[Contender; 2]> {
         let kafka = || Contender { name: "Apache Kafka 4.3.1", system: System::Apache };
-        let ours = |name| {
+        let barnabas = |name| {
             let system = System::Barnabas(artifacts::released_broker()?);
             Ok::<_, Failure>(Contender { name, system })
         };
         Ok(match &self.against {
-            Baseline::Apache => [kafka(), ours("Barnabas")?],
+            Baseline::Apache => [kafka(), barnabas("Barnabas")?],
             Baseline::Itself => [kafka(), kafka()],
             Baseline::Binary(binary) => {
                 let binary = binary.canonicalize().context(binary.display())?;
                 let other =
                     Contender { name: "the other binary", system: System::Barnabas(binary) };
-                [other, ours("this binary")?]
+                [other, barnabas("this binary")?]
             }
         })
     }

@@ -35,18 +35,18 @@ pub(super) fn run_interleaved(
     contenders: &[Contender; 2],
     passes: u32,
 ) -> Result<Vec<[Measurements; 2]>> {
-    let [other, ours] = contenders;
-    let (other, ours) = (start_filled(&other.system)?, start_filled(&ours.system)?);
+    let [baseline, candidate] = contenders;
+    let (baseline, candidate) = (start_filled(&baseline.system)?, start_filled(&candidate.system)?);
     let files = Files::new()?;
     // Flush first: background writeback would penalize the broker that wrote more.
     rustix::fs::sync();
     let mut all = Vec::new();
     for pass in 0..WARM_UP + passes {
-        let other = consume(&other)?;
-        let mut ours = consume(&ours)?;
-        ours.insert(name::CONSUME_FLOOR, files.serve()?);
+        let baseline = consume(&baseline)?;
+        let mut candidate = consume(&candidate)?;
+        candidate.insert(name::CONSUME_FLOOR, files.serve()?);
         if pass >= WARM_UP {
-            all.push([other, ours]);
+            all.push([baseline, candidate]);
         }
     }
     Ok(all)

@@ -37,13 +37,13 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const MEMBERS: usize = 100;
 const ROUNDS: u8 = 20;
 
-/// Records that a share group reads.
+/// The number of records that the share group consumes.
 const SHARE_RECORDS: usize = 250_000;
 const GROUP: &str = "sharing";
 /// Total time limit of ShareConsumerPerformance. The default of 10 s is too short for Apache Kafka.
 const SHARING_MAX_MS: &str = "120000";
 
-/// Groups that a broker holds at once.
+/// The number of concurrent consumer groups.
 const GROUPS: usize = 10_000;
 const HEARTBEAT_VERSION: i16 = 1;
 /// Long session timeouts, so that members need no second heartbeat.
@@ -124,9 +124,9 @@ pub(super) fn share(system: &System, _: Durations) -> Result<Measurements> {
     let records = SHARE_RECORDS.to_string();
     let arguments = ["--topic", TOPIC, "--group", GROUP, "--num-records", &records];
     let arguments = [&arguments[..], &["--timeout", SHARING_MAX_MS]].concat();
-    let printed = tool("ShareConsumerPerformance", &address, &arguments)?;
-    ensure!(!printed.contains("WARNING"), "the group did not read everything: {printed}");
-    let speed = printed.lines().find_map(|line| line.split(", ").nth(3)?.parse::<f64>().ok());
+    let output = tool("ShareConsumerPerformance", &address, &arguments)?;
+    ensure!(!output.contains("WARNING"), "the group did not read everything: {output}");
+    let speed = output.lines().find_map(|line| line.split(", ").nth(3)?.parse::<f64>().ok());
     let speed = speed.context("no throughput in the output of share-consumer-perf")?;
     Ok(Measurements::from([(name::JAVA_SHARE, speed)]))
 }

@@ -247,7 +247,7 @@ fn run_interleaved(
     options: &Options,
 ) -> Result<()> {
     let durations = options.durations();
-    let is_ours = matches!(options.against, Baseline::Binary(_));
+    let is_barnabas_baseline = matches!(options.against, Baseline::Binary(_));
     for run in 1..=options.runs() {
         for index in order(run) {
             let (Some(contender), Some(runs)) = (contenders.get(index), all.get_mut(index)) else {
@@ -257,7 +257,7 @@ fn run_interleaved(
             for (what, measure) in benchmarks {
                 match step(&format!("{name}: {what}"), || measure(system, durations)) {
                     // An earlier release may lack the feature.
-                    Err(error) if is_ours => println!("skipped: {error}"),
+                    Err(error) if is_barnabas_baseline => println!("skipped: {error}"),
                     measurements => add(runs, measurements?),
                 }
             }
@@ -298,7 +298,11 @@ fn add(runs: &mut Runs, measurements: Measurements) {
     }
 }
 
-fn print_table(options: &Options, [first, second]: &[Contender; 2], [theirs, ours]: &[Runs; 2]) {
+fn print_table(
+    options: &Options,
+    [first, second]: &[Contender; 2],
+    [baseline, candidate]: &[Runs; 2],
+) {
     let is_kafka = options.against == Baseline::Apache;
     println!(
         "\n{:<48} {:>20} {:>20} {:>7}  {}",
@@ -310,20 +314,20 @@ fn print_table(options: &Options, [first, second]: &[Contender; 2], [theirs, our
     );
     for (name, target) in TARGETS {
         let other = if let PerformanceTarget::ReferenceFor(other) = target { other } else { name };
-        let Some(own) = ours.get(name) else { continue };
-        let Some(theirs) = theirs.get(other) else {
-            println!("{name:<48} {:>20} {:>20}", "-", spread(own));
+        let Some(values) = candidate.get(name) else { continue };
+        let Some(baseline) = baseline.get(other) else {
+            println!("{name:<48} {:>20} {:>20}", "-", spread(values));
             continue;
         };
-        let ratio = median(own) / median(theirs);
+        let ratio = median(values) / median(baseline);
         println!(
             "{name:<48} {:>20} {:>20} {ratio:>6.2}x  {}",
-            spread(theirs),
-            spread(own),
+            spread(baseline),
+            spread(values),
             if is_kafka {
-                check_target(*target, median(own), ratio)
+                check_target(*target, median(values), ratio)
             } else {
-                compare_runs(name, theirs, own).to_owned()
+                compare_runs(name, baseline, values).to_owned()
             }
         );
     }
@@ -382,7 +386,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_target_is_met_or_missed() {
+    fn checks_performance_targets() {
         assert!(check_target(PerformanceTarget::RatioAtMost(0.35), 9.0, 0.34).ends_with("met"));
         assert!(check_target(PerformanceTarget::RatioAtMost(0.35), 9.0, 0.36).ends_with("MISSED"));
         assert!(check_target(PerformanceTarget::RatioAtLeast(1.5), 9.0, 1.6).ends_with("met"));

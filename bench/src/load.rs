@@ -25,9 +25,9 @@ const IN_FLIGHT: usize = 5;
 /// The record size and record count of produced batches.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BatchShape {
-    /// Bytes of a record's value.
+    /// The value size in bytes.
     pub record_bytes: usize,
-    /// Records of a batch.
+    /// Records per batch.
     pub batch_records: usize,
 }
 

@@ -176,9 +176,9 @@ pub(super) fn java_tools(system: &System, records: u32) -> Result<Measurements> 
         )
     };
     produce("50000")?;
-    let (printed, _, cpu) = timed(&server, || produce(&records))?;
-    let rate = number_before(&printed, " records/sec")
-        .context("no rate in the output of producer-perf")?;
+    let (output, _, cpu) = timed(&server, || produce(&records))?;
+    let rate =
+        number_before(&output, " records/sec").context("no rate in the output of producer-perf")?;
     let bytes = records.parse::<f64>()? * 1024.0;
     let consumed = tool(
         "ConsumerPerformance",
@@ -239,9 +239,9 @@ mod tests {
 
     #[test]
     fn parses_last_reported_rate() {
-        let printed = "10 records sent, 5.0 records/sec (0.01 MB/sec)\n\
+        let output = "10 records sent, 5.0 records/sec (0.01 MB/sec)\n\
                        200 records sent, 123.5 records/sec (0.12 MB/sec), 3 ms avg latency\n";
-        assert_eq!(number_before(printed, " records/sec"), Some(123.5));
+        assert_eq!(number_before(output, " records/sec"), Some(123.5));
         assert_eq!(number_before("nothing", " records/sec"), None);
     }
 }

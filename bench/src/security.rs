@@ -50,7 +50,7 @@ const ALLOW_ALL: [i8; 4] = [2, 3, 2, 3];
 /// Fails if the broker cannot be started or fails under load.
 pub(super) fn tls(system: &System, durations: Durations) -> Result<Measurements> {
     let names = [name::TLS_PRODUCE_CPU, name::TLS_PRODUCE_PEAK, name::TLS_CONSUME_CPU];
-    loads(&Listener::start(system, "SSL", &CIPHER)?, names, durations)
+    measure_throughput(&Listener::start(system, "SSL", &CIPHER)?, names, durations)
 }
 
 /// Throughput and CPU with TLS and SCRAM.
@@ -60,7 +60,7 @@ pub(super) fn tls(system: &System, durations: Durations) -> Result<Measurements>
 /// See [`tls`].
 pub(super) fn scram(system: &System, durations: Durations) -> Result<Measurements> {
     let names = [name::SASL_PRODUCE_CPU, name::SASL_PRODUCE_PEAK, name::SASL_CONSUME_CPU];
-    loads(&Listener::start(system, "SASL_SSL", &CIPHER)?, names, durations)
+    measure_throughput(&Listener::start(system, "SASL_SSL", &CIPHER)?, names, durations)
 }
 
 /// Throughput with many ACLs, relative to a broker without an authorizer.
@@ -99,7 +99,7 @@ pub(super) fn acls(system: &System, durations: Durations) -> Result<Measurements
     Ok(Measurements::from([(name::ACLS_PEAK, median(&shares))]))
 }
 
-fn loads(
+fn measure_throughput(
     listener: &Listener,
     names: [&'static str; 3],
     durations: Durations,

@@ -62,9 +62,9 @@ impl Files {
             for connection in 0..CONNECTIONS {
                 clients.push(scope.spawn(|| read(&address)));
                 let (stream, _) = listener.accept()?;
-                let own = self.paths.iter().skip(connection).step_by(CONNECTIONS);
-                let own: Vec<&Path> = own.map(PathBuf::as_path).collect();
-                servers.push(scope.spawn(move || serve(stream, &own)));
+                let paths = self.paths.iter().skip(connection).step_by(CONNECTIONS);
+                let paths: Vec<&Path> = paths.map(PathBuf::as_path).collect();
+                servers.push(scope.spawn(move || serve(stream, &paths)));
             }
             let panicked = |_| Failure::new("a thread panicked");
             let mut bytes = 0;
