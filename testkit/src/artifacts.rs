@@ -271,8 +271,10 @@ fn remap_path_flags() -> Vec<String> {
     let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cargo"));
     let cargo = std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home);
     let dirs = [(cargo.unwrap_or_default(), "/cargo"), (target(), "/target")];
-    let named = dirs.iter().filter(|(dir, _)| dir.is_absolute());
-    named.map(|(dir, name)| format!("--remap-path-prefix={}={name}", dir.display())).collect()
+    let absolute_dirs = dirs.iter().filter(|(dir, _)| dir.is_absolute());
+    absolute_dirs
+        .map(|(dir, name)| format!("--remap-path-prefix={}={name}", dir.display()))
+        .collect()
 }
 
 /// Builds packages from another source tree and returns the output directory. Uses the release

@@ -109,8 +109,8 @@ impl Broker {
             format!("barnabas.http.listener=127.0.0.1:{http_port}"),
             "offsets.topic.replication.factor=1".to_owned(),
         ];
-        let further = properties.iter().filter(|line| !line.starts_with("node.id="));
-        lines.extend(further.map(|&line| line.to_owned()));
+        let overrides = properties.iter().filter(|line| !line.starts_with("node.id="));
+        lines.extend(overrides.map(|&line| line.to_owned()));
         let file = dir.join("server.properties");
         fs::write(&file, lines.join("\n") + "\n").context(file.display())?;
         Ok(Self::new(binary, dir, [port, http_port]))
@@ -145,7 +145,7 @@ impl Broker {
         Ok(response)
     }
 
-    /// The process id, if it runs.
+    /// The process ID, if running.
     pub fn pid(&self) -> Option<u32> {
         self.process.as_ref().map(Child::id)
     }
@@ -211,7 +211,7 @@ impl Broker {
         }
     }
 
-    /// SIGKILL.
+    /// Kills the broker with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
             // The process may have exited already.
@@ -223,11 +223,11 @@ impl Broker {
     fn wait_until_ready(&mut self) -> Result<()> {
         let deadline = Instant::now() + START_TIMEOUT;
         while TcpStream::connect(self.address()).is_err() {
-            let ended = match &mut self.process {
+            let exit_status = match &mut self.process {
                 Some(child) => child.try_wait()?,
                 None => None,
             };
-            if let Some(status) = ended {
+            if let Some(status) = exit_status {
                 self.process = None;
                 return Err(Failure::new(format!(
                     "the broker exited with {status}{}",
@@ -235,7 +235,10 @@ impl Broker {
                 )));
             }
             if Instant::now() > deadline {
-                return Err(Failure::new(format!("the broker does not listen{}", self.tail())));
+                return Err(Failure::new(format!(
+                    "timed out waiting for the broker to listen{}",
+                    self.tail()
+                )));
             }
             std::thread::sleep(Duration::from_millis(2));
         }

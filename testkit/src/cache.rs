@@ -81,7 +81,7 @@ pub fn contains(name: &str, inputs: &[&[u8]]) -> bool {
     root().join(format!("{name}-{}", hash(inputs))).exists()
 }
 
-/// Sixteen hexadecimal digits for this content.
+/// Hashes the inputs to 16 hex digits.
 pub fn hash(parts: &[&[u8]]) -> String {
     let mut hasher = Sha256::new();
     for part in parts {
@@ -101,9 +101,9 @@ mod tests {
     #[test]
     fn concurrent_callers_build_once() {
         let root = tempfile::tempdir().unwrap();
-        let made = AtomicUsize::new(0);
+        let builds = AtomicUsize::new(0);
         let make = |dir: &Path| {
-            made.fetch_add(1, Ordering::Relaxed);
+            builds.fetch_add(1, Ordering::Relaxed);
             std::thread::sleep(Duration::from_millis(50));
             fs::write(dir.join("part"), "").context("part")
         };
@@ -115,6 +115,6 @@ mod tests {
                 });
             }
         });
-        assert_eq!(made.load(Ordering::Relaxed), 1);
+        assert_eq!(builds.load(Ordering::Relaxed), 1);
     }
 }

@@ -34,7 +34,7 @@ pub fn java_security(sources: &Path) -> Result<Command> {
     jvm(sources, "Security")
 }
 
-/// A class of `clients/java` or of Apache Kafka, in a JVM that has both.
+/// Builds a command that runs a class from `clients/java` or Apache Kafka.
 ///
 /// # Errors
 ///
@@ -87,12 +87,12 @@ pub fn kafka_libs() -> Result<PathBuf> {
     Ok(dir.join("libs"))
 }
 
-/// Flink with its connector for Kafka, which brings a Kafka client of its own, and a class of
-/// `clients/flink`.
+/// Builds a command that runs a class from `clients/flink`. Flink's Kafka connector bundles its own
+/// Kafka client.
 ///
 /// # Errors
 ///
-/// Fails if Maven cannot fetch them.
+/// Fails if Maven cannot fetch the dependencies.
 pub fn flink(sources: &Path, class: &str) -> Result<Command> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let sources = sources.join("flink");

@@ -148,7 +148,7 @@ impl Cluster {
         }
     }
 
-    /// Starts all nodes that do not run.
+    /// Starts all stopped nodes.
     ///
     /// # Errors
     ///
@@ -189,7 +189,7 @@ fn directory_id(node: i32) -> Uuid {
     Uuid(bytes)
 }
 
-/// Polls `holds` until it returns `Ok(None)`, and returns the elapsed time.
+/// Polls `condition` until it returns `Ok(None)`, and returns the elapsed time.
 ///
 /// # Errors
 ///
@@ -197,11 +197,11 @@ fn directory_id(node: i32) -> Uuid {
 pub fn until(
     what: &str,
     limit: Duration,
-    mut holds: impl FnMut() -> Result<Option<String>>,
+    mut condition: impl FnMut() -> Result<Option<String>>,
 ) -> Result<Duration> {
     let started_at = Instant::now();
     loop {
-        let seen = match holds() {
+        let seen = match condition() {
             Ok(None) => return Ok(started_at.elapsed()),
             Ok(Some(seen)) => seen,
             Err(error) => error.to_string(),

@@ -34,7 +34,7 @@ impl EarlierRelease {
     pub fn build(commit: &str) -> Result<Self> {
         let dir = cache::get_or_create("release", &[commit.as_bytes()], |dir| {
             let what = format!("build the release {commit:.7} (once, many minutes)");
-            progress::step(&what, || make(commit, dir))
+            progress::step(&what, || build_commit(commit, dir))
         })?;
         Ok(Self { dir })
     }
@@ -68,7 +68,7 @@ impl EarlierRelease {
     }
 }
 
-fn make(commit: &str, dir: &Path) -> Result<()> {
+fn build_commit(commit: &str, dir: &Path) -> Result<()> {
     let (sources, archive) = (dir.join(SOURCES), dir.join("sources.tar"));
     let mut git = Command::new("git");
     git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);

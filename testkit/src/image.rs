@@ -221,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broker_exposes_the_port_for_clients() {
+    fn broker_image_exposes_client_port() {
         let config = Image::of_broker("broker:1", Path::new("broker")).config("amd64", "", &[]);
         assert_eq!(config["config"]["ExposedPorts"], json!({"9092/tcp": {}}));
     }

@@ -18,13 +18,13 @@ const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct Kubernetes {
     kubeconfig: Option<PathBuf>,
-    programs: PathBuf,
+    bin_dir: PathBuf,
 }
 
 impl Kubernetes {
     /// Targets a local test cluster.
     pub fn of(cluster: &LocalCluster) -> Self {
-        Self { kubeconfig: Some(cluster.kubeconfig()), programs: cluster.bin_dir().to_owned() }
+        Self { kubeconfig: Some(cluster.kubeconfig()), bin_dir: cluster.bin_dir().to_owned() }
     }
 
     /// Targets the cluster of `KUBECONFIG` or `~/.kube/config`.
@@ -33,7 +33,7 @@ impl Kubernetes {
     ///
     /// Fails if kubectl and helm cannot be installed or built.
     pub fn current() -> Result<Self> {
-        Ok(Self { kubeconfig: None, programs: binaries::dir()? })
+        Ok(Self { kubeconfig: None, bin_dir: binaries::dir()? })
     }
 
     /// An API client, for operations that kubectl does not support.
@@ -126,11 +126,11 @@ impl Kubernetes {
     /// Fails if kubectl fails.
     pub fn get(&self, namespace: &str, object: &str) -> Result<Option<Value>> {
         let arguments = ["get", "-n", namespace, object, "--ignore-not-found", "-o", "json"];
-        let printed = self.kubectl(&arguments)?;
-        if printed.trim().is_empty() {
+        let stdout = self.kubectl(&arguments)?;
+        if stdout.trim().is_empty() {
             return Ok(None);
         }
-        Ok(Some(serde_json::from_str(&printed)?))
+        Ok(Some(serde_json::from_str(&stdout)?))
     }
 
     /// Waits until an object has a condition, as `kubectl wait --for=condition=` does.
@@ -155,7 +155,7 @@ impl Kubernetes {
         Ok(())
     }
 
-    /// Polls `holds` until it returns true, retrying on errors.
+    /// Polls `predicate` until it returns true, retrying on errors.
     ///
     /// # Errors
     ///
@@ -164,18 +164,18 @@ impl Kubernetes {
         &self,
         what: &str,
         limit: Duration,
-        mut holds: impl FnMut() -> Result<bool>,
+        mut predicate: impl FnMut() -> Result<bool>,
     ) -> Result<Duration> {
         let started_at = Instant::now();
         loop {
             let polled_at = Instant::now();
-            let held = holds();
-            if matches!(held, Ok(true)) {
+            let result = predicate();
+            if matches!(result, Ok(true)) {
                 return Ok(started_at.elapsed());
             }
             if started_at.elapsed() > limit {
-                let why = held.err().map(|error| format!(": {error}")).unwrap_or_default();
-                fail!("timed out after {} s waiting until {what}{why}", limit.as_secs());
+                let cause = result.err().map(|error| format!(": {error}")).unwrap_or_default();
+                fail!("timed out after {} s waiting until {what}{cause}", limit.as_secs());
             }
             // Most polls spawn a process. Sleep as long as the poll took, to leave CPU for the
             // cluster.
@@ -183,44 +183,44 @@ impl Kubernetes {
         }
     }
 
-    /// Waits until an object such as `kafkatopic/orders` satisfies `holds`. Uses a watch, because a
-    /// process per poll would overload a small machine.
+    /// Waits until an object such as `kafkatopic/orders` satisfies `predicate`. Uses a watch,
+    /// because a process per poll would overload a small machine.
     ///
     /// # Errors
     ///
-    /// Fails if `limit` elapses. The error includes the last error of `holds`.
+    /// Fails if `limit` elapses. The error includes the last error of `predicate`.
     pub fn until_object(
         &self,
         namespace: &str,
         object: &str,
         what: &str,
         limit: Duration,
-        mut holds: impl FnMut(&Value) -> Result<bool>,
+        mut predicate: impl FnMut(&Value) -> Result<bool>,
     ) -> Result<Duration> {
         let (kind, name) = object.split_once('/').context("object must be KIND/NAME")?;
         // When watching by name, kubectl misses a change right after the initial read.
         let selector = format!("--field-selector=metadata.name={name}");
         let started_at = Instant::now();
-        let mut why = String::new();
+        let mut cause = String::new();
         while let Some(left) = limit.checked_sub(started_at.elapsed()) {
             let timeout = format!("--request-timeout={}s", left.as_secs() + 1);
             let mut kubectl = self.command("kubectl");
             kubectl.args(["get", kind, "-n", namespace, &selector, "-o", "json", "--watch"]);
             kubectl.arg(timeout).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
             let mut watch = process::ChildGuard(kubectl.spawn().context("kubectl")?);
-            let printed = watch.0.stdout.take().context("no pipe from kubectl")?;
-            let states = serde_json::Deserializer::from_reader(BufReader::new(printed));
+            let stdout = watch.0.stdout.take().context("no pipe from kubectl")?;
+            let states = serde_json::Deserializer::from_reader(BufReader::new(stdout));
             for state in states.into_iter::<Value>().map_while(std::result::Result::ok) {
-                match holds(&state) {
+                match predicate(&state) {
                     Ok(true) => return Ok(started_at.elapsed()),
-                    Ok(false) => why.clear(),
-                    Err(error) => why = format!(": {error}"),
+                    Ok(false) => cause.clear(),
+                    Err(error) => cause = format!(": {error}"),
                 }
             }
             // The API server closes watches periodically.
             std::thread::sleep(POLL_INTERVAL_MIN);
         }
-        fail!("timed out after {} s waiting until {what}{why}", limit.as_secs())
+        fail!("timed out after {} s waiting until {what}{cause}", limit.as_secs())
     }
 
     /// Forwards a port of a pod or Service to this host until the result is dropped.
@@ -254,7 +254,7 @@ impl Kubernetes {
     }
 
     fn command(&self, name: &str) -> Command {
-        let mut command = Command::new(self.programs.join(name));
+        let mut command = Command::new(self.bin_dir.join(name));
         if let Some(kubeconfig) = &self.kubeconfig {
             command.env("KUBECONFIG", kubeconfig);
         }

@@ -120,7 +120,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// A thousand small records a second, with a default client.
+    /// Creates options for 1,000 small records per second with default timeouts.
     pub fn new(bootstrap: &[String], topic: &str, partitions: i32) -> Self {
         Self {
             bootstrap: bootstrap.to_vec(),
@@ -206,10 +206,11 @@ impl Load {
         let (stop, stopped) = oneshot::channel();
         let client = || Arc::new(Client::new(options));
         let clients = Clients { producing: client(), reading: client() };
-        let (own, used, shared) = (options.clone(), clients.clone(), Arc::clone(&history));
+        let (thread_options, thread_clients, thread_history) =
+            (options.clone(), clients.clone(), Arc::clone(&history));
         let thread = std::thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(run(&own, &used, &shared, stopped))
+            runtime.block_on(run(&thread_options, &thread_clients, &thread_history, stopped))
         });
         let partitions = (0..options.partitions).collect();
         let load = Self { clients, history, partitions, stop, thread };
@@ -282,7 +283,7 @@ impl Load {
         let _ignored = self.stop.send(());
         let verdict = self.thread.join().map_err(|_| Failure::new("the load panicked"))??;
         let history = self.history.lock().unpoisoned();
-        outcome(verdict, &history)
+        build_report(verdict, &history)
     }
 
     fn history(&self) -> MutexGuard<'_, History> {
@@ -290,7 +291,7 @@ impl Load {
     }
 }
 
-fn outcome(verdict: ConsistencyReport, history: &History) -> Result<LoadReport> {
+fn build_report(verdict: ConsistencyReport, history: &History) -> Result<LoadReport> {
     let mut latencies = Histogram::<u64>::new_with_bounds(1, LATENCY_MAX_MICROS, 3)
         .map_err(|error| Failure::new(format!("{error:?}")))?;
     for ack in history.acks() {
@@ -319,7 +320,7 @@ async fn run(
         tokio::spawn(Arc::clone(client).refresh_metadata());
     }
     let producer = producing.producer_id().await;
-    let (over, is_over) = watch::channel(false);
+    let (stop_consumers, consumers_stopped) = watch::channel(false);
     let (mut queues, mut producers, mut consumers) = (Vec::new(), JoinSet::new(), JoinSet::new());
     for partition in 0..options.partitions {
         let (due, records) = mpsc::unbounded_channel();
@@ -328,13 +329,13 @@ async fn run(
             PartitionProducer::new(producing, history, partition, bytes, producer, records).run(),
         );
         let reader = Reader::new(reading, partition);
-        consumers.spawn(reader.follow(Arc::clone(history), is_over.clone()));
+        consumers.spawn(reader.follow(Arc::clone(history), consumers_stopped.clone()));
         queues.push(due);
     }
     generate(options, history, &queues, stopped).await;
     drop(queues);
     producers.join_all().await;
-    over.send(true).context("no consumer is left")?;
+    stop_consumers.send(true).context("all consumers exited early")?;
     consumers.join_all().await;
 
     let mut logs = BTreeMap::new();

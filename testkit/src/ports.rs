@@ -24,13 +24,13 @@ pub fn free<const N: usize>() -> Result<[u16; N]> {
     let begin = u16::try_from(begin).unwrap_or(0);
     let mut ports = [0; N];
     // Keep the listeners open so that the ports are distinct.
-    let mut held = Vec::new();
+    let mut listeners = Vec::new();
     for port in &mut ports {
         for _ in 0..length {
             let step = NEXT.fetch_add(1, Ordering::Relaxed) % length;
             let candidate = RANGE.start + (begin + step) % length;
             if let Ok(listener) = TcpListener::bind(("127.0.0.1", candidate)) {
-                held.push(listener);
+                listeners.push(listener);
                 *port = candidate;
                 break;
             }

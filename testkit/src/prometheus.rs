@@ -148,14 +148,14 @@ impl Prometheus {
         let dir = TempDir::with_prefix("barnabas-prometheus-")?;
         let [port] = ports::free()?;
         let address = format!("127.0.0.1:{port}");
-        let own = json!({"job_name": "0", "static_configs": [{"targets": [address]}]});
+        let self_job = json!({"job_name": "0", "static_configs": [{"targets": [address]}]});
         let others = (1..).zip(targets).map(|(name, target)| target.job(name));
         // JSON is YAML, too.
         let interval = format!("{seconds}s");
         let configuration = json!({
             "global": {"scrape_interval": interval, "evaluation_interval": interval},
             "rule_files": [rules],
-            "scrape_configs": others.chain([own]).collect::<Vec<_>>(),
+            "scrape_configs": others.chain([self_job]).collect::<Vec<_>>(),
         });
         let file = dir.path().join("prometheus.yaml");
         fs::write(&file, configuration.to_string()).context(file.display())?;

@@ -132,11 +132,12 @@ impl LocalCluster {
         let mut cluster = Self { layout, record };
         if let Err(error) = cluster.start() {
             let logs = cluster.layout.logs();
-            let kept = Path::new(ROOT).join(format!("failed-{}", cluster.layout.slot));
-            let _replaced = fs::remove_dir_all(&kept);
-            let saved = fs::rename(&logs, &kept).is_ok();
+            let saved_logs = Path::new(ROOT).join(format!("failed-{}", cluster.layout.slot));
+            let _replaced = fs::remove_dir_all(&saved_logs);
+            let saved = fs::rename(&logs, &saved_logs).is_ok();
             cluster.down();
-            let hint = if saved { format!("\nlogs: {}", kept.display()) } else { String::new() };
+            let hint =
+                if saved { format!("\nlogs: {}", saved_logs.display()) } else { String::new() };
             fail!("{error}{hint}");
         }
         Ok(cluster)
@@ -214,7 +215,7 @@ impl LocalCluster {
         self.layout.logs()
     }
 
-    /// A command that runs inside its network namespace and resolves the cluster's names.
+    /// Builds a command that runs in the cluster's network namespace, with cluster DNS.
     pub fn inside(&self, program: &str) -> Command {
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.layout.slot.namespace(), program]);
@@ -407,8 +408,8 @@ impl LocalCluster {
     }
 
     fn start_provisioner(&self) -> Result<Daemon> {
-        let own = self.harness_binary()?;
-        let mut command = network::in_namespace(self.layout.slot, own);
+        let binary = self.harness_binary()?;
+        let mut command = network::in_namespace(self.layout.slot, binary);
         command.args(["bed", "provisioner", "--folder"]).arg(self.layout.dir("volumes")?);
         command.env("KUBECONFIG", self.kubeconfig());
         Daemon::start("provisioner", &mut command, &self.layout.logs())
@@ -421,11 +422,11 @@ impl LocalCluster {
     ///
     /// Fails if it cannot be copied.
     pub fn harness_binary(&self) -> Result<PathBuf> {
-        let own = self.layout.dir("programs")?.join("barnabas-e2e");
-        if !own.exists() {
-            fs::copy("/proc/self/exe", &own).context("copying this program")?;
+        let binary = self.layout.dir("programs")?.join("barnabas-e2e");
+        if !binary.exists() {
+            fs::copy("/proc/self/exe", &binary).context("copying this program")?;
         }
-        Ok(own)
+        Ok(binary)
     }
 
     fn add(&mut self, daemons: Vec<Daemon>) -> Result<()> {

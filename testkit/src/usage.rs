@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Context, Result};
 
 /// The number of `/proc/PID/stat` fields for a process's CPU time: `utime` and `stime`.
-const OWN: usize = 2;
+const PROCESS_FIELDS: usize = 2;
 /// Also includes `cutime` and `cstime`, for reaped children.
 const WITH_CHILDREN: usize = 4;
 
@@ -63,7 +63,7 @@ pub fn format_duration(time: Duration) -> String {
 /// Returns zero without `/proc`, so that timing never fails a run.
 fn cpu_with_children() -> Duration {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    cpu_of(&stat, WITH_CHILDREN).map_or(Duration::ZERO, Duration::from_secs_f64)
+    parse_cpu_seconds(&stat, WITH_CHILDREN).map_or(Duration::ZERO, Duration::from_secs_f64)
 }
 
 /// A process's user and system CPU seconds, over all threads.
@@ -72,8 +72,8 @@ fn cpu_with_children() -> Duration {
 ///
 /// Fails if the process is gone.
 pub fn cpu_seconds(pid: u32) -> Result<f64> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("the broker is gone")?;
-    cpu_of(&stat, OWN)
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("the process has exited")?;
+    parse_cpu_seconds(&stat, PROCESS_FIELDS)
 }
 
 /// Seconds of CPU that the calling thread has used.
@@ -82,11 +82,11 @@ pub fn cpu_seconds(pid: u32) -> Result<f64> {
 ///
 /// Fails if there is no `/proc`.
 pub fn thread_cpu_seconds() -> Result<f64> {
-    cpu_of(&fs::read_to_string("/proc/thread-self/stat")?, OWN)
+    parse_cpu_seconds(&fs::read_to_string("/proc/thread-self/stat")?, PROCESS_FIELDS)
 }
 
-fn cpu_of(stat: &str, times: usize) -> Result<f64> {
-    let (_, fields) = stat.rsplit_once(')').context("an unreadable /proc/PID/stat")?;
+fn parse_cpu_seconds(stat: &str, times: usize) -> Result<f64> {
+    let (_, fields) = stat.rsplit_once(')').context("malformed /proc/PID/stat")?;
     let ticks: Vec<f64> = fields
         .split_whitespace()
         .skip(11)
@@ -103,7 +103,8 @@ fn cpu_of(stat: &str, times: usize) -> Result<f64> {
 ///
 /// Fails if the process is gone.
 pub fn resident_mib(pid: u32) -> Result<f64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).context("the broker is gone")?;
+    let status =
+        fs::read_to_string(format!("/proc/{pid}/status")).context("the process has exited")?;
     let kib = status
         .lines()
         .find_map(|line| line.strip_prefix("VmRSS:"))
@@ -172,8 +173,12 @@ mod tests {
     #[test]
     fn separates_child_cpu_time() -> Result<()> {
         let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 250 50 500 100 20 0";
-        let (own, all) = (cpu_of(stat, OWN)?, cpu_of(stat, WITH_CHILDREN)?);
-        assert!(own > 0.0 && (all / own - 3.0).abs() < 1e-9, "{own} and {all}");
+        let (process_cpu, all) =
+            (parse_cpu_seconds(stat, PROCESS_FIELDS)?, parse_cpu_seconds(stat, WITH_CHILDREN)?);
+        assert!(
+            process_cpu > 0.0 && (all / process_cpu - 3.0).abs() < 1e-9,
+            "{process_cpu} and {all}"
+        );
         Ok(())
     }
 

@@ -47,7 +47,7 @@ impl UserFiles {
     ///
     /// Fails if the Secret is malformed or a file cannot be written.
     pub fn write(secret: &Value, dir: &Path) -> Result<Self> {
-        for (key, value) in secret["data"].as_object().context("a Secret without data")? {
+        for (key, value) in secret["data"].as_object().context("the Secret has no data")? {
             let value = STANDARD.decode(value.as_str().context(key)?).context(key)?;
             fs::write(dir.join(key), value).context(key)?;
         }
@@ -129,13 +129,13 @@ impl UserFiles {
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_root_certificates(trusted);
-        let (own, key) = (self.path("user.crt"), self.path("user.key"));
-        if !own.exists() {
+        let (cert_path, key) = (self.path("user.crt"), self.path("user.key"));
+        if !cert_path.exists() {
             let config = config.with_no_client_auth();
             return Ok(ClientSecurity { tls: Some(Arc::new(config)), login: Some(self.login()?) });
         }
         let mut chain = Vec::new();
-        for certificate in CertificateDer::pem_file_iter(own)? {
+        for certificate in CertificateDer::pem_file_iter(cert_path)? {
             chain.push(certificate?);
         }
         let config = config.with_client_auth_cert(chain, PrivateKeyDer::from_pem_file(key)?)?;
@@ -145,7 +145,7 @@ impl UserFiles {
     fn login(&self) -> Result<SaslCredentials> {
         let mechanism = Mechanism::from_name(&self.text("sasl.mechanisms")?);
         Ok(SaslCredentials {
-            mechanism: mechanism.context("an unknown mechanism")?,
+            mechanism: mechanism.context("unknown SASL mechanism")?,
             user: self.text("sasl.username")?,
             password: Secret::new(self.text("sasl.password")?),
         })

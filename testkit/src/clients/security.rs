@@ -11,7 +11,7 @@ use crate::{ensure, ports};
 
 /// A super user that authenticates with PLAIN.
 const ADMIN: &str = "admin";
-/// The user of the broker itself.
+/// The broker's principal name.
 const NODE: &str = "node";
 /// The prefix of all passwords, which must never appear in the log.
 const SECRET: &str = "only-clients-know";
@@ -199,7 +199,7 @@ impl Security {
         self.ca.dir()
     }
 
-    /// The file with the key and the certificate of a broker.
+    /// The path of the broker's PEM keystore.
     pub fn keystore(&self) -> String {
         format!("{}/{NODE}.pem", self.dir().display())
     }

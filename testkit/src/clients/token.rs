@@ -19,17 +19,17 @@ const CLASSES: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearer"
 
 /// Broker properties that make `listener` accept tokens signed by the JWKS file `keys`.
 pub fn properties(listener: &str, keys: &Path) -> [String; 5] {
-    let own = format!("listener.name.{listener}.oauthbearer.sasl");
+    let prefix = format!("listener.name.{listener}.oauthbearer.sasl");
     [
-        format!("{own}.jaas.config={CLASSES}LoginModule required;"),
-        format!("{own}.server.callback.handler.class={CLASSES}ValidatorCallbackHandler"),
+        format!("{prefix}.jaas.config={CLASSES}LoginModule required;"),
+        format!("{prefix}.server.callback.handler.class={CLASSES}ValidatorCallbackHandler"),
         format!("sasl.oauthbearer.jwks.endpoint.url=file://{}", keys.display()),
         format!("sasl.oauthbearer.expected.issuer={ISSUER}"),
         format!("sasl.oauthbearer.expected.audience={AUDIENCE}"),
     ]
 }
 
-/// The key of an issuer.
+/// A JWT issuer with its signing key.
 pub struct Issuer(EcdsaKeyPair);
 
 impl Issuer {
@@ -39,7 +39,7 @@ impl Issuer {
     ///
     /// Fails if key generation fails.
     pub fn new() -> Result<Self> {
-        EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).map(Self).map_err(failed)
+        EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).map(Self).map_err(crypto_error)
     }
 
     /// The public key as a JSON Web Key Set.
@@ -66,11 +66,12 @@ impl Issuer {
         });
         let part = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let signed = format!("{}.{}", part(&json!({"alg": "ES256", "kid": "1"})), part(&claims));
-        let signature = self.0.sign(&SystemRandom::new(), signed.as_bytes()).map_err(failed)?;
+        let signature =
+            self.0.sign(&SystemRandom::new(), signed.as_bytes()).map_err(crypto_error)?;
         Ok(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature.as_ref())))
     }
 }
 
-fn failed(error: aws_lc_rs::error::Unspecified) -> Failure {
-    Failure::new(format!("no key for tokens: {error}"))
+fn crypto_error(error: aws_lc_rs::error::Unspecified) -> Failure {
+    Failure::new(format!("token key generation or signing failed: {error}"))
 }

@@ -32,7 +32,7 @@ pub struct Node {
     /// `--initial-controllers`, the same for all nodes.
     voters: String,
     process: Option<Child>,
-    is_stopped: bool,
+    is_suspended: bool,
 }
 
 /// Writes each node's directory and configuration without starting it.
@@ -68,7 +68,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
                 controller: is_controller(id).then(|| format!("127.0.0.1:{}", ports[1])),
                 voters: voters.join(","),
                 process: None,
-                is_stopped: false,
+                is_suspended: false,
             };
             node.configure(plan, ports, &servers.join(","))?;
             Ok(node)
@@ -125,7 +125,7 @@ impl Node {
 
     /// Whether the process is running and not suspended.
     pub fn is_responsive(&self) -> bool {
-        self.process.is_some() && !self.is_stopped
+        self.process.is_some() && !self.is_suspended
     }
 
     /// The data directory.
@@ -133,7 +133,7 @@ impl Node {
         self.dir.join("data")
     }
 
-    /// The id of its metadata directory.
+    /// The ID of the node's metadata directory.
     pub fn directory_id(&self) -> Uuid {
         directory_id(self.id)
     }
@@ -157,18 +157,18 @@ impl Node {
         command.stdin(Stdio::null()).stdout(self.log()?).stderr(self.log()?);
         let name = command.get_program().to_string_lossy().into_owned();
         self.process = Some(command.spawn().context(name)?);
-        self.is_stopped = false;
+        self.is_suspended = false;
         Ok(())
     }
 
-    /// SIGKILL.
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
             // The process may have exited already.
             let _ignored = child.kill();
             let _ignored = child.wait();
         }
-        self.is_stopped = false;
+        self.is_suspended = false;
     }
 
     /// Suspends the process with SIGSTOP. Its connections stay open.
@@ -177,14 +177,14 @@ impl Node {
     ///
     /// Fails if the process keeps running.
     pub fn stop(&mut self) -> Result<()> {
-        self.is_stopped = true;
+        self.is_suspended = true;
         self.pid().map_or(Ok(()), process::stop_process)
     }
 
-    /// SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn resume(&mut self) {
         self.signal(Signal::CONT);
-        self.is_stopped = false;
+        self.is_suspended = false;
     }
 
     /// Sends a signal to the process.
@@ -226,8 +226,8 @@ impl Node {
     ///
     /// Fails if the process has exited. The error includes the log tail.
     pub fn must_be_alive(&mut self) -> Result<()> {
-        let ended = self.process.as_mut().map(Child::try_wait).transpose()?.flatten();
-        match ended {
+        let exit_status = self.process.as_mut().map(Child::try_wait).transpose()?.flatten();
+        match exit_status {
             Some(status) => {
                 self.process = None;
                 Err(Failure::new(format!("node {} exited: {status}{}", self.id, self.tail())))
@@ -236,11 +236,11 @@ impl Node {
         }
     }
 
-    /// Changes settings, for the next start: each is `name=value`.
+    /// Appends `name=value` configs, effective on the next start.
     ///
     /// # Errors
     ///
-    /// Fails if its file cannot be written.
+    /// Fails if `server.properties` cannot be written.
     pub fn set(&self, settings: &[String]) -> Result<()> {
         // As in Java, the last occurrence of a key wins.
         let mut file = File::options().append(true).open(self.properties())?;

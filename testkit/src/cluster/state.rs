@@ -106,9 +106,9 @@ impl Cluster {
         let running: Vec<i32> = self.running_brokers();
         until(&format!("every broker lists {count} brokers"), limit, || {
             for id in &running {
-                let known = self.connect(*id)?.brokers()?;
-                if known.len() != count {
-                    return Ok(Some(format!("broker {id} lists {known:?}")));
+                let broker_ids = self.connect(*id)?.brokers()?;
+                if broker_ids.len() != count {
+                    return Ok(Some(format!("broker {id} lists {broker_ids:?}")));
                 }
             }
             Ok(None)
@@ -126,7 +126,7 @@ impl Cluster {
         })
     }
 
-    /// Waits until every partition of a topic satisfies `holds` on every running broker.
+    /// Waits until every partition of a topic satisfies `predicate` on every running broker.
     ///
     /// # Errors
     ///
@@ -136,13 +136,13 @@ impl Cluster {
         topic: &str,
         what: &str,
         limit: Duration,
-        holds: impl Fn(&Partition) -> bool,
+        predicate: impl Fn(&Partition) -> bool,
     ) -> Result<Duration> {
         let running = self.running_brokers();
         until(&format!("{topic}: {what}"), limit, || {
             for id in &running {
                 let state = self.connect(*id)?.topic_state(topic)?;
-                if let Some(partition) = state.iter().find(|partition| !holds(partition)) {
+                if let Some(partition) = state.iter().find(|partition| !predicate(partition)) {
                     return Ok(Some(format!("broker {id} sees {partition:?}")));
                 }
             }

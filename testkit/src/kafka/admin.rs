@@ -131,8 +131,8 @@ impl Connection {
         for topic in response.topics {
             let code = topic.error_code;
             let exists = code == ErrorCode::NONE || code == ErrorCode::TOPIC_ALREADY_EXISTS;
-            let why = topic.error_message.unwrap_or_default();
-            ensure!(exists, "failed to create {name}: {code:?} {why}");
+            let message = topic.error_message.unwrap_or_default();
+            ensure!(exists, "failed to create {name}: {code:?} {message}");
         }
         Ok(())
     }

@@ -38,7 +38,9 @@ impl Socket {
     ///
     /// Fails if the connection or the handshake fails.
     pub fn connect_with_tls(address: &str, host: &str, config: &Arc<ClientConfig>) -> Result<Self> {
-        let Self::Plain(mut stream) = Self::connect(address)? else { fail!("encrypted already") };
+        let Self::Plain(mut stream) = Self::connect(address)? else {
+            fail!("expected a plaintext socket")
+        };
         let host = ServerName::try_from(host.to_owned())?;
         let mut session = ClientConnection::new(Arc::clone(config), host)?;
         while session.is_handshaking() {

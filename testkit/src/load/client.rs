@@ -178,8 +178,8 @@ impl Client {
                 let index = partition.partition_index;
                 let reported = Leader { id: partition.leader_id, epoch: partition.leader_epoch };
                 // Ignore stale leader epochs from a lagging broker.
-                match view.leader(index).filter(|known| known.epoch > reported.epoch) {
-                    Some(known) => new.leaders.insert(index, known),
+                match view.leader(index).filter(|cached| cached.epoch > reported.epoch) {
+                    Some(cached) => new.leaders.insert(index, cached),
                     None if reported.id >= 0 => new.leaders.insert(index, reported),
                     None => None,
                 };
@@ -192,8 +192,8 @@ impl Client {
 
     fn least_loaded(&self) -> String {
         let view = self.view.borrow();
-        let known = view.brokers.values().chain(&self.bootstrap);
-        let least = known.min_by_key(|address| self.connections.load_of(address));
+        let addresses = view.brokers.values().chain(&self.bootstrap);
+        let least = addresses.min_by_key(|address| self.connections.load_of(address));
         least.cloned().unwrap_or_default()
     }
 }

@@ -117,11 +117,11 @@ impl ConnectionPool {
         let state = Arc::new(State::default());
         let (host, port) = address.rsplit_once(':').ok_or(NoResponse)?;
         let (host, port) = (host.to_owned(), port.parse().map_err(|_| NoResponse)?);
-        let (dialer, shown, limit) =
+        let (dialer, task_state, limit) =
             (Arc::clone(dialer), Arc::clone(&state), self.timeouts.connect);
         tokio::spawn(async move {
             if let Ok(Ok(stream)) = timeout(limit, dialer.dial(&host, port)).await {
-                shown.is_connected.store(true, Ordering::Relaxed);
+                task_state.is_connected.store(true, Ordering::Relaxed);
                 run(stream, queue, limit).await;
             }
         });
@@ -235,8 +235,10 @@ async fn read_response(
     loop {
         if let Some(size) = buffer.first_chunk::<4>() {
             let size = usize::try_from(i32::from_be_bytes(*size)).ok()?;
-            if let Some(whole) = size.checked_add(4).filter(|whole| buffer.len() >= *whole) {
-                let frame = buffer.split_to(whole).freeze();
+            if let Some(frame_len) =
+                size.checked_add(4).filter(|frame_len| buffer.len() >= *frame_len)
+            {
+                let frame = buffer.split_to(frame_len).freeze();
                 return Some(frame.slice(4..));
             }
         }

@@ -183,15 +183,15 @@ impl History {
     }
 
     fn compare(&self, logs: &BTreeMap<i32, Vec<(i64, Id)>>, report: &mut ConsistencyReport) {
-        let held: BTreeMap<(i32, i64), Id> = logs
+        let stored: BTreeMap<(i32, i64), Id> = logs
             .iter()
             .flat_map(|(partition, log)| log.iter().map(|(o, id)| ((*partition, *o), *id)))
             .collect();
-        for (place, id) in &self.seen {
-            let now = held.get(place);
+        for (position, id) in &self.seen {
+            let now = stored.get(position);
             if now != Some(id) {
                 count(&mut report.changed, &mut report.wrong, || {
-                    format!("changed: {}@{} was {id:?}, is {now:?}", place.0, place.1)
+                    format!("changed: {}@{} was {id:?}, is {now:?}", position.0, position.1)
                 });
             }
         }
@@ -241,26 +241,26 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_record_is_found() {
+    fn detects_lost_record() {
         let report = verify_log(&two_acked(), &[(0, id(0, 0))]);
         assert_eq!((report.lost, report.changed), (1, 1));
         assert!(!report.is_safe());
     }
 
     #[test]
-    fn a_duplicate_is_found() {
+    fn detects_duplicate() {
         let report = verify_log(&two_acked(), &[(0, id(0, 0)), (1, id(0, 1)), (2, id(0, 1))]);
         assert_eq!((report.duplicated, report.misordered), (1, 0));
     }
 
     #[test]
-    fn a_swap_is_found() {
+    fn detects_reordering() {
         let report = verify_log(&two_acked(), &[(0, id(0, 1)), (1, id(0, 0))]);
         assert_eq!((report.misordered, report.changed), (1, 2));
     }
 
     #[test]
-    fn an_offset_with_two_records_is_found() {
+    fn detects_conflicting_records_at_offset() {
         let mut history = two_acked();
         history.observe(0, 1, id(0, 7));
         assert!(!verify_log(&history, &[(0, id(0, 0)), (1, id(0, 1))]).is_safe());

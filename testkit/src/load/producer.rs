@@ -133,8 +133,8 @@ impl PartitionProducer {
         while self.hold.is_none() && self.failed_batches.is_empty() {
             // Retries are sent one at a time.
             let limit = if self.retry_queue.is_empty() { IN_FLIGHT } else { 1 };
-            let nothing = self.retry_queue.is_empty() && self.unbatched.is_empty();
-            if nothing || self.in_flight.len() >= limit {
+            let is_drained = self.retry_queue.is_empty() && self.unbatched.is_empty();
+            if is_drained || self.in_flight.len() >= limit {
                 return;
             }
             let Some(leader) = self.client.leader(self.partition) else {

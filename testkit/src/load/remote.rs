@@ -47,7 +47,7 @@ impl Remote {
     ///
     /// Fails if a partition does not acknowledge in time.
     pub fn mark(&mut self) -> Result<Duration> {
-        let commands = self.commands.as_mut().context("the load is over")?;
+        let commands = self.commands.as_mut().context("the load generator has already stopped")?;
         commands.write_all(b"mark\n")?;
         let line = self.read_response()?;
         let micros = line.parse().map_err(|_| Failure::new(line))?;

@@ -42,7 +42,7 @@ fn components(package: &str, tree: &str, lock: &str) -> Vec<Value> {
         let line = line.strip_suffix(" (*)").unwrap_or(line);
         let Some((name, rest)) = line.split_once(" v") else { continue };
         let Some((version, licence)) = rest.split_once('|') else { continue };
-        let is_ours = version.contains(' ');
+        let is_workspace_crate = version.contains(' ');
         let version = version.split(' ').next().unwrap_or_default();
         if name == package {
             continue;
@@ -53,7 +53,7 @@ fn components(package: &str, tree: &str, lock: &str) -> Vec<Value> {
             let expression = licence.replace('/', " OR ");
             component["licenses"] = json!([{"expression": expression}]);
         }
-        if !is_ours {
+        if !is_workspace_crate {
             // Some parsers decode `+` as a space, and others reject it.
             let encoded = version.replace('+', "%2B");
             component["purl"] = json!(format!("pkg:cargo/{name}@{encoded}"));
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plus_is_encoded_only_in_the_url_of_a_package() {
+    fn encodes_plus_only_in_purl() {
         let found = components("barnabas-cli", "lz4-sys v1.11.1+lz4-1.10.0|MIT\n", "");
         assert_eq!(found[0]["version"], "1.11.1+lz4-1.10.0");
         assert_eq!(found[0]["purl"], "pkg:cargo/lz4-sys@1.11.1%2Blz4-1.10.0");

@@ -142,26 +142,31 @@ mod tests {
     /// The files of an archive.
     fn files_of(archive: &[u8]) -> BTreeMap<String, Vec<u8>> {
         let mut files = BTreeMap::new();
-        for entry in tar::Archive::new(archive).entries().expect("an archive") {
-            let mut entry = entry.expect("an entry");
-            let path = entry.path().expect("a path").display().to_string();
+        for entry in tar::Archive::new(archive).entries().expect("archive should be valid") {
+            let mut entry = entry.expect("entry should be valid");
+            let path = entry.path().expect("entry should have a path").display().to_string();
             let mut content = Vec::new();
-            entry.read_to_end(&mut content).expect("its content");
+            entry.read_to_end(&mut content).expect("entry should be readable");
             files.insert(path, content);
         }
         files
     }
 
     #[test]
-    fn every_blob_is_found_by_digest() {
-        let program = tempfile::NamedTempFile::new().expect("a file");
+    fn resolves_blobs_by_digest() {
+        let program = tempfile::NamedTempFile::new().expect("temp file should be created");
         let image = || Image::of_broker("registry/broker:1", program.path());
         let commit = Commit { hash: "abc".to_owned(), time: "2026-01-01T00:00:00Z".to_owned() };
         let images = [(Architecture::Amd64, image()), (Architecture::Arm64, image())];
-        let packed = pack(&commit, &images).expect("made");
-        assert!(packed == pack(&commit, &images).expect("made"), "the bytes differ");
+        let packed = pack(&commit, &images).expect("images should pack");
+        assert!(
+            packed == pack(&commit, &images).expect("images should pack"),
+            "archives should be reproducible"
+        );
         let files = files_of(&packed);
-        let read = |path: &str| -> Value { serde_json::from_slice(&files[path]).expect("JSON") };
+        let read = |path: &str| -> Value {
+            serde_json::from_slice(&files[path]).expect("blob should be JSON")
+        };
         let follow = |descriptor: &Value| read(&blob_path(descriptor));
         let top = read("index.json");
         let index_descriptor = &top["manifests"][0];
@@ -183,14 +188,16 @@ mod tests {
         for (at, (architecture, tag)) in tags.into_iter().enumerate() {
             let found = &docker_manifests[at];
             assert_eq!(found["RepoTags"], json!([tag]));
-            let config = read(found["Config"].as_str().expect("a path"));
+            let config = read(found["Config"].as_str().expect("config should be a path"));
             assert_eq!(config["architecture"], architecture);
-            assert!(files.contains_key(found["Layers"][0].as_str().expect("a path")));
+            assert!(
+                files.contains_key(found["Layers"][0].as_str().expect("layer should be a path"))
+            );
         }
     }
 
     #[test]
-    fn each_architecture_gets_its_own_program() -> Result<()> {
+    fn unpacks_binary_per_architecture() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let commit = Commit { hash: "abc".to_owned(), time: "2026-01-01T00:00:00Z".to_owned() };
         let both = [Architecture::Amd64, Architecture::Arm64];

@@ -21,9 +21,13 @@ impl LocalCluster {
     pub fn kill_node(&self, name: &str) -> Result<()> {
         let node = self.node(name)?;
         let stored = Self::find(self.name())?.context("the test cluster no longer exists")?;
-        let own = [node.kubelet_name(), node.runtime_name()];
-        let daemons: Vec<_> =
-            stored.record.daemons.iter().filter(|daemon| own.contains(&daemon.name)).collect();
+        let daemon_names = [node.kubelet_name(), node.runtime_name()];
+        let daemons: Vec<_> = stored
+            .record
+            .daemons
+            .iter()
+            .filter(|daemon| daemon_names.contains(&daemon.name))
+            .collect();
         for daemon in &daemons {
             daemon.signal(Signal::KILL);
         }
@@ -47,8 +51,8 @@ impl LocalCluster {
     pub fn start_node(&self, name: &str) -> Result<()> {
         let node = self.node(name)?;
         let mut stored = Self::find(self.name())?.context("the test cluster no longer exists")?;
-        let own = [node.kubelet_name(), node.runtime_name()];
-        stored.record.daemons.retain(|daemon| !own.contains(&daemon.name));
+        let daemon_names = [node.kubelet_name(), node.runtime_name()];
+        stored.record.daemons.retain(|daemon| !daemon_names.contains(&daemon.name));
         stored.add(vec![node.start_runtime()?])?;
         stored.add(vec![node.start_kubelet()?])
     }

@@ -142,7 +142,7 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// The processes of its pods.
+    /// The PIDs of the node's pod processes.
     pub(super) fn processes(self) -> Vec<u32> {
         processes_in(&self.cgroup())
     }
@@ -166,7 +166,7 @@ impl<'a> Node<'a> {
         format!("{}-{}", self.layout.slot.namespace(), self.name())
     }
 
-    /// The shims of this node's containers: they name its socket on their command line.
+    /// The PIDs of the node's containerd shims, identified by the socket on their command line.
     fn shims(self) -> Vec<u32> {
         let socket = self.socket().display().to_string();
         let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
@@ -313,7 +313,7 @@ fn create_cgroups(name: &str) -> Result<()> {
     for hierarchy in hierarchies {
         let group = hierarchy.join(name);
         fs::create_dir_all(&group).context(group.display())?;
-        // A cpuset of version 1 starts empty, and an empty one admits no process.
+        // A cgroup v1 cpuset starts empty and cannot run processes until it is configured.
         for file in ["cpuset.cpus", "cpuset.mems"] {
             if let Ok(value) = fs::read_to_string(hierarchy.join(file))
                 && group.join(file).exists()

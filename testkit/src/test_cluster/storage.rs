@@ -132,11 +132,11 @@ impl Provisioner {
         let Some(current) = capacity.and_then(|capacity| capacity.get("storage")) else {
             return Ok(());
         };
-        let wanted = requested(claim);
-        if wanted == *current || is_too_large(&wanted) {
+        let requested_size = requested(claim);
+        if requested_size == *current || is_too_large(&requested_size) {
             return Ok(());
         }
-        let size = BTreeMap::from([("storage", &wanted)]);
+        let size = BTreeMap::from([("storage", &requested_size)]);
         let patch = Patch::Merge(json!({"spec": {"capacity": size}}));
         let volumes: Api<PersistentVolume> = Api::all(self.client.clone());
         volumes.patch(volume, &PatchParams::default(), &patch).await?;
@@ -144,17 +144,18 @@ impl Provisioner {
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), &namespace);
         let patch = Patch::Merge(json!({"status": {"capacity": size}}));
         claims.patch_status(&claim.name_any(), &PatchParams::default(), &patch).await?;
-        println!("grew {volume} from {} to {}", current.0, wanted.0);
+        println!("grew {volume} from {} to {}", current.0, requested_size.0);
         Ok(())
     }
 
     async fn volume(&self, volume: &PersistentVolume) -> Result<()> {
         let phase = volume.status.as_ref().and_then(|status| status.phase.as_deref());
-        let ours = volume.annotations().get(PROVISIONED_BY).is_some_and(|by| by == PROVISIONER);
+        let is_managed =
+            volume.annotations().get(PROVISIONED_BY).is_some_and(|by| by == PROVISIONER);
         let spec = volume.spec.as_ref();
         let policy = spec.and_then(|spec| spec.persistent_volume_reclaim_policy.as_deref());
         let deleting = volume.metadata.deletion_timestamp.is_some();
-        if !ours || deleting || phase != Some("Released") || policy != Some("Delete") {
+        if !is_managed || deleting || phase != Some("Released") || policy != Some("Delete") {
             return Ok(());
         }
         let name = volume.name_any();
