@@ -20,10 +20,10 @@ use barnabas_testkit::results::Tally;
 pub fn run(broker: &Path) -> Tally {
     thread::scope(|scope| {
         // This test mostly waits, so it runs concurrently.
-        let behind = scope.spawn(|| lag::run(broker));
+        let lag_test = scope.spawn(|| lag::run(broker));
         let mut tally = run_sequential(broker);
         tally.check("consumer lag (concurrent)", || {
-            behind.join().map_err(|_| Failure::new("its thread panicked"))?
+            lag_test.join().map_err(|_| Failure::new("the lag test thread panicked"))?
         });
         tally
     })

@@ -58,7 +58,7 @@ struct Responses {
 /// One result per system.
 struct Both<T> {
     apache: T,
-    ours: T,
+    barnabas: T,
 }
 
 /// Compares the responses of `binary` with Apache Kafka's. With `print`, prints them all.
@@ -75,23 +75,23 @@ pub fn run(binary: &Path, print: bool) -> Result<Tally> {
         let open = scope.spawn(|| query_open(&system));
         (query_closed(server, &system, &rows), open.join())
     });
-    let Both { apache, ours } = closed?;
+    let Both { apache, barnabas } = closed?;
     let open = open.map_err(|_| Failure::new("the thread querying the open nodes panicked"))??;
     let mut tally = Tally::default();
     for (index, row) in rows.iter().enumerate() {
         let is_of_row = |response: &&UserResponse| response.probe.row == index;
-        let theirs: Vec<_> = apache.rows.iter().filter(is_of_row).collect();
-        let mut wrong: Vec<String> = check_permissions(row, &theirs).into_iter().collect();
-        let pairs = theirs.into_iter().zip(ours.rows.iter().filter(is_of_row));
-        wrong.extend(pairs.filter_map(|(theirs, ours)| compare(row, theirs, ours, print)));
-        tally.add(wrong.first().map_or(Tally::ONE, |first| Tally::failure(first)));
+        let kafka: Vec<_> = apache.rows.iter().filter(is_of_row).collect();
+        let mut mismatch: Vec<String> = check_permissions(row, &kafka).into_iter().collect();
+        let pairs = kafka.into_iter().zip(barnabas.rows.iter().filter(is_of_row));
+        mismatch.extend(pairs.filter_map(|(kafka, barnabas)| compare(row, kafka, barnabas, print)));
+        tally.add(mismatch.first().map_or(Tally::ONE, |first| Tally::failure(first)));
     }
-    tally.add(acls::compare("ACLs", &apache.acls, &ours.acls, print));
-    tally.add(acls::compare(&format!("ACLs, {OPEN}"), &open.apache, &open.ours, print));
+    tally.add(acls::compare("ACLs", &apache.acls, &barnabas.acls, print));
+    tally.add(acls::compare(&format!("ACLs, {OPEN}"), &open.apache, &open.barnabas, print));
     if open.apache == apache.acls {
-        let idle = format!("{OPEN} has no effect on Apache Kafka");
-        println!("{idle}");
-        tally.add(Tally::failure(&idle));
+        let message = format!("{OPEN} has no effect on Apache Kafka");
+        println!("{message}");
+        tally.add(Tally::failure(&message));
     }
     Ok(tally)
 }
@@ -101,9 +101,9 @@ fn query_closed(apache: Server, system: &System, rows: &[Row]) -> Result<Both<Re
     let responses =
         progress::step("querying Apache Kafka", || query_all(&System::Apache, &apache, rows))?;
     drop(apache);
-    let ours =
+    let barnabas =
         progress::step("querying Barnabas", || query_all(system, &start(system, rows)?, rows))?;
-    Ok(Both { apache: responses, ours })
+    Ok(Both { apache: responses, barnabas })
 }
 
 /// Tests the ACL sets on nodes configured with [`OPEN`].
@@ -113,7 +113,7 @@ fn query_open(system: &System) -> Result<Both<Vec<SetResponses>>> {
         let server = Server::start(system, &users, &format!("{OPEN}\n"))?;
         acls::query(&server).context(format!("{} with {OPEN}", system.name()))
     };
-    Ok(Both { apache: query(&System::Apache)?, ours: query(system)? })
+    Ok(Both { apache: query(&System::Apache)?, barnabas: query(system)? })
 }
 
 /// Starts a node with credentials for all test users.
@@ -159,30 +159,35 @@ fn query(
 /// Prints and returns an error if the row's permissions do not affect the response.
 fn check_permissions(row: &Row, responses: &[&UserResponse]) -> Option<String> {
     let responses_to = |user| responses.iter().filter(move |response| response.probe.user == user);
-    let is_idle = !row.permissions.is_empty()
+    let has_no_effect = !row.permissions.is_empty()
         && responses_to(User::Authorized)
             .zip(responses_to(User::NoAcls))
             .all(|(one, other)| one.summary == other.summary);
-    is_idle.then(|| {
+    has_no_effect.then(|| {
         let Row { api, version, what, permissions, .. } = row;
-        let wrong =
+        let mismatch =
             format!("{api} {version} {what}: {permissions:?} have no effect on Apache Kafka");
-        println!("{wrong}");
-        wrong
+        println!("{mismatch}");
+        mismatch
     })
 }
 
 /// Prints and returns a difference without a known reason.
-fn compare(row: &Row, theirs: &UserResponse, ours: &UserResponse, print: bool) -> Option<String> {
-    let Probe { side, user, .. } = theirs.probe;
+fn compare(
+    row: &Row,
+    kafka: &UserResponse,
+    barnabas: &UserResponse,
+    print: bool,
+) -> Option<String> {
+    let Probe { side, user, .. } = kafka.probe;
     if !known_differences::is_comparable(row.api, side) {
         return None;
     }
-    let expected = known_differences::expected(row.api, side, user, &theirs.summary);
-    let is_equal = expected == ours.summary && !expected.starts_with(NOT_SENT);
-    let mut responses = format!("{}\n  Apache Kafka  {}", name(row, theirs.probe), theirs.summary);
+    let expected = known_differences::expected(row.api, side, user, &kafka.summary);
+    let is_equal = expected == barnabas.summary && !expected.starts_with(NOT_SENT);
+    let mut responses = format!("{}\n  Apache Kafka  {}", name(row, kafka.probe), kafka.summary);
     if !is_equal {
-        responses += &format!("\n  Barnabas      {}", ours.summary);
+        responses += &format!("\n  Barnabas      {}", barnabas.summary);
     }
     if print || !is_equal {
         println!("{responses}");

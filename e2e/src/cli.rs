@@ -162,11 +162,11 @@ fn names(table: &Value) -> Vec<&str> {
 /// Uses a closed port to check that no broker is contacted.
 fn version(cli: &Cli<'_>) -> Result<()> {
     let [port] = ports::free()?;
-    let alone = Cli { program: cli.program, bootstrap: format!("127.0.0.1:{port}") };
-    let text = alone.run("version")?;
-    let option = alone.run("--version")?;
+    let offline_cli = Cli { program: cli.program, bootstrap: format!("127.0.0.1:{port}") };
+    let text = offline_cli.run("version")?;
+    let option = offline_cli.run("--version")?;
     ensure!(text == option, "{text:?} is not what --version prints: {option:?}");
-    let found = alone.json("version")?;
+    let found = offline_cli.json("version")?;
     let version = found[0]["version"].as_str().unwrap_or_default();
     ensure!(text == format!("barnabas {version}\n"), "{found} is not in {text:?}");
     Ok(())
@@ -212,8 +212,8 @@ fn status(cli: &Cli<'_>) -> Result<()> {
         let reports_disk = |broker: &Value| {
             broker["freeGib"].is_number() && broker["freePercent"].as_i64() <= Some(100)
         };
-        let is_known = brokers.len() == 3 && brokers.iter().all(reports_disk) && leaders == 1;
-        Ok((!is_known).then(|| found.to_string()))
+        let is_reported = brokers.len() == 3 && brokers.iter().all(reports_disk) && leaders == 1;
+        Ok((!is_reported).then(|| found.to_string()))
     })?;
     Ok(())
 }
@@ -257,7 +257,7 @@ fn groups(cli: &Cli<'_>) -> Result<()> {
     ensure!(moved == expected, "would move {moved}");
     let found = cli.json("group describe readers")?;
     ensure!(found["groups"][0]["lag"] == 2, "the lag is not 2: {found}");
-    ages(cli, started_at)?;
+    check_time_lag(cli, started_at)?;
     let first = cli.json("top groups --seconds 1 --max 1")?;
     let expected = json!([{"name": "readers", "state": "Empty", "lag": 2, "perSecond": 0}]);
     ensure!(first == expected, "unexpected top group: {first}");
@@ -267,12 +267,12 @@ fn groups(cli: &Cli<'_>) -> Result<()> {
     until("the topic size is reported", VISIBLE_TIMEOUT, || {
         let topics = cli.json("top topics --seconds 1")?;
         let found = topics.as_array().into_iter().flatten().find(|topic| topic["name"] == "read");
-        let is_known = found
+        let is_reported = found
             .is_some_and(|topic| topic["bytes"].as_i64() > Some(0) && topic["bytesPerSecond"] == 0);
-        Ok((!is_known).then(|| topics.to_string()))
+        Ok((!is_reported).then(|| topics.to_string()))
     })?;
     cli.run("topic trim read --to 2")?;
-    ages(cli, started_at)?;
+    check_time_lag(cli, started_at)?;
     cli.run("group reset readers --to end")?;
     let found = cli.json("group describe readers")?;
     ensure!(found["groups"][0]["lagSeconds"] == 0, "expected lagSeconds 0: {found}");
@@ -286,7 +286,7 @@ fn groups(cli: &Cli<'_>) -> Result<()> {
 
 /// Checks that the time lag grows but never exceeds the topic's age, even if the first unread
 /// records were deleted.
-fn ages(cli: &Cli<'_>, started_at: Instant) -> Result<()> {
+fn check_time_lag(cli: &Cli<'_>, started_at: Instant) -> Result<()> {
     until("the records are 2 s old", VISIBLE_TIMEOUT, || {
         let found = cli.json("group describe readers")?;
         let age = found["groups"][0]["lagSeconds"].as_u64();
@@ -301,10 +301,10 @@ fn configs(cli: &Cli<'_>) -> Result<()> {
     cli.run("config alter broker default --set log.retention.ms=7200000")?;
     until("the config is applied", VISIBLE_TIMEOUT, || {
         let found = cli.json("config describe broker default")?;
-        let has_it = found.as_array().is_some_and(|all| {
+        let is_applied = found.as_array().is_some_and(|all| {
             all.iter().any(|it| it["name"] == "log.retention.ms" && it["value"] == "7200000")
         });
-        Ok((!has_it).then(|| found.to_string()))
+        Ok((!is_applied).then(|| found.to_string()))
     })?;
     let wrong = "config alter broker default --set log.retention.ms=long --dry-run";
     ensure!(cli.exit_code(wrong)? == Some(1), "a retention of `long` was accepted");

@@ -16,7 +16,7 @@ use barnabas_testkit::results::Tally;
 use barnabas_testkit::{ensure, process};
 
 /// How long one client may take.
-const CLIENT_MAX: Duration = Duration::from_secs(1_800);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(1_800);
 
 /// Broker configs for fast rebalances, which members detect through heartbeats.
 const QUICK: &[&str] = &[
@@ -30,20 +30,20 @@ const QUICK: &[&str] = &[
 struct Client {
     name: &'static str,
     prepare: fn(&Path) -> Result<Command>,
-    lacks: &'static [AuthMethod],
+    unsupported_auth: &'static [AuthMethod],
 }
 
 const CLIENTS: &[Client] = &[
     // kcat has no option for an OAuth token.
-    Client { name: "kcat", prepare: clients::kcat, lacks: &[AuthMethod::OauthBearer] },
+    Client { name: "kcat", prepare: clients::kcat, unsupported_auth: &[AuthMethod::OauthBearer] },
     // Covered by `SECURITY`.
-    Client { name: "java", prepare: clients::java, lacks: &AuthMethod::ALL },
-    Client { name: "confluent-kafka", prepare: clients::confluent_kafka, lacks: &[] },
-    Client { name: "aiokafka", prepare: clients::aiokafka, lacks: &[] },
-    Client { name: "kafkajs", prepare: clients::kafkajs, lacks: &[] },
-    Client { name: "sarama", prepare: clients::sarama, lacks: &[] },
-    Client { name: "segmentio", prepare: clients::segmentio, lacks: &[] },
-    Client { name: "rdkafka", prepare: clients::rdkafka, lacks: &[] },
+    Client { name: "java", prepare: clients::java, unsupported_auth: &AuthMethod::ALL },
+    Client { name: "confluent-kafka", prepare: clients::confluent_kafka, unsupported_auth: &[] },
+    Client { name: "aiokafka", prepare: clients::aiokafka, unsupported_auth: &[] },
+    Client { name: "kafkajs", prepare: clients::kafkajs, unsupported_auth: &[] },
+    Client { name: "sarama", prepare: clients::sarama, unsupported_auth: &[] },
+    Client { name: "segmentio", prepare: clients::segmentio, unsupported_auth: &[] },
+    Client { name: "rdkafka", prepare: clients::rdkafka, unsupported_auth: &[] },
 ];
 
 /// The client that also presents a certificate from an untrusted CA.
@@ -77,9 +77,9 @@ pub fn run(target: &BrokerSource<'_>, only: &[&str]) -> Result<Tally> {
         BrokerSource::Binary(_) => &[metrics::NAME, SECURITY],
         BrokerSource::Bootstrap(_) => &[],
     };
-    let mut known = names().chain(with_own_broker.iter().copied());
+    let mut check_names = names().chain(with_own_broker.iter().copied());
     let is_chosen = |name: &str| only.is_empty() || only.iter().any(|part| name.contains(part));
-    ensure!(known.any(is_chosen), "no client matches");
+    ensure!(check_names.any(is_chosen), "no client matches");
     let dir = tempfile::tempdir()?;
     let matrix = Matrix {
         sources: barnabas_testkit::repository().join("e2e/clients"),
@@ -134,8 +134,10 @@ impl Matrix<'_> {
             }
         }
         if let Some(secured) = &self.secured {
-            let ways = AuthMethod::ALL.into_iter().filter(|way| !client.lacks.contains(way));
-            command.args(secured.security.files(&ways.collect::<Vec<_>>())?);
+            let methods = AuthMethod::ALL
+                .into_iter()
+                .filter(|method| !client.unsupported_auth.contains(method));
+            command.args(secured.security.files(&methods.collect::<Vec<_>>())?);
             if client.name == UNTRUSTED_CLIENT {
                 command.arg(secured.security.untrusted_client_file()?);
             }
@@ -197,7 +199,7 @@ fn run_with_timeout(command: &mut Command, dir: &Path) -> Result<String> {
         .stderr(file)
         .spawn()
         .context(command.get_program().to_string_lossy())?;
-    let deadline = Instant::now() + CLIENT_MAX;
+    let deadline = Instant::now() + CLIENT_TIMEOUT;
     let status = loop {
         if let Some(status) = child.try_wait()? {
             break Some(status);
@@ -213,7 +215,7 @@ fn run_with_timeout(command: &mut Command, dir: &Path) -> Result<String> {
     match status {
         Some(status) if status.success() => Ok(printed),
         Some(status) => Err(Failure::new(format!("{status}\n{}", failures(&printed)))),
-        None => Err(Failure::new(format!("timed out after {CLIENT_MAX:?}\n{printed}"))),
+        None => Err(Failure::new(format!("timed out after {CLIENT_TIMEOUT:?}\n{printed}"))),
     }
 }
 

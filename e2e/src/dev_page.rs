@@ -14,18 +14,18 @@ use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{artifacts, ensure, ports};
 
 /// Browsers that can run headless.
-const BROWSERS: [&str; 3] = ["chromium", SMALLEST, "google-chrome"];
+const BROWSERS: [&str; 3] = ["chromium", HEADLESS_SHELL, "google-chrome"];
 /// Name of both the binary and its Debian package.
-const SMALLEST: &str = "chromium-headless-shell";
+const HEADLESS_SHELL: &str = "chromium-headless-shell";
 /// Changes the page title if it is not escaped.
 const MARKUP: &str = "<img src=x onerror=\"document.title='changed'\">\
      <script>document.title='changed'</script>";
 const TOPIC: &str = "markup";
 /// Occurrences of the markup: a value, a key, a header and a group.
-const PLACES: usize = 4;
-const START_MAX: Duration = Duration::from_secs(60);
+const OCCURRENCES: usize = 4;
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// Browser timeout in seconds.
-const BROWSER_MAX: &str = "120";
+const BROWSER_TIMEOUT: &str = "120";
 /// Window width and height.
 const WINDOW: [u64; 2] = [1200, 900];
 
@@ -49,7 +49,7 @@ pub fn run(broker: &Path) -> Result<()> {
         .stdout(log.try_clone()?)
         .stderr(log);
     let _dev = ChildGuard(dev.spawn().context(broker.display())?);
-    until("the page is served", START_MAX, || {
+    until("the page is served", START_TIMEOUT, || {
         Ok(TcpStream::connect(("127.0.0.1", page)).err().map(|error| error.to_string()))
     })?;
     let (bootstrap, header) = (format!("127.0.0.1:{port}"), format!("header={MARKUP}"));
@@ -59,7 +59,7 @@ pub fn run(broker: &Path) -> Result<()> {
     Connection::open(&bootstrap)?.commit(MARKUP, TOPIC, 0, 0)?;
     let url = format!("http://127.0.0.1:{page}/");
     let shown = browse(browser, dir.path(), WINDOW, "--dump-dom", &url)?;
-    let is_text = shown.matches("&lt;img src=x").count() == PLACES && !shown.contains("<img");
+    let is_text = shown.matches("&lt;img src=x").count() == OCCURRENCES && !shown.contains("<img");
     ensure!(is_text && shown.contains("<title>Barnabas</title>"), "unexpected DOM:\n{shown}");
     println!("ok    markup in records and group names is escaped in {browser}");
     let picture = artifacts::target().join("page.png");
@@ -77,7 +77,8 @@ pub fn install_browser() -> Result<()> {
     if browser().is_some() {
         return Ok(());
     }
-    packages::ensure(&[(SMALLEST, SMALLEST)]).context("install Chromium or Google Chrome")
+    packages::ensure(&[(HEADLESS_SHELL, HEADLESS_SHELL)])
+        .context("install Chromium or Google Chrome")
 }
 
 /// The browser of this machine, if it has one.
@@ -110,7 +111,7 @@ fn browse(
     let mut command = Command::new("timeout");
     // Chromium's sandbox does not support root, and the tests run as root.
     command
-        .args([BROWSER_MAX, browser, "--headless", "--no-sandbox", "--disable-gpu"])
+        .args([BROWSER_TIMEOUT, browser, "--headless", "--no-sandbox", "--disable-gpu"])
         .arg(format!("--user-data-dir={}", dir.join("browser").display()))
         .arg(format!("--window-size={width},{height}"))
         .args(["--virtual-time-budget=5000", action, url]);

@@ -41,17 +41,19 @@ impl Page {
     /// # Errors
     ///
     /// Fails if the page is missing or does not match the table.
-    pub fn open(name: &'static str, reader: DocTest) -> Result<Self> {
+    pub fn open(name: &'static str, test: DocTest) -> Result<Self> {
         let path = barnabas_testkit::repository().join(name);
         let text = fs::read_to_string(&path).context(path.display())?;
-        Self::read(name, &text, rows(name), reader)
+        Self::read(name, &text, rows(name), test)
     }
 
-    fn read(name: &'static str, text: &str, rows: &[Row], reader: DocTest) -> Result<Self> {
-        let own = coverage(name, text, rows)?.into_iter();
-        let own = own.filter(|(_, fate)| *fate == Coverage::RunBy(reader)).map(|(block, _)| block);
+    fn read(name: &'static str, text: &str, rows: &[Row], test: DocTest) -> Result<Self> {
+        let assigned = coverage(name, text, rows)?.into_iter();
+        let assigned = assigned
+            .filter(|(_, block_coverage)| *block_coverage == Coverage::RunBy(test))
+            .map(|(block, _)| block);
         let others = blocks(text).into_iter().filter(|block| block.language != COMMANDS);
-        Ok(Self { name, configurations: others.collect(), commands: own.collect() })
+        Ok(Self { name, configurations: others.collect(), commands: assigned.collect() })
     }
 
     /// Returns the first configuration or manifest that contains `part`.
@@ -121,10 +123,10 @@ pub fn coverage(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Cove
     let mut found = Vec::new();
     for block in blocks(text).into_iter().filter(|block| block.language == COMMANDS) {
         let row = rows.next().filter(|(part, _)| block.text.contains(part));
-        let Some((_, fate)) = row else {
+        let Some((_, block_coverage)) = row else {
             fail!("{name}:{}: this block has no row in {table}", block.line)
         };
-        found.push((block, *fate));
+        found.push((block, *block_coverage));
     }
     if let Some((part, _)) = rows.next() {
         fail!("{name} has no more commands, and {table} has `{part}`");
@@ -171,8 +173,8 @@ mod tests {
         assert_eq!(page.configuration("a=")?, "a=b\n");
         assert_eq!(page.configuration("c:")?, "c: d\n");
         assert!(page.configuration("pwd").is_err());
-        let forgotten = page.end().unwrap_err().to_string();
-        assert!(forgotten.contains("page.md:8"), "{forgotten}");
+        let error = page.end().unwrap_err().to_string();
+        assert!(error.contains("page.md:8"), "{error}");
         assert_eq!(page.run(&shell, "echo")?, "here\n");
         page.end()
     }

@@ -24,7 +24,7 @@ const PARTITIONS: i32 = 6;
 /// Timeout for the cluster to recover fully from a fault.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for sends to resume after a fault.
-const RESUMED_MAX: Duration = Duration::from_secs(45);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(45);
 /// Factor by which a goal may be missed, to allow for slower machines.
 const SLACK: f64 = 2.5;
 
@@ -81,19 +81,19 @@ struct Report {
 /// # Errors
 ///
 /// Fails if a name is unknown or the file cannot be written.
-pub fn run(setting: RunOptions<'_>, names: &[String], json: Option<&Path>) -> Result<Tally> {
+pub fn run(options: RunOptions<'_>, names: &[String], json: Option<&Path>) -> Result<Tally> {
     if let Some(name) = names.iter().find(|name| !FAULTS.iter().any(|f| f.name == **name)) {
-        let known: Vec<&str> = FAULTS.iter().map(|fault| fault.name).collect();
+        let valid_names: Vec<&str> = FAULTS.iter().map(|fault| fault.name).collect();
         return Err(Failure::new(format!(
             "unknown fault {name}; expected one of {}",
-            known.join(", ")
+            valid_names.join(", ")
         )));
     }
     let chosen = |name: &str| names.is_empty() || names.iter().any(|n| n == name);
     let mut tally = Tally::default();
     let mut reports = Vec::new();
     for fault in FAULTS.iter().filter(|fault| chosen(fault.name)) {
-        reports.push(run_fault(setting, fault, &mut tally));
+        reports.push(run_fault(options, fault, &mut tally));
     }
     if let Some(path) = json {
         std::fs::write(path, serde_json::to_vec_pretty(&reports)?).context(path.display())?;
@@ -105,39 +105,50 @@ pub fn run(setting: RunOptions<'_>, names: &[String], json: Option<&Path>) -> Re
 /// times are only printed, so this suits a build with assertions on a busy machine.
 ///
 /// # Errors
-/// When the cluster does not recover, or records are lost, duplicated or reordered.
-pub fn kill_leaders_untimed(setting: RunOptions<'_>) -> Result<()> {
-    let mut figures = leaders::kill(setting)?;
-    figures.iter_mut().filter(|figure| figure.unit == "s").for_each(|time| time.goal = None);
-    check_goals(setting, &figures)
+///
+/// Fails if the cluster does not recover, or records are lost, duplicated or reordered.
+pub fn kill_leaders_untimed(options: RunOptions<'_>) -> Result<()> {
+    let mut measurements = leaders::kill(options)?;
+    measurements
+        .iter_mut()
+        .filter(|measurement| measurement.unit == "s")
+        .for_each(|time| time.goal = None);
+    check_goals(options, &measurements)
 }
 
-fn run_fault(setting: RunOptions<'_>, fault: &Fault, tally: &mut Tally) -> Report {
+fn run_fault(options: RunOptions<'_>, fault: &Fault, tally: &mut Tally) -> Report {
     println!("  {} …", fault.name);
     let started_at = Instant::now();
-    let (mut figures, mut failure) = (Vec::new(), None);
+    let (mut measurements, mut failure) = (Vec::new(), None);
     tally.check(fault.name, || {
-        let outcome = (fault.run)(setting).and_then(|measured| {
-            figures = measured;
-            check_goals(setting, &figures)
+        let outcome = (fault.run)(options).and_then(|measured| {
+            measurements = measured;
+            check_goals(options, &measurements)
         });
         failure = outcome.as_ref().err().map(ToString::to_string);
         outcome
     });
     let seconds = started_at.elapsed().as_secs_f64();
-    Report { fault: fault.name, system: setting.system.name(), seconds, figures, failure }
+    Report {
+        fault: fault.name,
+        system: options.system.name(),
+        seconds,
+        figures: measurements,
+        failure,
+    }
 }
 
 /// Prints measurements and checks their goals. Goals do not apply to Apache Kafka.
-fn check_goals(setting: RunOptions<'_>, figures: &[Measurement]) -> Result<()> {
-    for figure in figures {
-        println!("    {figure}");
+fn check_goals(options: RunOptions<'_>, measurements: &[Measurement]) -> Result<()> {
+    for measurement in measurements {
+        println!("    {measurement}");
     }
-    let is_off =
-        |figure: &&Measurement| figure.goal.is_some_and(|goal| figure.value > goal * SLACK);
-    match figures.iter().find(is_off) {
-        Some(figure) if setting.system.is_barnabas() => {
-            Err(Failure::new(format!("far off the goal: {figure}")))
+    let is_off = |measurement: &&Measurement| {
+        measurement.goal.is_some_and(|goal| measurement.value > goal * SLACK)
+    };
+    match measurements.iter().find(is_off) {
+        Some(measurement) if options.system.is_barnabas() => {
+            Err(Failure::new(format!("far off the goal: {measurement}")))
         }
         _ => Ok(()),
     }
@@ -158,12 +169,13 @@ impl Measurement {
         sorted.sort_unstable();
         let at = |share: usize| sorted.get((sorted.len() * share / 100).min(sorted.len() - 1));
         let count = u32::try_from(sorted.len()).unwrap_or(u32::MAX);
-        let mut figures = vec![Self::new(&format!("{name}, times"), f64::from(count), "", None)];
+        let mut measurements =
+            vec![Self::new(&format!("{name}, times"), f64::from(count), "", None)];
         if let (Some(p50), Some(p99)) = (at(50), at(99)) {
-            figures.push(Self::seconds(&format!("{name}, p50"), *p50, None));
-            figures.push(Self::seconds(&format!("{name}, p99"), *p99, Some(goal)));
+            measurements.push(Self::seconds(&format!("{name}, p50"), *p50, None));
+            measurements.push(Self::seconds(&format!("{name}, p99"), *p99, Some(goal)));
         }
-        figures
+        measurements
     }
 }
 
@@ -183,13 +195,13 @@ impl std::fmt::Display for Measurement {
 /// duplicated, reordered or modified.
 fn under_load<T>(
     plan: &ClusterOptions<'_>,
-    patience: Timeouts,
+    timeouts: Timeouts,
     work: impl FnOnce(&mut Cluster, &Load) -> Result<T>,
 ) -> Result<(T, LoadReport)> {
     let mut cluster = Cluster::start(plan)?;
     cluster.create(TOPIC, PARTITIONS, &[])?;
     let mut options = Options::new(&cluster.bootstrap(), TOPIC, PARTITIONS);
-    options.timeouts = patience;
+    options.timeouts = timeouts;
     let load = Load::start(&options).map_err(|error| cluster.with_log_tails(&error))?;
     let result = work(&mut cluster, &load).map_err(|error| cluster.with_log_tails(&error))?;
     let outcome = load.finish().map_err(|error| cluster.with_log_tails(&error))?;
@@ -201,12 +213,12 @@ fn under_load<T>(
 fn load_measurements(outcome: &LoadReport) -> Vec<Measurement> {
     #[expect(clippy::cast_precision_loss, reason = "far below 2^52")]
     let number = |name: &str, value: usize, goal| Measurement::new(name, value as f64, "", goal);
-    let verdict = &outcome.verdict;
+    let report = &outcome.verdict;
     vec![
-        number("records acknowledged", verdict.acked, None),
-        number("sends failed", verdict.failed, Some(0.0)),
-        number("lost", verdict.lost, Some(0.0)),
-        number("duplicated", verdict.duplicated, Some(0.0)),
+        number("records acknowledged", report.acked, None),
+        number("sends failed", report.failed, Some(0.0)),
+        number("lost", report.lost, Some(0.0)),
+        number("duplicated", report.duplicated, Some(0.0)),
         Measurement::new("due to acknowledged, p50", outcome.p50_ms, "ms", None),
         Measurement::new("due to acknowledged, p99", outcome.p99_ms, "ms", None),
         Measurement::new("due to acknowledged, longest", outcome.max_ms, "ms", None),

@@ -36,7 +36,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("group.streams.num.standby.replicas", "1"),
 ];
 /// Additional configs for a single broker.
-const ALONE: &[(&str, &str)] =
+const SINGLE_BROKER_SETTINGS: &[(&str, &str)] =
     &[("transaction.state.log.replication.factor", "1"), ("transaction.state.log.min.isr", "1")];
 
 /// A framework test.
@@ -65,21 +65,26 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// # Errors
 ///
 /// Fails if a name is unknown.
-pub fn run(setting: RunOptions<'_>, names: &[String]) -> Result<Tally> {
-    let known: Vec<&str> = self::names().collect();
-    let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
-    ensure!(unknown.is_none(), "unknown case {unknown:?}; expected one of {}", known.join(", "));
+pub fn run(options: RunOptions<'_>, names: &[String]) -> Result<Tally> {
+    let valid_names: Vec<&str> = self::names().collect();
+    let unknown = names.iter().find(|name| !valid_names.contains(&name.as_str()));
+    ensure!(
+        unknown.is_none(),
+        "unknown case {unknown:?}; expected one of {}",
+        valid_names.join(", ")
+    );
     let mut tally = Tally::default();
     for case in CASES.iter().filter(|c| names.is_empty() || names.iter().any(|n| n == c.name)) {
         println!("  {} …", case.name);
-        tally.check(case.name, || (case.run)(setting));
+        tally.check(case.name, || (case.run)(options));
     }
     Ok(tally)
 }
 
 /// A broker that is its own controller.
 fn alone(system: &System) -> Result<Cluster> {
-    let (controllers, properties) = (Controllers::Combined, [SETTINGS, ALONE].concat());
+    let (controllers, properties) =
+        (Controllers::Combined, [SETTINGS, SINGLE_BROKER_SETTINGS].concat());
     Cluster::start(&ClusterOptions { system, brokers: 1, controllers, properties: &properties })
 }
 

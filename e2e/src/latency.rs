@@ -44,24 +44,28 @@ impl Latencies {
     /// background load hits either server at random.
     pub(crate) fn slowdown(&self, part: usize) -> f64 {
         let longer = self.loaded.len() / part;
-        all_but(longer, &self.loaded).div_duration_f64(all_but(longer / 4, &self.idle))
+        trimmed_max(longer, &self.loaded).div_duration_f64(trimmed_max(longer / 4, &self.idle))
     }
 
     /// Formats median and p99 of both servers with their ratios. [`Latencies::slowdown`] is lower,
     /// because it uses a higher baseline percentile.
     pub(crate) fn summary(&self) -> String {
-        let figure = |(name, part): (&str, usize)| {
+        let format_percentile = |(name, part): (&str, usize)| {
             let [idle, loaded] =
-                [&self.idle, &self.loaded].map(|waits| all_but(waits.len() / part, waits));
+                [&self.idle, &self.loaded].map(|waits| trimmed_max(waits.len() / part, waits));
             let ratio = loaded.div_duration_f64(idle);
             format!("{name} {idle:.2?} alone, {loaded:.2?} beside others ({ratio:.2} times)")
         };
-        format!("{}: {}", self.what, [("median", 2), ("p99", 100)].map(figure).join(", "))
+        format!(
+            "{}: {}",
+            self.what,
+            [("median", 2), ("p99", 100)].map(format_percentile).join(", ")
+        )
     }
 }
 
 /// Returns the maximum after dropping the `longer` largest samples.
-fn all_but(longer: usize, sorted: &[Duration]) -> Duration {
+fn trimmed_max(longer: usize, sorted: &[Duration]) -> Duration {
     sorted[sorted.len() - 1 - longer]
 }
 
@@ -86,8 +90,8 @@ mod tests {
     #[test]
     fn summary_shows_both_latencies_and_their_ratio() {
         let [idle, loaded] = [2, 3].map(|ms| vec![Duration::from_millis(ms); 200]);
-        let figures = Latencies { what: "a request", loaded, idle }.summary();
+        let summary = Latencies { what: "a request", loaded, idle }.summary();
         let p99 = "p99 2.00ms alone, 3.00ms beside others (1.50 times)";
-        assert!(figures.ends_with(p99), "{figures}");
+        assert!(summary.ends_with(p99), "{summary}");
     }
 }

@@ -16,7 +16,7 @@ use barnabas_testkit::{clients, ensure, fail, progress};
 use self::server::{Running, Server};
 
 /// Timeout for a client command, which may wait for a transaction to expire.
-const CLIENT_MAX: Duration = Duration::from_secs(1_800);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// Upper bound on the timeout of a transaction that is left to expire.
 const TIMEOUT_MAX: Duration = Duration::from_secs(900);
 /// Maximum number of differing lines to print.
@@ -29,7 +29,7 @@ const LINES_SHOWN: usize = 20;
 /// Fails if data is lost or changed, or a broker does not start.
 pub fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let ours = System::Barnabas(binary.to_owned());
+    let system = System::Barnabas(binary.to_owned());
     let server = Server::format(dir.path())?;
 
     let mut kafka = server.start(&System::Apache)?;
@@ -39,9 +39,9 @@ pub fn run(binary: &Path) -> Result<()> {
     let mut kafka = server.start(&System::Apache)?;
     let before = leave_open(&server, &mut kafka)?;
 
-    let mut barnabas = server.start(&ours)?;
+    let mut barnabas = server.start(&system)?;
     compare("taken over from Apache Kafka", &before, &dump(&server)?)?;
-    aborted(&settle(&server, &ours)?, 1)?;
+    check_aborted(&settle(&server, &system)?, 1)?;
     progress::step("Barnabas: more of everything", || client(&server, &["add"]))?;
     let before = leave_open(&server, &mut barnabas)?;
 
@@ -49,11 +49,11 @@ pub fn run(binary: &Path) -> Result<()> {
     compare("taken back by Apache Kafka", &before, &dump(&server)?)?;
     progress::step("Apache Kafka: more of everything", || client(&server, &["add"]))?;
     let what = "Apache Kafka: the open transactions end";
-    aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
+    check_aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
     let before = dump(&server)?;
     kafka.terminate()?;
 
-    let mut barnabas = server.start(&ours)?;
+    let mut barnabas = server.start(&system)?;
     compare("taken over once more", &before, &dump(&server)?)?;
     barnabas.terminate()
 }
@@ -71,10 +71,10 @@ fn leave_open(server: &Server, node: &mut Running) -> Result<String> {
 
 /// Waits for the open transactions to end and returns the resulting state. Concurrently compares
 /// tool output on a separate node.
-fn settle(server: &Server, ours: &System) -> Result<String> {
+fn settle(server: &Server, system: &System) -> Result<String> {
     println!("  Barnabas: the open transactions end; meanwhile, on another node:");
     let (tools, settled) = std::thread::scope(|scope| {
-        let tools = scope.spawn(|| outputs::run(ours));
+        let tools = scope.spawn(|| outputs::run(system));
         let settled = client(server, &["settled"]);
         (tools.join(), settled)
     });
@@ -83,7 +83,7 @@ fn settle(server: &Server, ours: &System) -> Result<String> {
 }
 
 /// Checks that `times` rounds of open transactions were aborted and later records survived.
-fn aborted(settled: &str, times: usize) -> Result<()> {
+fn check_aborted(settled: &str, times: usize) -> Result<()> {
     let behind = settled.matches("behind it").count();
     ensure!(behind == times, "a record after a transaction was lost:\n{settled}");
     ensure!(!settled.contains("of the open"), "an open transaction was committed:\n{settled}");
@@ -97,7 +97,7 @@ fn aborted(settled: &str, times: usize) -> Result<()> {
 /// Dumps the client-visible state.
 fn dump(server: &Server) -> Result<String> {
     let dump = client(server, &["dump"])?;
-    ensure!(dump.lines().count() > 1_000, "hardly anything was printed:\n{dump}");
+    ensure!(dump.lines().count() > 1_000, "the dump is too short:\n{dump}");
     Ok(dump)
 }
 
@@ -118,7 +118,7 @@ fn run_with_timeout(command: &mut Command, output: &Path) -> Result<String> {
         .stdout(std::fs::File::create(output)?)
         .stderr(std::fs::File::create(&errors)?)
         .spawn()?;
-    let deadline = Instant::now() + CLIENT_MAX;
+    let deadline = Instant::now() + CLIENT_TIMEOUT;
     let status = loop {
         match child.try_wait()? {
             Some(status) => break Some(status),
@@ -136,7 +136,7 @@ fn run_with_timeout(command: &mut Command, output: &Path) -> Result<String> {
     let errors = std::fs::read_to_string(errors)?;
     match status {
         Some(status) => Err(Failure::new(format!("{status}\n{errors}"))),
-        None => Err(Failure::new(format!("timed out after {CLIENT_MAX:?}\n{errors}"))),
+        None => Err(Failure::new(format!("timed out after {CLIENT_TIMEOUT:?}\n{errors}"))),
     }
 }
 
@@ -145,11 +145,11 @@ fn compare(what: &str, before: &str, after: &str) -> Result<()> {
         println!("ok    {what}: {} lines are equal", after.lines().count());
         return Ok(());
     }
-    let only = |of: &str, other: &str| -> String {
+    let difference = |dump: &str, other: &str| -> String {
         let other: std::collections::HashSet<&str> = other.lines().collect();
-        let lines = of.lines().filter(|line| !other.contains(line));
+        let lines = dump.lines().filter(|line| !other.contains(line));
         lines.take(LINES_SHOWN).fold(String::new(), |text, line| format!("{text}\n  {line}"))
     };
-    let (lost, added) = (only(before, after), only(after, before));
+    let (lost, added) = (difference(before, after), difference(after, before));
     fail!("{what}: the client-visible state differs\nbefore:{lost}\nafter:{added}")
 }

@@ -94,16 +94,16 @@ impl Topics {
         mut create_topic: impl FnMut(&str, i32) -> Result<()>,
     ) -> Result<()> {
         let started_at = Instant::now();
-        let mut made = 0;
+        let mut created = 0;
         for (topic, size) in self.all() {
-            if made > 0 && started_at.elapsed() > time {
-                println!("  {made} partitions, as many as could be created in {time:?}");
+            if created > 0 && started_at.elapsed() > time {
+                println!("  {created} partitions, as many as could be created in {time:?}");
                 break;
             }
             create_topic(&topic, size)?;
-            made += size;
+            created += size;
         }
-        self.count = made;
+        self.count = created;
         Ok(())
     }
 }
@@ -133,8 +133,8 @@ impl Meter {
     }
 }
 
-fn count(things: usize) -> f64 {
-    f64::from(u32::try_from(things).unwrap_or(u32::MAX))
+fn count(value: usize) -> f64 {
+    f64::from(u32::try_from(value).unwrap_or(u32::MAX))
 }
 
 fn row(what: &str, value: f64, unit: &str) {

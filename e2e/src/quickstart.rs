@@ -16,7 +16,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missed_budget_is_shown() {
+    fn reports_missed_budget() {
         let shown = |ms| format_with_budget(Duration::from_millis(ms), ("they are Ready", 60));
         assert_eq!(shown(21_500), "they are Ready: 21.5 s, budget 60 s");
         assert_eq!(shown(61_500), "they are Ready: 61.5 s, budget 60 s: missed");

@@ -72,7 +72,7 @@ fn attack(binary: &Path, tally: &mut Tally) -> Result<()> {
         tally.check(name, || {
             let responses = probe.responses();
             // Hold the hostile connections open until the well-behaved client has been served.
-            let _held = attack(broker.address())?;
+            let _streams = attack(broker.address())?;
             probe.wait_for(responses + 20)?;
             let growth = usage::resident_mib(pid)? - before;
             println!("    {growth:+.0} MiB");
@@ -89,25 +89,25 @@ fn attack(binary: &Path, tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
-/// Frames whose length is beyond any limit, negative or larger than what follows, each with arrays
-/// that claim two thousand million elements.
+/// Sends frames with oversized, negative or overstated lengths, and arrays that claim two billion
+/// elements.
 fn absurd_lengths(address: SocketAddr) -> Result<Vec<TcpStream>> {
-    let mut held = Vec::new();
+    let mut streams = Vec::new();
     for length in [i32::MAX, i32::MIN, -1, 0, 1, 200 << 20, 99 << 20] {
         for body in [&b""[..], &[0, 3, 0, 9, 0, 0, 0, 1, 255, 255, 0, 255, 255, 255, 255, 15]] {
             let mut stream = connect(address)?;
             // The broker may legitimately disconnect before the write completes.
             let _closed = stream.write_all(&length.to_be_bytes());
             let _closed = stream.write_all(body);
-            held.push(stream);
+            streams.push(stream);
         }
     }
-    Ok(held)
+    Ok(streams)
 }
 
 /// Sends the first half of requests of each size.
 fn half_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
-    let mut held = Vec::new();
+    let mut streams = Vec::new();
     for (size, count) in HALVES {
         let half = vec![0; size / 2];
         for _ in 0..count {
@@ -116,10 +116,10 @@ fn half_requests(address: SocketAddr) -> Result<Vec<TcpStream>> {
             stream.write_all(&i32::try_from(size)?.to_be_bytes())?;
             // Data beyond the broker's memory budget stays in the socket.
             let _unread = stream.write_all(&half);
-            held.push(stream);
+            streams.push(stream);
         }
     }
-    Ok(held)
+    Ok(streams)
 }
 
 /// Announces large requests but sends only a few bytes.

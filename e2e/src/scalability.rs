@@ -117,11 +117,12 @@ fn grow(
     };
     let ((first, first_cpu), (second, second_cpu)) = (half(0..count / 2)?, half(count / 2..count)?);
     std::thread::sleep(SETTLED);
-    let each = (usage::resident_mib(pid)? - before) * 1_024.0 / f64::from(u32::try_from(count)?);
+    let kib_each =
+        (usage::resident_mib(pid)? - before) * 1_024.0 / f64::from(u32::try_from(count)?);
     let cpu = usage::cpu_seconds(pid)?;
     std::thread::sleep(IDLE);
     let idle = 100.0 * (usage::cpu_seconds(pid)? - cpu) / IDLE.as_secs_f64();
-    println!("  {what:<32}{count:>7}{first:>9.2} s{second:>9.2} s{each:>10.1}{idle:>7.1} %");
+    println!("  {what:<32}{count:>7}{first:>9.2} s{second:>9.2} s{kib_each:>10.1}{idle:>7.1} %");
     ensure!(
         is_steady(first_cpu, second_cpu),
         "{what}: the first half takes {first_cpu:.1} s of CPU, the second one {second_cpu:.1} s"

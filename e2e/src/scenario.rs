@@ -226,7 +226,9 @@ pub fn test_cluster_name() -> String {
 /// Returns all but the long scenarios in two groups, one per test cluster: scenarios that share an
 /// operator, and scenarios that replace it.
 pub fn parts() -> [Vec<String>; 2] {
-    let names = |part: &[Scenario]| part.iter().map(|one| one.name.to_owned()).collect::<Vec<_>>();
+    let names = |part: &[Scenario]| {
+        part.iter().map(|scenario| scenario.name.to_owned()).collect::<Vec<_>>()
+    };
     [[names(QUEUE), names(LAST)].concat(), names(INSTALLATIONS)]
 }
 
@@ -235,52 +237,53 @@ pub fn parts() -> [Vec<String>; 2] {
 /// # Errors
 ///
 /// Fails if a name is unknown or the operator cannot be installed.
-pub fn run(bed: &LocalCluster, names: &[String]) -> Result<Tally> {
+pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
     let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
-    let known = known_names();
-    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
+    let valid_names = known_names();
+    if let Some(name) = names.iter().find(|name| !valid_names.contains(&name.as_str())) {
         return Err(Failure::new(format!(
             "unknown scenario {name}; expected one of {}",
-            known.join(", ")
+            valid_names.join(", ")
         )));
     }
     let binaries = Binaries::build()?;
-    let kubernetes = Kubernetes::of(bed);
+    let kubernetes = Kubernetes::of(local_cluster);
     step("install the operator", || {
-        deployment::load_images(bed, &binaries)?;
+        deployment::load_images(local_cluster, &binaries)?;
         deployment::install(&kubernetes, &[])
     })?;
     let is_named = |one: &&Scenario| names.iter().any(|name| name == one.name);
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
     let queued = QUEUE.iter().filter(is_chosen).chain(LONG.iter().filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
-    let mut tally = run_concurrently(bed, &kubernetes, queued.clone());
+    let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
         queued.iter().try_for_each(|scenario| await_removal(&kubernetes, scenario.name))
     });
     for scenario in LAST.iter().chain(INSTALLATIONS).filter(is_chosen) {
-        tally.add(run_scenario(bed, &kubernetes, scenario, false));
+        tally.add(run_scenario(local_cluster, &kubernetes, scenario, false));
         tally.check("removal of its namespace", || await_removal(&kubernetes, scenario.name));
     }
     Ok(tally)
 }
 
 fn known_names() -> Vec<&'static str> {
-    [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten().map(|one| one.name).collect()
+    [QUEUE, LONG, LAST, INSTALLATIONS].into_iter().flatten().map(|scenario| scenario.name).collect()
 }
 
 /// Runs scenarios concurrently, as [`scheduler`] permits.
 fn run_concurrently(
-    bed: &LocalCluster,
+    local_cluster: &LocalCluster,
     kubernetes: &Kubernetes,
     mut waiting: Vec<&'static Scenario>,
 ) -> Tally {
     let is_shared = waiting.len() > 1;
     let capacity = scheduler::capacity(available_parallelism().map_or(1, NonZero::get));
-    let isolation = |of: &[&Scenario]| of.iter().map(|one| one.isolation).collect::<Vec<_>>();
+    let isolation =
+        |scenarios: &[&Scenario]| scenarios.iter().map(|one| one.isolation).collect::<Vec<_>>();
     let mut running: Vec<&Scenario> = Vec::new();
     let mut tally = Tally::default();
-    let (ends, ended) = mpsc::channel();
+    let (results_tx, results_rx) = mpsc::channel();
     std::thread::scope(|scope| {
         loop {
             while let Some(index) =
@@ -288,17 +291,17 @@ fn run_concurrently(
             {
                 let scenario = waiting.remove(index);
                 running.push(scenario);
-                let ends = ends.clone();
+                let results_tx = results_tx.clone();
                 scope.spawn(move || {
-                    let outcome = run_scenario(bed, kubernetes, scenario, is_shared);
+                    let outcome = run_scenario(local_cluster, kubernetes, scenario, is_shared);
                     // The receiver outlives all scenarios.
-                    let _sent = ends.send((scenario.name, outcome));
+                    let _sent = results_tx.send((scenario.name, outcome));
                 });
             }
             if running.is_empty() {
                 return;
             }
-            let Ok((name, outcome)) = ended.recv() else { return };
+            let Ok((name, outcome)) = results_rx.recv() else { return };
             running.retain(|scenario| scenario.name != name);
             tally.add(outcome);
         }
@@ -322,16 +325,16 @@ pub fn upgrade() -> Result<Tally> {
         if let Some(interrupted) = LocalCluster::find(&name)? {
             interrupted.down();
         }
-        let bed = LocalCluster::up(&name)?;
-        tally.add(run_scenario(&bed, &Kubernetes::of(&bed), scenario, false));
-        bed.down();
+        let local_cluster = LocalCluster::up(&name)?;
+        tally.add(run_scenario(&local_cluster, &Kubernetes::of(&local_cluster), scenario, false));
+        local_cluster.down();
     }
     Ok(tally)
 }
 
 /// Runs a scenario and prints its result.
 fn run_scenario(
-    bed: &LocalCluster,
+    local_cluster: &LocalCluster,
     kubernetes: &Kubernetes,
     scenario: &Scenario,
     is_shared: bool,
@@ -340,7 +343,7 @@ fn run_scenario(
     let run = || {
         let mut tally = Tally::default();
         tally.check(scenario.name, || {
-            in_namespace(bed, kubernetes, scenario, is_shared).map_err(|error| {
+            in_namespace(local_cluster, kubernetes, scenario, is_shared).map_err(|error| {
                 Failure::new(format!("{error}\n{}", operator_log(kubernetes, scenario.name)))
             })
         });
@@ -352,14 +355,14 @@ fn run_scenario(
 }
 
 fn in_namespace(
-    bed: &LocalCluster,
+    local_cluster: &LocalCluster,
     kubernetes: &Kubernetes,
     scenario: &Scenario,
     is_shared: bool,
 ) -> Result<()> {
     let namespace = scenario.name.to_owned();
     kubernetes.restricted_namespace(&namespace)?;
-    let fixture = Fixture { bed, kubernetes: kubernetes.clone(), namespace, is_shared };
+    let fixture = Fixture { local_cluster, kubernetes: kubernetes.clone(), namespace, is_shared };
     let outcome = (scenario.run)(&fixture);
     let cleaned = clean_up(&fixture);
     outcome?;
@@ -390,8 +393,8 @@ fn operator_log(kubernetes: &Kubernetes, scenario: &str) -> String {
         ["logs", "-n", deployment::OPERATOR_NAMESPACE, "-l", OPERATOR_LABEL, "--tail=1000"];
     let log = kubernetes.kubectl(&arguments).unwrap_or_else(|error| error.to_string());
     let all: Vec<&str> = log.lines().collect();
-    let own: Vec<&str> = all.iter().copied().filter(|line| line.contains(scenario)).collect();
-    let shown = if own.is_empty() { all } else { own };
+    let matching: Vec<&str> = all.iter().copied().filter(|line| line.contains(scenario)).collect();
+    let shown = if matching.is_empty() { all } else { matching };
     shown[shown.len().saturating_sub(LOG_LINES)..].join("\n")
 }
 

@@ -16,7 +16,7 @@ use barnabas_testkit::{ensure, process, system};
 use crate::faults::RunOptions;
 
 /// How long the quorum may take to follow a change of its voters.
-const VOTERS_MAX: Duration = Duration::from_secs(30);
+const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A named test.
 struct ToolTest {
@@ -42,21 +42,25 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// # Errors
 ///
 /// Fails if a name is unknown.
-pub fn run(setting: RunOptions<'_>, names: &[String]) -> Result<Tally> {
-    let known: Vec<&str> = self::names().collect();
-    let unknown = names.iter().find(|name| !known.contains(&name.as_str()));
-    ensure!(unknown.is_none(), "unknown test {unknown:?}; expected one of {}", known.join(", "));
+pub fn run(options: RunOptions<'_>, names: &[String]) -> Result<Tally> {
+    let valid_names: Vec<&str> = self::names().collect();
+    let unknown = names.iter().find(|name| !valid_names.contains(&name.as_str()));
+    ensure!(
+        unknown.is_none(),
+        "unknown test {unknown:?}; expected one of {}",
+        valid_names.join(", ")
+    );
     let mut tally = Tally::default();
     for test in TESTS.iter().filter(|t| names.is_empty() || names.iter().any(|n| n == t.name)) {
         println!("  java {} …", test.name);
-        tally.check(&format!("java {}", test.name), || (test.run)(setting));
+        tally.check(&format!("java {}", test.name), || (test.run)(options));
     }
     Ok(tally)
 }
 
 /// Topics, reassignments, elections, log directories, the quorum.
-fn admin(setting: RunOptions<'_>) -> Result<()> {
-    let cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
+fn admin(options: RunOptions<'_>) -> Result<()> {
+    let cluster = Cluster::start(&ClusterOptions::three(options.system))?;
     let mut matrix = clients::java(&barnabas_testkit::repository().join("e2e/clients"))?;
     matrix.arg(cluster.bootstrap().join(","));
     let printed = process::output(&mut matrix).map_err(|error| cluster.with_log_tails(&error))?;
@@ -65,8 +69,8 @@ fn admin(setting: RunOptions<'_>) -> Result<()> {
 }
 
 /// A controller is removed from the voters and added again.
-fn voters(setting: RunOptions<'_>) -> Result<()> {
-    let cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
+fn voters(options: RunOptions<'_>) -> Result<()> {
+    let cluster = Cluster::start(&ClusterOptions::three(options.system))?;
     let outcome = remove_and_add(&cluster);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }
@@ -84,13 +88,13 @@ fn remove_and_add(cluster: &Cluster) -> Result<()> {
         "--controller-directory-id",
         &directory,
     ]))?;
-    until("two voters and an observer are left", VOTERS_MAX, || {
+    until("two voters and an observer are left", VOTER_CHANGE_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 2).then(|| format!("{quorum:?}")))
     })?;
     cluster.create("with-two-voters", 1, &[])?;
     process::output(add(&bootstrap, other)?.arg("add-controller"))?;
-    until("the quorum has three voters again", VOTERS_MAX, || {
+    until("the quorum has three voters again", VOTER_CHANGE_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 3).then(|| format!("{quorum:?}")))
     })?;

@@ -27,7 +27,7 @@ const THROTTLED: &str = "kafka_server_request_throttle_time_ms_total";
 /// Record sizes in bytes that throttle a client for a few seconds and for 15 minutes.
 const RECORDS: [usize; 2] = [20_000, 900_000];
 /// Timeout for the quota to take effect and appear in Prometheus.
-const LIMITED_MAX: Duration = Duration::from_secs(30);
+const THROTTLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Does not wait for the alerts to resolve, because their windows are too long.
 pub(super) fn run(binary: &Path) -> Result<()> {
@@ -47,7 +47,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     quotas::limit(&mut client, iter::once(None))?;
     let [short, long] = RECORDS;
-    until("a client is throttled", LIMITED_MAX, || {
+    until("a client is throttled", THROTTLE_TIMEOUT, || {
         send(&broker, short)?;
         thread::sleep(Duration::from_secs(1));
         Ok(prometheus.query(THROTTLED)?.is_empty().then(|| "no client was throttled".to_owned()))

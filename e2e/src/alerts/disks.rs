@@ -49,24 +49,24 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_present(MOSTLY_FREE)?;
     let filler = volume.0.join("filler");
     fs::write(&filler, vec![0_u8; FILLER_BYTES]).context("the filler")?;
-    rejects_records(&mut client, true)?;
+    await_storage_errors(&mut client, true)?;
     prometheus.until_raised("KafkaDiskFull")?;
     prometheus.until_raised("KafkaDiskFillsUp")?;
     fs::remove_file(&filler)?;
-    rejects_records(&mut client, false)?;
+    await_storage_errors(&mut client, false)?;
     prometheus.until_resolved("KafkaDiskFull")?;
     prometheus.until_resolved("KafkaDiskFillsUp")?;
 
-    let aside = volume.0.join("aside");
+    let backup = volume.0.join("aside");
     crash(&mut broker, &prometheus, || {
         // A file in its place, as when something else is mounted there.
-        fs::rename(&logs, &aside)?;
+        fs::rename(&logs, &backup)?;
         Ok(fs::write(&logs, "")?)
     })?;
     prometheus.until_raised("KafkaLogDirOffline")?;
     crash(&mut broker, &prometheus, || {
         fs::remove_file(&logs)?;
-        Ok(fs::rename(&aside, &logs)?)
+        Ok(fs::rename(&backup, &logs)?)
     })?;
     // The alert is also absent while the broker is down.
     prometheus.until_present("kafka_log_logmanager_offlinelogdirectorycount == 0")?;
@@ -77,7 +77,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 }
 
 /// Waits until some partitions reject records for lack of space, or until none do.
-fn rejects_records(client: &mut Connection, is_expected: bool) -> Result<()> {
+fn await_storage_errors(client: &mut Connection, is_expected: bool) -> Result<()> {
     let what = if is_expected { "some partitions are full" } else { "no partition is full" };
     until(what, DETECTION_TIMEOUT, || {
         let mut full = Vec::new();
@@ -102,13 +102,13 @@ fn crash(
     change: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
     let pid = broker.pid().context("the broker is not running")?;
-    let enough = STARTUP_CPU_FACTOR * usage::cpu_seconds(pid)?;
+    let cpu_threshold = STARTUP_CPU_FACTOR * usage::cpu_seconds(pid)?;
     let mut client = Connection::open(&broker.bootstrap())?;
-    while usage::cpu_seconds(pid)? < enough {
+    while usage::cpu_seconds(pid)? < cpu_threshold {
         client.brokers()?;
     }
     let used = format!("process_cpu_seconds_total{{{CLUSTER_LABEL}!=\"\"}}");
-    prometheus.until_present(&format!("{used} >= {enough}"))?;
+    prometheus.until_present(&format!("{used} >= {cpu_threshold}"))?;
     broker.kill();
     change()?;
     broker.restart()

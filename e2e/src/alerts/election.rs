@@ -15,9 +15,9 @@ const CONFIGS: [(&str, &str); 2] =
     [("unclean.leader.election.enable", "true"), ("min.insync.replicas", "1")];
 const ELECTIONS: &str = "kafka_controller_controllerstats_uncleanleaderelections_total";
 /// Timeout for detecting a broker failure and electing a new leader.
-const ELECTED_MAX: Duration = Duration::from_secs(60);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The third broker has no replica: with it, the controllers keep their majority.
+/// The third broker hosts no replica and preserves the controller quorum's majority.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
     let mut cluster = Cluster::start(&ClusterOptions::three(&system))?;
@@ -31,14 +31,17 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let last = partition.leader;
     let other = partition.replicas.into_iter().find(|id| *id != last).context("no follower")?;
     cluster.node_mut(other)?.stop()?;
-    cluster.await_partitions(TOPIC, "one replica is in sync", ELECTED_MAX, |partition| {
+    cluster.await_partitions(TOPIC, "one replica is in sync", ELECTION_TIMEOUT, |partition| {
         partition.in_sync == [last]
     })?;
     cluster.node_mut(last)?.kill();
     cluster.node_mut(other)?.resume();
-    cluster.await_partitions(TOPIC, "the other one leads", ELECTED_MAX, |partition| {
-        partition.leader == other
-    })?;
+    cluster.await_partitions(
+        TOPIC,
+        "the out-of-sync replica is the leader",
+        ELECTION_TIMEOUT,
+        |partition| partition.leader == other,
+    )?;
     prometheus.until_raised("KafkaUncleanElection")
 }
 

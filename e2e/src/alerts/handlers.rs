@@ -22,8 +22,8 @@ const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 /// `ConfigResource.Type` of a broker.
 const BROKER: i8 = 4;
 
-/// The speed of the machine does not matter: a request costs the broker many times what it costs
-/// the client, and a thread that waits for a processor is not idle.
+/// Independent of machine speed: each request costs the broker far more than the client, and a
+/// thread that is waiting for CPU counts as busy.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let program = broker::wrapper_script(ONE_THREAD, binary, dir.path())?;

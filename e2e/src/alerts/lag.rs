@@ -22,7 +22,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let broker = Broker::start(binary, dir.path(), &["offsets.topic.num.partitions=1"])?;
     let rules = dir.path().join("alerts.yaml");
-    fs::write(&rules, in_seconds()?).context(rules.display())?;
+    fs::write(&rules, scaled_rules()?).context(rules.display())?;
     let target = ScrapeTarget::node(broker.http().to_string(), ["here", "alone", "alone-0"]);
     let prometheus = Prometheus::with_rules(&[target], &rules)?;
 
@@ -39,7 +39,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 }
 
 /// Returns the chart's alerts with [`TIMES`] applied.
-fn in_seconds() -> Result<String> {
+fn scaled_rules() -> Result<String> {
     let file = prometheus::alerts();
     let mut rules = fs::read_to_string(&file).context(file.display())?;
     for (long, short) in TIMES {
@@ -56,6 +56,6 @@ mod tests {
 
     #[test]
     fn chart_rule_contains_the_replaced_durations() -> Result<()> {
-        in_seconds().map(|_| ())
+        scaled_rules().map(|_| ())
     }
 }

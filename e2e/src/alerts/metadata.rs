@@ -19,18 +19,19 @@ const QUOTAS: usize = 1_500;
 /// The first broker is the only controller. It advertises only the address of the [`Proxy`].
 pub(super) fn run(binary: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let [one, other, controller, entrance] = ports::free()?;
-    let proxy = Proxy::listen(entrance, controller)?;
-    let voters = format!("controller.quorum.voters=1@127.0.0.1:{entrance}");
-    let at =
-        |controller| format!("PLAINTEXT://127.0.0.1:{one},CONTROLLER://127.0.0.1:{controller}");
-    let listeners = format!("listeners={}", at(controller));
-    let advertised = format!("advertised.listeners={}", at(entrance));
+    let [first_port, second_port, controller, proxy_port] = ports::free()?;
+    let proxy = Proxy::listen(proxy_port, controller)?;
+    let voters = format!("controller.quorum.voters=1@127.0.0.1:{proxy_port}");
+    let listeners_for = |controller| {
+        format!("PLAINTEXT://127.0.0.1:{first_port},CONTROLLER://127.0.0.1:{controller}")
+    };
+    let listeners = format!("listeners={}", listeners_for(controller));
+    let advertised = format!("advertised.listeners={}", listeners_for(proxy_port));
     let properties = [voters.as_str(), &listeners, &advertised];
-    let first = Broker::start_on(one, binary, &dir.path().join("first"), &properties)?;
-    let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{other}");
+    let first = Broker::start_on(first_port, binary, &dir.path().join("first"), &properties)?;
+    let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{second_port}");
     let properties = ["node.id=2", "process.roles=broker", &voters, &listeners];
-    let second = Broker::start_on(other, binary, &dir.path().join("second"), &properties)?;
+    let second = Broker::start_on(second_port, binary, &dir.path().join("second"), &properties)?;
     let target = |broker: &Broker, pod| {
         ScrapeTarget::node(broker.http().to_string(), ["here", "apart", pod])
     };
@@ -42,7 +43,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
     quotas::limit(&mut Connection::open(&first.bootstrap())?, ids)?;
     prometheus.until_raised(ALERT)?;
-    let _proxy = Proxy::listen(entrance, controller)?;
+    let _proxy = Proxy::listen(proxy_port, controller)?;
     // The alert would also be absent without the second broker's metrics.
     prometheus.until_present(&format!("count({END} > {QUOTAS}) == 2"))?;
     prometheus.until_resolved(ALERT)

@@ -172,9 +172,9 @@ pub(super) fn query(server: &Server) -> Result<Vec<SetResponses>> {
 }
 
 fn query_set(server: &Server, set: usize) -> Result<String> {
-    let own = query_as(server, &user(set), &topic(set))?;
-    let others = query_as(server, NOBODY, &topic(set))?;
-    Ok(format!("set's user: {own}; other user: {others}"))
+    let user_summary = query_as(server, &user(set), &topic(set))?;
+    let other_summary = query_as(server, NOBODY, &topic(set))?;
+    Ok(format!("set's user: {user_summary}; other user: {other_summary}"))
 }
 
 fn query_as(server: &Server, user: &str, topic: &str) -> Result<String> {
@@ -212,15 +212,16 @@ fn produce_in_transaction(connection: &mut Connection, topic: &str) -> Result<St
 /// Compares the responses per set and prints those that differ, or all. `what` labels the output.
 pub(super) fn compare(
     what: &str,
-    theirs: &[SetResponses],
-    ours: &[SetResponses],
+    kafka: &[SetResponses],
+    barnabas: &[SetResponses],
     print: bool,
 ) -> Tally {
     let mut tally = Tally::default();
-    for (theirs, ours) in theirs.iter().zip(ours) {
-        let (set, is_equal) = (theirs.set, theirs == ours);
-        let (theirs, ours) = (&theirs.summary, &ours.summary);
-        let responses = format!("{what} ({set})\n  Apache Kafka  {theirs}\n  Barnabas      {ours}");
+    for (kafka, barnabas) in kafka.iter().zip(barnabas) {
+        let (set, is_equal) = (kafka.set, kafka == barnabas);
+        let (kafka, barnabas) = (&kafka.summary, &barnabas.summary);
+        let responses =
+            format!("{what} ({set})\n  Apache Kafka  {kafka}\n  Barnabas      {barnabas}");
         if print || !is_equal {
             println!("{responses}");
         }

@@ -11,8 +11,8 @@ struct Difference {
     side: Side,
     /// The affected user, or `None` for all users.
     user: Option<User>,
-    theirs: &'static str,
-    ours: &'static str,
+    kafka: &'static str,
+    barnabas: &'static str,
 }
 
 /// Quorum nodes reject a malformed request before they check the cluster id.
@@ -20,8 +20,8 @@ const MALFORMED: Difference = Difference {
     api: ApiKey::Vote,
     side: Side::Controller,
     user: None,
-    theirs: "error_code=INCONSISTENT_CLUSTER_ID",
-    ours: "error_code=INVALID_REQUEST",
+    kafka: "error_code=INCONSISTENT_CLUSTER_ID",
+    barnabas: "error_code=INVALID_REQUEST",
 };
 
 const DIFFERENCES: &[Difference] = &[
@@ -36,25 +36,25 @@ const DIFFERENCES: &[Difference] = &[
         api: ApiKey::Fetch,
         side: Side::Controller,
         user: None,
-        theirs: " {topic=\"absent\" {partition_index=0 error_code=CLUSTER_AUTHORIZATION_FAILED}} \
+        kafka: " {topic=\"absent\" {partition_index=0 error_code=CLUSTER_AUTHORIZATION_FAILED}} \
                  {topic=\"t\" {partition_index=0 error_code=CLUSTER_AUTHORIZATION_FAILED}}",
-        ours: "",
+        barnabas: "",
     },
     // The result names the user that it is about.
     Difference {
         api: ApiKey::DescribeUserScramCredentials,
         side: Side::Broker,
         user: None,
-        theirs: "{user=\"\" ",
-        ours: "{user=\"somebody\" ",
+        kafka: "{user=\"\" ",
+        barnabas: "{user=\"somebody\" ",
     },
     // The broker epoch is always validated.
     Difference {
         api: ApiKey::AlterPartition,
         side: Side::Controller,
         user: None,
-        theirs: "error_code=NONE",
-        ours: "error_code=STALE_BROKER_EPOCH",
+        kafka: "error_code=NONE",
+        barnabas: "error_code=STALE_BROKER_EPOCH",
     },
     // This user has ClusterAction, like a broker. Brokers must see every transaction in order to
     // end those without a coordinator.
@@ -62,23 +62,23 @@ const DIFFERENCES: &[Difference] = &[
         api: ApiKey::ListTransactions,
         side: Side::Broker,
         user: Some(User::OtherAcls),
-        theirs: "error_code=NONE",
-        ours: "error_code=NONE {transactional_id=\"orders\"}",
+        kafka: "error_code=NONE",
+        barnabas: "error_code=NONE {transactional_id=\"orders\"}",
     },
     // An auto-created topic already exists when the response is sent.
     Difference {
         api: ApiKey::Metadata,
         side: Side::Broker,
         user: None,
-        theirs: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-2\"",
-        ours: "error_code=NONE name=\"made-2\" {error_code=NONE partition_index=0}",
+        kafka: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-2\"",
+        barnabas: "error_code=NONE name=\"made-2\" {error_code=NONE partition_index=0}",
     },
     Difference {
         api: ApiKey::Metadata,
         side: Side::Broker,
         user: None,
-        theirs: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-3\"",
-        ours: "error_code=NONE name=\"made-3\" {error_code=NONE partition_index=0}",
+        kafka: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-3\"",
+        barnabas: "error_code=NONE name=\"made-3\" {error_code=NONE partition_index=0}",
     },
 ];
 
@@ -95,9 +95,13 @@ pub(super) fn is_comparable(api: ApiKey, side: Side) -> bool {
 }
 
 /// Returns our expected response, given Apache Kafka's.
-pub(super) fn expected(api: ApiKey, side: Side, user: User, theirs: &str) -> String {
-    let known = DIFFERENCES.iter().filter(|known| {
-        known.api == api && known.side == side && known.user.is_none_or(|only| only == user)
+pub(super) fn expected(api: ApiKey, side: Side, user: User, kafka: &str) -> String {
+    let differences = DIFFERENCES.iter().filter(|difference| {
+        difference.api == api
+            && difference.side == side
+            && difference.user.is_none_or(|only| only == user)
     });
-    known.fold(theirs.to_owned(), |summary, known| summary.replace(known.theirs, known.ours))
+    differences.fold(kafka.to_owned(), |summary, difference| {
+        summary.replace(difference.kafka, difference.barnabas)
+    })
 }

@@ -68,20 +68,21 @@ const ALL: &[Permission] = &[
     (DescribeTokens, User),
 ];
 
-/// Returns every permission that implies none of `these`.
-pub(super) fn others(these: &[Permission]) -> Vec<Permission> {
-    let implies_any = |granted: &Permission| these.iter().any(|wanted| implies(*granted, *wanted));
+/// Returns every permission that implies none of `permissions`.
+pub(super) fn others(permissions: &[Permission]) -> Vec<Permission> {
+    let implies_any =
+        |granted: &Permission| permissions.iter().any(|required| implies(*granted, *required));
     ALL.iter().filter(|granted| !implies_any(granted)).copied().collect()
 }
 
-/// Whether an ACL for `granted` also allows `wanted` (`StandardAuthorizerData.IMPLIES_DESCRIBE`).
-fn implies(granted: Permission, wanted: Permission) -> bool {
-    let implied = match wanted.0 {
+/// Whether an ACL for `granted` also allows `required` (`StandardAuthorizerData.IMPLIES_DESCRIBE`).
+fn implies(granted: Permission, required: Permission) -> bool {
+    let implied = match required.0 {
         Describe => [Read, Write, Delete, Alter].contains(&granted.0),
         DescribeConfigs => granted.0 == AlterConfigs,
         _ => false,
     };
-    granted.1 == wanted.1 && (granted.0 == wanted.0 || implied)
+    granted.1 == required.1 && (granted.0 == required.0 || implied)
 }
 
 /// Builds the ACL that grants a permission to `user`.

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_codes_are_compared_and_messages_are_not() {
+    fn summary_omits_error_messages() {
         let denied = DeletableTopicResult {
             name: Some("t".to_owned()),
             error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,

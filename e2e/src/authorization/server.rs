@@ -104,17 +104,18 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         // The process may have exited already.
-        let _ended = self.child.kill();
-        let _ended = self.child.wait();
+        let _ignored = self.child.kill();
+        let _ignored = self.child.wait();
     }
 }
 
 fn properties(dir: &Path, ports: [u16; 4], users: &[String]) -> String {
     let [broker, open, controller, open_controller] = ports;
-    let known = users.iter().map(|user| format!(" user_{user}=\"{PASSWORD}\"")).collect::<String>();
+    let credentials =
+        users.iter().map(|user| format!(" user_{user}=\"{PASSWORD}\"")).collect::<String>();
     let login = format!(
         "org.apache.kafka.common.security.plain.PlainLoginModule required \
-         username=\"{ADMIN}\" password=\"{PASSWORD}\" user_{ADMIN}=\"{PASSWORD}\"{known};"
+         username=\"{ADMIN}\" password=\"{PASSWORD}\" user_{ADMIN}=\"{PASSWORD}\"{credentials};"
     );
     format!(
         "process.roles=broker,controller

@@ -24,7 +24,7 @@ use super::server::{ADMIN, Server, Side};
 pub(super) const NOBODY: &str = "nobody";
 
 /// Timeout for ACLs to take effect.
-const SETTLED_MAX: Duration = Duration::from_secs(30);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 const NEWEST_METADATA: i16 = 13;
 const NEWEST_ACLS: i16 = 3;
 const NEWEST_TOKENS: i16 = 3;
@@ -139,7 +139,7 @@ pub(super) fn fill(server: &Server, users: &Users) -> Result<ResourceIds> {
 fn wait_for_producer_ids(admin: &mut Connection) -> Result<()> {
     let request =
         InitProducerIdRequest { transactional_id: None, ..InitProducerIdRequest::default() };
-    until("a producer id is allocated", SETTLED_MAX, || {
+    until("a producer id is allocated", PROPAGATION_TIMEOUT, || {
         let code = admin.request(&request, 4)?.error_code;
         Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))
     })?;
@@ -176,9 +176,9 @@ pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<(
     let rejected = response.results.iter().find(|result| result.error_code != ErrorCode::NONE);
     ensure!(rejected.is_none(), "failed to create an ACL: {rejected:?}");
     for side in &mut sides {
-        until("all ACLs are applied", SETTLED_MAX, || {
-            let known = count_acls(side)?;
-            Ok((known != count).then(|| format!("{known} of {count}")))
+        until("all ACLs are applied", PROPAGATION_TIMEOUT, || {
+            let applied = count_acls(side)?;
+            Ok((applied != count).then(|| format!("{applied} of {count}")))
         })?;
     }
     Ok(())

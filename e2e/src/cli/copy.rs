@@ -24,8 +24,8 @@ pub(super) fn copies(cli: &Cli<'_>) -> Result<()> {
     let found = records(cli, "twin")?;
     ensure!(found == expected, "the copy has {found:?}, not {expected:?}");
     let configs = cli.json("topic describe twin")?["configs"].clone();
-    let made = json!([{"topic": "twin", "config": "retention.ms", "value": "7200000"}]);
-    ensure!(configs == made, "the copy was created with {configs}");
+    let expected_configs = json!([{"topic": "twin", "config": "retention.ms", "value": "7200000"}]);
+    ensure!(configs == expected_configs, "the copy was created with {configs}");
 
     ensure!(cli.exit_code("topic copy source twin")? == Some(1), "copied to a non-empty topic");
     ensure!(cli.exit_code("topic copy source source")? == Some(2), "copied a topic to itself");

@@ -97,8 +97,8 @@ pub(super) fn watch(cli: &Cli<'_>) -> Result<()> {
     terminal.args(["-qec", &line, "/dev/null"]).env("SHELL", "/bin/sh");
     terminal.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut running = ChildGuard(terminal.spawn().context("script")?);
-    let mut keyboard = running.0.stdin.take().context("no keyboard")?;
-    let mut screen = running.0.stdout.take().context("no screen")?;
+    let mut keyboard = running.0.stdin.take().context("stdin should be piped")?;
+    let mut screen = running.0.stdout.take().context("stdout should be piped")?;
     read_twice(&mut screen, "BROKER")?;
     // Ctrl-C.
     keyboard.write_all(b"\x03").context("keyboard")?;
@@ -110,7 +110,7 @@ pub(super) fn watch(cli: &Cli<'_>) -> Result<()> {
 
     let mut command = cli.command("status --watch --output json");
     let mut running = ChildGuard(command.stdout(Stdio::piped()).spawn().context("status")?);
-    let mut pipe = running.0.stdout.take().context("no pipe")?;
+    let mut pipe = running.0.stdout.take().context("stdout should be piped")?;
     let text = read_twice(&mut pipe, "underReplicated")?;
     ensure!(!text.contains('\x1b'), "escape sequences in a pipe: {text:?}");
     signal_process(running.0.id(), Signal::INT);

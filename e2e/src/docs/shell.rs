@@ -17,9 +17,9 @@ use rustix::process::Signal;
 use tempfile::NamedTempFile;
 
 /// Timeout for a block, in seconds.
-const BLOCK_MAX: &str = "300";
+const BLOCK_TIMEOUT: &str = "300";
 /// Grace period after SIGTERM, in seconds.
-const END_MAX: &str = "120";
+const GRACE_PERIOD: &str = "120";
 /// Timeout for expected output.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Apache Kafka's tools, and the classes that they run.
@@ -79,10 +79,10 @@ impl Shell {
     /// # Errors
     ///
     /// See [`Self::install`].
-    pub fn install_for(&self, bed: &LocalCluster, name: &str) -> Result<()> {
+    pub fn install_for(&self, local_cluster: &LocalCluster, name: &str) -> Result<()> {
         let mut program = Command::new("env");
-        program.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
-        self.install(name, program.arg(bed.bin_dir().join(name)))
+        program.arg(format!("KUBECONFIG={}", local_cluster.kubeconfig().display()));
+        self.install(name, program.arg(local_cluster.bin_dir().join(name)))
     }
 
     /// Installs Apache Kafka's tools.
@@ -99,8 +99,8 @@ impl Shell {
     /// # Errors
     ///
     /// See [`Self::install_kafka_tools`].
-    pub fn install_kafka_tools_in(&self, bed: &LocalCluster) -> Result<()> {
-        self.install_tools(&|| bed.inside("java"))
+    pub fn install_kafka_tools_in(&self, local_cluster: &LocalCluster) -> Result<()> {
+        self.install_tools(&|| local_cluster.inside("java"))
     }
 
     fn install_tools(&self, java: &dyn Fn() -> Command) -> Result<()> {
@@ -148,7 +148,7 @@ impl Shell {
     fn shell(&self, commands: &str) -> Command {
         let others = std::env::var("PATH").unwrap_or_default();
         let mut shell = Command::new("timeout");
-        shell.args(["-k", END_MAX, BLOCK_MAX, "bash", "-euo", "pipefail", "-c"]);
+        shell.args(["-k", GRACE_PERIOD, BLOCK_TIMEOUT, "bash", "-euo", "pipefail", "-c"]);
         shell.arg(self.substitute(commands));
         shell.env("PATH", format!("{}:{others}", self.dir.display()));
         shell.current_dir(&self.dir);
@@ -222,7 +222,7 @@ impl BackgroundJob {
 
 impl Drop for BackgroundJob {
     fn drop(&mut self) {
-        let _ended = self.stop();
+        let _ignored = self.stop();
     }
 }
 
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_are_found_by_their_names_on_the_page() -> Result<()> {
+    fn runs_installed_wrapper_by_name() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), vec![("HOST", "here".to_owned())]);
         let mut program = Command::new("echo");
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_can_keep_its_name() -> Result<()> {
+    fn wrapper_does_not_call_itself() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), Vec::new());
         let mut program = Command::new("env");
@@ -255,8 +255,8 @@ mod tests {
     fn background_commands_stop_on_drop() -> Result<()> {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), Vec::new());
-        // The shell writes the file itself: `timeout` would end another program, too.
-        // It sends SIGTERM twice, and the second one would interrupt a trap on EXIT.
+        // Write the file with a builtin, because `timeout` also signals child processes. Trap TERM
+        // instead of EXIT, because its second SIGTERM would interrupt an EXIT trap.
         let job = shell.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
         job.prints("begun")?;
         assert!(!dir.path().join("ended").exists());

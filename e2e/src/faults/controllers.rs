@@ -9,14 +9,14 @@ use barnabas_testkit::load::{Load, Timeouts};
 use super::{Measurement, RECOVERY_TIMEOUT, RunOptions, load_measurements, under_load};
 
 /// How long the load is watched after a kill.
-const WATCHED: Duration = Duration::from_secs(3);
+const OBSERVATION_TIME: Duration = Duration::from_secs(3);
 
 /// Checks that topic creation recovers quickly and producers are unaffected.
-pub(super) fn kill(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let kills = if setting.is_short { 3 } else { 12 };
+pub(super) fn kill(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let kills = if options.is_short { 3 } else { 12 };
     let plan = ClusterOptions {
         controllers: Controllers::Separate(3),
-        ..ClusterOptions::three(setting.system)
+        ..ClusterOptions::three(options.system)
     };
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
@@ -40,8 +40,8 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<(Duratio
         cluster.query(|connection| connection.create_replicated(&name, 1, 3, &[]))?;
         Ok(None)
     })?;
-    std::thread::sleep(WATCHED.saturating_sub(started_at.elapsed()));
-    let wait = load.longest_wait(load.partitions(), started_at, started_at + WATCHED);
+    std::thread::sleep(OBSERVATION_TIME.saturating_sub(started_at.elapsed()));
+    let wait = load.longest_wait(load.partitions(), started_at, started_at + OBSERVATION_TIME);
     cluster.node_mut(active)?.start()?;
     await_follower(cluster, active)?;
     Ok((created, wait))
@@ -52,8 +52,8 @@ pub(super) fn await_follower(cluster: &Cluster, node: i32) -> Result<()> {
     until("the node follows the metadata", RECOVERY_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();
-        let own = quorum.voters.iter().chain(&quorum.observers).find(|(id, _)| *id == node);
-        let follows = own.is_some_and(|(_, its_end)| end - its_end < 20);
+        let replica = quorum.voters.iter().chain(&quorum.observers).find(|(id, _)| *id == node);
+        let follows = replica.is_some_and(|(_, replica_end)| end - replica_end < 20);
         Ok((!follows).then(|| format!("{quorum:?}")))
     })?;
     Ok(())

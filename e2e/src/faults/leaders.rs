@@ -7,15 +7,15 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load::{Load, Timeouts};
 
 use super::{
-    Measurement, PARTITIONS, RECOVERY_TIMEOUT, RESUMED_MAX, RunOptions, TOPIC, load_measurements,
-    under_load,
+    Measurement, PARTITIONS, RECOVERY_TIMEOUT, RESUME_TIMEOUT, RunOptions, TOPIC,
+    load_measurements, under_load,
 };
 
 /// Kills each partition's leader in turn, and measures the time until all partitions it led
 /// acknowledge a default client again.
-pub(super) fn kill(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let kills = if setting.is_short { 6 } else { 36 };
-    let plan = ClusterOptions::three(setting.system);
+pub(super) fn kill(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let kills = if options.is_short { 6 } else { 36 };
+    let plan = ClusterOptions::three(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -25,40 +25,40 @@ pub(super) fn kill(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
 }
 
 /// The unavailability caused by losing a leader.
-struct Loss {
+struct Failover {
     took: Duration,
     was_controller: bool,
 }
 
-fn spread(what: &str, losses: &[Loss], goal: f64) -> Vec<Measurement> {
-    let all: Vec<Duration> = losses.iter().map(|loss| loss.took).collect();
+fn spread(what: &str, failovers: &[Failover], goal: f64) -> Vec<Measurement> {
+    let all: Vec<Duration> = failovers.iter().map(|failover| failover.took).collect();
     let mut measurements = Measurement::spread(what, &all, goal);
-    for (who, controller) in [("a broker", false), ("the active controller too", true)] {
-        let of_them = losses.iter().filter(|loss| loss.was_controller == controller);
-        let times: Vec<Duration> = of_them.map(|loss| loss.took).collect();
+    for (role, controller) in [("a broker", false), ("the active controller too", true)] {
+        let matching = failovers.iter().filter(|failover| failover.was_controller == controller);
+        let times: Vec<Duration> = matching.map(|failover| failover.took).collect();
         if let Some(longest) = times.iter().max() {
-            let name = format!("of these {who} ({} times), longest", times.len());
+            let name = format!("of these {role} ({} times), longest", times.len());
             measurements.push(Measurement::seconds(&name, *longest, None));
         }
     }
     measurements
 }
 
-fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
+fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Failover> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
     let started_at = Instant::now();
     cluster.node_mut(leader)?.kill();
-    let took = load.await_resumed(&led, started_at, RESUMED_MAX)?;
+    let took = load.await_resumed(&led, started_at, RESUME_TIMEOUT)?;
     cluster.node_mut(leader)?.start()?;
     await_recovery(cluster, load)?;
-    Ok(Loss { took, was_controller })
+    Ok(Failover { took, was_controller })
 }
 
 /// Sends SIGSTOP to a leader, which leaves its connections open but silent.
-pub(super) fn stop(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let stops = if setting.is_short { 3 } else { 12 };
-    let plan = ClusterOptions::three(setting.system);
+pub(super) fn stop(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let stops = if options.is_short { 3 } else { 12 };
+    let plan = ClusterOptions::three(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::SHORT, |cluster, load| {
         (0..stops).map(|number| stop_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -68,24 +68,24 @@ pub(super) fn stop(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
     Ok(measurements)
 }
 
-fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Loss> {
+fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Failover> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
     cluster.node_mut(leader)?.stop()?;
     // The leader may have acknowledged records up to this point.
     let started_at = Instant::now();
-    let took = load.await_resumed(&led, started_at, RESUMED_MAX);
+    let took = load.await_resumed(&led, started_at, RESUME_TIMEOUT);
     // The resumed broker must not act as leader: records it acknowledged now would be lost.
     cluster.node_mut(leader)?.resume();
     let took = took?;
     await_recovery(cluster, load)?;
-    Ok(Loss { took, was_controller })
+    Ok(Failover { took, was_controller })
 }
 
 /// Sends SIGSTOP to a broker and measures how long the partitions it follows stall.
-pub(super) fn stop_follower(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let stops = if setting.is_short { 2 } else { 9 };
-    let plan = ClusterOptions::three(setting.system);
+pub(super) fn stop_follower(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let stops = if options.is_short { 2 } else { 9 };
+    let plan = ClusterOptions::three(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..stops).map(|number| stall_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -102,7 +102,7 @@ fn stall_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Duratio
     cluster.node_mut(broker)?.stop()?;
     // In-flight sends may still be acknowledged, but slightly later ones cannot.
     let stopped = Instant::now() + Duration::from_millis(100);
-    let resumed = load.await_resumed(&followed, stopped, RESUMED_MAX);
+    let resumed = load.await_resumed(&followed, stopped, RESUME_TIMEOUT);
     let stall = load.longest_wait(&followed, started_at, Instant::now());
     cluster.node_mut(broker)?.resume();
     resumed?;
@@ -128,9 +128,9 @@ fn await_recovery(cluster: &Cluster, load: &Load) -> Result<()> {
         let quorum = cluster.quorum()?;
         let end = quorum.voters.iter().map(|(_, end)| *end).max().unwrap_or_default();
         // The log keeps growing, so tolerate a lag of a few records.
-        let follows = quorum.voters.iter().all(|(_, its_end)| end - its_end < 20);
+        let follows = quorum.voters.iter().all(|(_, voter_end)| end - voter_end < 20);
         Ok((!follows).then(|| format!("{quorum:?}")))
     })?;
-    load.await_resumed(load.partitions(), Instant::now(), RESUMED_MAX)?;
+    load.await_resumed(load.partitions(), Instant::now(), RESUME_TIMEOUT)?;
     Ok(())
 }

@@ -25,33 +25,33 @@ const GROWTH_GOAL: f64 = 5.0;
 const COMPARABLE: f64 = 0.5;
 
 /// Idle, then a kill -9 of one broker and its restart.
-pub(super) fn run(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
-    let measurements = measure(&mut cluster, setting);
+pub(super) fn run(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let mut cluster = Cluster::start(&ClusterOptions::three(options.system))?;
+    let measurements = measure(&mut cluster, options);
     measurements.map_err(|error| cluster.with_log_tails(&error))
 }
 
-fn measure(cluster: &mut Cluster, setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let empty = idle(cluster, setting, "idle CPU of an empty cluster", SETTLED)?;
+fn measure(cluster: &mut Cluster, options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let empty = idle(cluster, options, "idle CPU of an empty cluster", SETTLED)?;
     for topic in 0..TOPICS {
         cluster.create(&name(topic), PARTITIONS_EACH, &[])?;
         fill(cluster, &name(topic))?;
     }
-    let settled = if setting.is_short { SETTLED } else { AT_REST };
-    let full = idle(cluster, setting, "idle CPU with 1,000 partitions", settled)?;
+    let settled = if options.is_short { SETTLED } else { AT_REST };
+    let full = idle(cluster, options, "idle CPU with 1,000 partitions", settled)?;
     let growth = full.value / empty.value.max(COMPARABLE);
     let growth =
         Measurement::new("the same, times that of an empty one", growth, "", Some(GROWTH_GOAL));
     let mut measurements = vec![empty, full, growth];
     let resident = cluster.resident_mib()? / 3.0;
     measurements.push(Measurement::new("resident memory of a broker", resident, "MiB", None));
-    let rounds = if setting.is_short { 1 } else { 5 };
+    let rounds = if options.is_short { 1 } else { 5 };
     let (mut killed, mut ended) = (Vec::new(), Vec::new());
     for _ in 0..rounds {
         cluster.node_mut(1)?.kill();
-        killed.push(caught_up(cluster)?);
+        killed.push(time_catch_up(cluster)?);
         cluster.node_mut(2)?.terminate()?;
-        ended.push(caught_up(cluster)?);
+        ended.push(time_catch_up(cluster)?);
     }
     measurements.extend(Measurement::spread("start after kill -9 to caught up", &killed, 10.0));
     measurements.extend(Measurement::spread("start after SIGTERM to caught up", &ended, 10.0));
@@ -59,7 +59,7 @@ fn measure(cluster: &mut Cluster, setting: RunOptions<'_>) -> Result<Vec<Measure
 }
 
 /// Starts stopped nodes and waits until all brokers report all replicas in sync.
-fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
+fn time_catch_up(cluster: &mut Cluster) -> Result<Duration> {
     // The broker's replicas must leave the ISR before their return can be timed.
     cluster.await_partitions(
         &name(TOPICS - 1),
@@ -79,16 +79,16 @@ fn caught_up(cluster: &mut Cluster) -> Result<Duration> {
 /// Measures the idle cluster's CPU usage in percent of one core.
 fn idle(
     cluster: &Cluster,
-    setting: RunOptions<'_>,
+    options: RunOptions<'_>,
     what: &str,
     settled: Duration,
 ) -> Result<Measurement> {
-    let watched = Duration::from_secs(if setting.is_short { 5 } else { 30 });
+    let watched = Duration::from_secs(if options.is_short { 5 } else { 30 });
     std::thread::sleep(settled);
     let before = cluster.cpu_seconds()?;
     std::thread::sleep(watched);
     let used = cluster.cpu_seconds()? - before;
-    let goal = if setting.is_short { RESTING_GOAL } else { IDLE_GOAL };
+    let goal = if options.is_short { RESTING_GOAL } else { IDLE_GOAL };
     Ok(Measurement::new(what, 100.0 * used / watched.as_secs_f64(), "%", Some(goal)))
 }
 

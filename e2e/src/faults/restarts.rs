@@ -8,14 +8,14 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::load::{Load, Timeouts};
 
 use super::{
-    Measurement, RECOVERY_TIMEOUT, RESUMED_MAX, RunOptions, TOPIC, load_measurements, under_load,
+    Measurement, RECOVERY_TIMEOUT, RESUME_TIMEOUT, RunOptions, TOPIC, load_measurements, under_load,
 };
 
 /// Restarts each broker once the previous one is back in sync. No send of a default client may
 /// fail.
-pub(super) fn rolling(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let rounds = if setting.is_short { 1 } else { 4 };
-    let plan = ClusterOptions::three(setting.system);
+pub(super) fn rolling(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let rounds = if options.is_short { 1 } else { 4 };
+    let plan = ClusterOptions::three(options.system);
     let (ends, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut ends = Vec::new();
         for _ in 0..rounds {
@@ -40,21 +40,21 @@ pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result
     cluster.node_mut(broker)?.start()?;
     cluster.await_brokers(3, RECOVERY_TIMEOUT)?;
     cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
-    load.await_resumed(load.partitions(), Instant::now(), RESUMED_MAX)?;
+    load.await_resumed(load.partitions(), Instant::now(), RESUME_TIMEOUT)?;
     Ok(end)
 }
 
 /// All brokers killed at the same moment, with every append flushed before it is acknowledged.
-pub(super) fn kill_all(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let rounds = if setting.is_short { 2 } else { 10 };
-    let plan = ClusterOptions::three(setting.system).with(&[("log.flush.interval.messages", "1")]);
+pub(super) fn kill_all(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    let rounds = if options.is_short { 2 } else { 10 };
+    let plan = ClusterOptions::three(options.system).with(&[("log.flush.interval.messages", "1")]);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut times = Vec::new();
         for _ in 0..rounds {
             cluster.kill_all();
             let started_at = Instant::now();
             cluster.start_all()?;
-            times.push(load.await_resumed(load.partitions(), started_at, 2 * RESUMED_MAX)?);
+            times.push(load.await_resumed(load.partitions(), started_at, 2 * RESUME_TIMEOUT)?);
             cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
         }
         Ok(times)

@@ -60,11 +60,11 @@ const RENEWED: &str = "new certificates or TLS settings are in use";
 
 /// Migrates all clients and nodes to TLS and SASL, then replaces the CA and all certificates. No
 /// send may fail, no connection may be rejected, and rotation must not restart a node.
-pub(super) fn turn_on(setting: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    ensure!(setting.system.is_barnabas(), "Apache Kafka listeners do not support two protocols");
-    let combined = ClusterOptions::three(setting.system);
+pub(super) fn turn_on(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
+    ensure!(options.system.is_barnabas(), "Apache Kafka listeners do not support two protocols");
+    let combined = ClusterOptions::three(options.system);
     let mut measurements = turn_on_in(&combined)?;
-    if !setting.is_short {
+    if !options.is_short {
         measurements.extend(turn_on_in(&ClusterOptions {
             controllers: Controllers::Separate(3),
             ..combined
@@ -158,14 +158,15 @@ fn create(connection: &mut Connection, user: &User) -> Result<()> {
 fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocols) -> Result<()> {
     for id in cluster.nodes().iter().map(Node::id).collect::<Vec<_>>() {
         let node = cluster.node_mut(id)?;
-        let is_own = |listener: &str| match listener {
+        let has_listener = |listener: &str| match listener {
             "CONTROLLER" => node.controller().is_some(),
             _ => node.address().is_some(),
         };
-        let own: Vec<_> = second.iter().copied().filter(|(name, _)| is_own(name)).collect();
+        let node_protocols: Vec<_> =
+            second.iter().copied().filter(|(name, _)| has_listener(name)).collect();
         node.set(&[
             format!("listener.security.protocol.map={}", map(first)),
-            format!("barnabas.migration.protocol.map={}", map(&own)),
+            format!("barnabas.migration.protocol.map={}", map(&node_protocols)),
         ])?;
         if node.address().is_some() {
             restart(cluster, load, id)?;
@@ -203,19 +204,19 @@ fn replace(cluster: &Cluster, certificates: &Certificates, old: &Ca) -> Result<(
 
 /// Writes files, and waits until all nodes use them.
 fn write_and_await_reload(cluster: &Cluster, write: impl FnOnce() -> Result<()>) -> Result<()> {
-    let mut wanted = Vec::new();
+    let mut expected = Vec::new();
     for node in cluster.nodes() {
         let listeners =
             usize::from(node.address().is_some()) + usize::from(node.controller().is_some());
         // Beside its listeners, a node has connections to brokers and to controllers.
-        wanted.push(node.count_logged(|line| line.contains(RENEWED))? + listeners + 2);
+        expected.push(node.count_logged(|line| line.contains(RENEWED))? + listeners + 2);
     }
     write()?;
     until("all nodes have read new files", RECOVERY_TIMEOUT, || {
-        for (node, wanted) in cluster.nodes().iter().zip(&wanted) {
+        for (node, expected) in cluster.nodes().iter().zip(&expected) {
             let logged = node.count_logged(|line| line.contains(RENEWED))?;
-            if logged < *wanted {
-                return Ok(Some(format!("node {}: {logged} of {wanted}", node.id())));
+            if logged < *expected {
+                return Ok(Some(format!("node {}: {logged} of {expected}", node.id())));
             }
         }
         Ok(None)

@@ -27,9 +27,9 @@ const KILL_AFTER: usize = 300;
 const WORD: &str = "line ";
 
 /// Kills the worker once in a short run, otherwise four times.
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let kills = if setting.is_short { 1 } else { 4 };
-    let cluster = alone(setting.system)?;
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let kills = if options.is_short { 1 } else { 4 };
+    let cluster = alone(options.system)?;
     copy(&cluster, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 

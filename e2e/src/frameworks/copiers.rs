@@ -25,9 +25,9 @@ const SETTINGS: &[(&str, &str)] =
     &[("offsets.topic.num.partitions", "6"), ("transaction.state.log.num.partitions", "6")];
 
 /// Each broker is killed once, or three times.
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let rounds = if setting.is_short { 1 } else { 3 };
-    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system).with(SETTINGS))?;
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let rounds = if options.is_short { 1 } else { 3 };
+    let mut cluster = Cluster::start(&ClusterOptions::three(options.system).with(SETTINGS))?;
     let outcome = copy(&mut cluster, rounds);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }
@@ -82,10 +82,10 @@ fn copier(cluster: &Cluster, dir: &Path, from: &str, to: &str) -> Result<Jvm> {
 /// Checks that each partition contains `0..written` in order.
 fn verify(written: usize, records: &[Record]) -> Result<()> {
     for partition in 0..PARTITIONS {
-        let here = records.iter().filter(|record| record.partition == partition);
-        let values: Vec<&str> = here.map(|record| record.value.as_str()).collect();
-        let wrong = values.iter().enumerate().find(|(at, value)| at.to_string() != **value);
-        ensure!(wrong.is_none(), "partition {partition} is out of order at {wrong:?}");
+        let partition_records = records.iter().filter(|record| record.partition == partition);
+        let values: Vec<&str> = partition_records.map(|record| record.value.as_str()).collect();
+        let mismatch = values.iter().enumerate().find(|(at, value)| at.to_string() != **value);
+        ensure!(mismatch.is_none(), "partition {partition} is out of order at {mismatch:?}");
         let count = values.len();
         ensure!(count == written, "partition {partition} has {count} of {written} records");
     }

@@ -1,4 +1,4 @@
-//! A job of Flink that copies a topic, and is killed with an open transaction.
+//! A Flink job that copies a topic and is killed with an open transaction.
 
 use std::slice::from_mut;
 use std::thread;
@@ -15,27 +15,26 @@ use super::{alone, write};
 use crate::faults::RunOptions;
 
 const TOPICS: [&str; 2] = ["original", "copy"];
-/// Records are written in small portions, over the time of several checkpoints: so some are
-/// committed when the job is killed, and some are not.
+/// Writes span several checkpoints, so only some records are committed when the job is killed.
 const PORTIONS: usize = 50;
 const PORTION: usize = 100;
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// Each transaction has a new id. After a kill, the job tries the ids that may have been used.
-pub(super) fn run_incrementing(setting: RunOptions<'_>) -> Result<()> {
-    run(setting, "INCREMENTING")
+pub(super) fn run_incrementing(options: RunOptions<'_>) -> Result<()> {
+    run(options, "INCREMENTING")
 }
 
 /// Reuses a pool of ids. After a kill, the job lists the open transactions.
-pub(super) fn run_pooling(setting: RunOptions<'_>) -> Result<()> {
-    run(setting, "POOLING")
+pub(super) fn run_pooling(options: RunOptions<'_>) -> Result<()> {
+    run(options, "POOLING")
 }
 
 /// Kills a job with the given `TransactionNamingStrategy` once in a short run, otherwise four
 /// times.
-fn run(setting: RunOptions<'_>, naming: &str) -> Result<()> {
-    let kills = if setting.is_short { 1 } else { 4 };
-    let cluster = alone(setting.system)?;
+fn run(options: RunOptions<'_>, naming: &str) -> Result<()> {
+    let kills = if options.is_short { 1 } else { 4 };
+    let cluster = alone(options.system)?;
     copy(&cluster, naming, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 

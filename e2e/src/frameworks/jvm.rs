@@ -83,12 +83,12 @@ impl Jvm {
         self
     }
 
-    /// SIGKILL.
+    /// Kills the process with SIGKILL.
     pub(super) fn kill(&mut self) {
         if let Some(mut child) = self.process.take() {
             // The process may have exited already.
-            let _ended = child.kill();
-            let _ended = child.wait();
+            let _ignored = child.kill();
+            let _ignored = child.wait();
         }
     }
 
@@ -103,7 +103,7 @@ impl Jvm {
             process::signal_process(child.id(), Signal::TERM);
         }
         // The JVM reports the signal (128 + 15) even when it shut down cleanly.
-        match self.ended_within(TIMEOUT)? {
+        match self.await_exit(TIMEOUT)? {
             Some(0 | 143) => Ok(()),
             status => Err(self.explain(&format!("exited with {status:?} after SIGTERM"))),
         }
@@ -115,7 +115,7 @@ impl Jvm {
     ///
     /// Fails on a nonzero status or a timeout.
     pub(super) fn wait(&mut self) -> Result<()> {
-        match self.ended_within(TIMEOUT)? {
+        match self.await_exit(TIMEOUT)? {
             Some(0) => Ok(()),
             status => Err(self.explain(&format!("exited with {status:?}"))),
         }
@@ -150,7 +150,7 @@ impl Jvm {
     }
 
     /// Waits for the exit code, which is `None` after a signal.
-    fn ended_within(&mut self, limit: Duration) -> Result<Option<i32>> {
+    fn await_exit(&mut self, limit: Duration) -> Result<Option<i32>> {
         let Some(child) = &mut self.process else { fail!("{} is not running", self.name) };
         let deadline = Instant::now() + limit;
         while Instant::now() < deadline {

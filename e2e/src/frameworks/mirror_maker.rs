@@ -37,11 +37,12 @@ impl Flow<'_> {
 }
 
 /// Apache Kafka is always one side.
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let (apache, tested) = (alone(&System::Apache)?, alone(setting.system)?);
-    let there = Flow { alias: "apache", from: &apache, to: &tested, topic: "orders" };
-    let back = Flow { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
-    mirror([there, back]).map_err(|error| apache.with_log_tails(&tested.with_log_tails(&error)))
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let (apache, tested) = (alone(&System::Apache)?, alone(options.system)?);
+    let forward = Flow { alias: "apache", from: &apache, to: &tested, topic: "orders" };
+    let reverse = Flow { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
+    mirror([forward, reverse])
+        .map_err(|error| apache.with_log_tails(&tested.with_log_tails(&error)))
 }
 
 fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
@@ -82,8 +83,8 @@ fn follow(flow: Flow<'_>, maker: &mut Jvm, dir: &Path) -> Result<()> {
     maker.must_be_alive()?;
     let records = read.map_err(|error| Failure::new(format!("{error}\n{}", maker.tail())))?;
     for partition in 0..PARTITIONS {
-        let here = records.iter().filter(|record| record.partition == partition);
-        let is_equal = here.map(|record| record.value.clone()).eq((0..all).map(value));
+        let partition_records = records.iter().filter(|record| record.partition == partition);
+        let is_equal = partition_records.map(|record| record.value.clone()).eq((0..all).map(value));
         ensure!(is_equal, "{name}-{partition} is not what was written");
     }
     let offset = follow_group(flow, &name)?;
@@ -96,7 +97,7 @@ fn follow_group(flow: Flow<'_>, name: &str) -> Result<i64> {
     let mut offset = -1;
     until(&format!("the offset of {GROUP} in {name} is synced"), TIMEOUT, || {
         offset = flow.to.query(|connection| connection.committed(GROUP, name, 0))?;
-        Ok((offset <= 0).then(|| format!("it is {offset}")))
+        Ok((offset <= 0).then(|| format!("the committed offset is {offset}")))
     })?;
     ensure!(offset <= i64::try_from(RECORDS)?, "{GROUP} skips records of {name}: {offset}");
     Ok(offset)
@@ -112,9 +113,9 @@ fn value(number: usize) -> String {
 }
 
 fn properties(flows: [Flow<'_>; 2]) -> String {
-    let [there, back] = flows;
-    let mut lines = vec![format!("clusters={},{}", there.alias, back.alias)];
-    for (flow, target) in [(there, back.alias), (back, there.alias)] {
+    let [forward, reverse] = flows;
+    let mut lines = vec![format!("clusters={},{}", forward.alias, reverse.alias)];
+    for (flow, target) in [(forward, reverse.alias), (reverse, forward.alias)] {
         let alias = flow.alias;
         lines.push(format!("{alias}.bootstrap.servers={}", flow.from.bootstrap().join(",")));
         lines.push(format!("{alias}.plugin.discovery=service_load"));

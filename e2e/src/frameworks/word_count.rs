@@ -49,21 +49,21 @@ impl Protocol {
 }
 
 /// Uses client-side task assignment.
-pub(super) fn run_classic(setting: RunOptions<'_>) -> Result<()> {
-    run(setting, Protocol::Classic)
+pub(super) fn run_classic(options: RunOptions<'_>) -> Result<()> {
+    run(options, Protocol::Classic)
 }
 
 /// Uses broker-side task assignment (KIP-1071), and also kills one of three brokers.
-pub(super) fn run_streams(setting: RunOptions<'_>) -> Result<()> {
-    run(setting, Protocol::Streams)
+pub(super) fn run_streams(options: RunOptions<'_>) -> Result<()> {
+    run(options, Protocol::Streams)
 }
 
 /// Runs one round of kills in a short run, otherwise four.
-fn run(setting: RunOptions<'_>, protocol: Protocol) -> Result<()> {
-    let kills = if setting.is_short { 1 } else { 4 };
+fn run(options: RunOptions<'_>, protocol: Protocol) -> Result<()> {
+    let kills = if options.is_short { 1 } else { 4 };
     let mut cluster = match protocol {
-        Protocol::Classic => alone(setting.system)?,
-        Protocol::Streams => three(setting.system)?,
+        Protocol::Classic => alone(options.system)?,
+        Protocol::Streams => three(options.system)?,
     };
     let outcome = count(&mut cluster, protocol, kills);
     outcome.map_err(|error| cluster.with_log_tails(&error))
@@ -97,7 +97,11 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
     until("the second instance is running", TIMEOUT, || {
         apps.iter_mut().try_for_each(Jvm::must_be_alive)?;
         let states = apps[1].printed()?;
-        Ok(if states.contains(RUNNING) { None } else { Some(format!("its states: {states}")) })
+        Ok(if states.contains(RUNNING) {
+            None
+        } else {
+            Some(format!("state transitions: {states}"))
+        })
     })?;
     write_more(cluster, &mut lines)?;
     reader.await_count(lines.len() * WORDS, &mut apps)?;
@@ -127,8 +131,8 @@ fn lose_broker(
     reader: &mut Reader,
     words: usize,
 ) -> Result<()> {
-    let started_at = (reader.count()? + KILL_AFTER).min(words);
-    reader.await_count(started_at, from_mut(app))?;
+    let kill_at_count = (reader.count()? + KILL_AFTER).min(words);
+    reader.await_count(kill_at_count, from_mut(app))?;
     cluster.node_mut(broker)?.kill();
     println!("    broker {broker} killed after {} of {words} words", reader.count()?);
     reader.await_count(words, from_mut(app))?;

@@ -10,19 +10,19 @@ use super::{compare, run_with_timeout};
 /// Prefix of the hanging transaction's row.
 const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0: hanging 0 ";
 
-/// Compares tool output between Apache Kafka and `ours`, starting from identical directories.
-pub(super) fn run(ours: &System) -> Result<()> {
+/// Compares tool output between Apache Kafka and `system`, starting from identical directories.
+pub(super) fn run(system: &System) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let server = Server::format(dir.path())?;
     let mut kafka = server.start(&System::Apache)?;
     progress::step("Apache Kafka: groups and transactions", || tools(&server, "fill"))?;
     kafka.terminate()?;
     server.save()?;
-    let theirs = show(&server, &System::Apache)?;
-    ensure!(theirs.lines().count() > 100, "hardly anything was printed:\n{theirs}");
-    ensure!(theirs.contains(HANGING), "no transaction hangs:\n{theirs}");
+    let expected = show(&server, &System::Apache)?;
+    ensure!(expected.lines().count() > 100, "the tool output is too short:\n{expected}");
+    ensure!(expected.contains(HANGING), "expected a hanging transaction:\n{expected}");
     server.restore()?;
-    compare("tools (before: with Apache Kafka)", &theirs, &show(&server, ours)?)
+    compare("tools (before: with Apache Kafka)", &expected, &show(&server, system)?)
 }
 
 fn show(server: &Server, system: &System) -> Result<String> {

@@ -159,8 +159,8 @@ impl Drop for Running {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
             // The process may have exited already.
-            let _ended = child.kill();
-            let _ended = child.wait();
+            let _ignored = child.kill();
+            let _ignored = child.wait();
         }
     }
 }

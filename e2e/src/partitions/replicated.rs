@@ -100,7 +100,7 @@ impl Fixture {
             let mut connection = self.connect(leader)?;
             until("the busy topic accepts a record", LEADER_TIMEOUT, || {
                 let left = records::try_produce(&mut connection, BUSY, &led, 0)?;
-                Ok((!left.is_empty()).then(|| "it does not".to_owned()))
+                Ok((!left.is_empty()).then(|| "the record was rejected".to_owned()))
             })?;
             let started_at = Instant::now();
             while waits.is_empty() || started_at.elapsed() < BUSY_TIME {
@@ -151,7 +151,8 @@ impl Fixture {
                     rejected.extend(offered.unwrap_or(led));
                 }
                 left = rejected;
-                Ok((!left.is_empty()).then(|| format!("{} do not", left.len())))
+                Ok((!left.is_empty())
+                    .then(|| format!("{} partitions rejected the record", left.len())))
             })?;
         }
         self.topics.rounds += 1;

@@ -98,8 +98,8 @@ fn check_running(binary: &Path) -> Result<()> {
     // The key's password is in the metadata as it was set, as in Apache Kafka: nodes need it.
     search(&broker.data(), &|content, path| {
         let what = path.display().to_string();
-        ensure!(!holds(content, &salted), "{what} has a salted password");
-        ensure!(!holds(content, &hmac), "{what} has the HMAC of a token");
+        ensure!(!contains_bytes(content, &salted), "{what} has a salted password");
+        ensure!(!contains_bytes(content, &hmac), "{what} has the HMAC of a token");
         ensure_absent(&what, content, &[PLAIN, SCRAM, WRONG, KEY, REJECTED, FILE])?;
         ensure_absent(&what, content, &[tokens::KEY, tokens::CLIENT_SECRET])?;
         ensure_absent(&what, content, &token_secrets)
@@ -140,7 +140,7 @@ fn send_passwords(secured: &SecurityConfig, address: &str, salted: &[u8]) -> Res
     ] {
         let response = admin.request(&alter(name, Some(value)), 1)?;
         let is_done = response.responses.iter().all(|it| it.error_code == ErrorCode::NONE);
-        ensure!(is_done == is_valid, "{name} is set: {is_done}; {response:?}");
+        ensure!(is_done == is_valid, "{name}: expected accepted={is_valid}, got {response:?}");
         responses += &format!("{response:?}\n");
     }
     let resource = DescribeConfigsResource {
@@ -161,7 +161,9 @@ fn send_passwords(secured: &SecurityConfig, address: &str, salted: &[u8]) -> Res
 /// Returns the error of an authentication attempt that must fail.
 fn rejection(address: &str, access: &ClientSecurity) -> Result<String> {
     match Connection::open_with(address, access) {
-        Ok(_) => Err(Failure::new(format!("it was accepted: {:?}", access.login))),
+        Ok(_) => {
+            Err(Failure::new(format!("authentication should have failed: {:?}", access.login)))
+        }
         Err(rejection) => Ok(format!("{rejection}\n")),
     }
 }
@@ -221,7 +223,7 @@ fn ensure_absent(what: &str, content: &[u8], secrets: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn holds(content: &[u8], part: &[u8]) -> bool {
+fn contains_bytes(content: &[u8], part: &[u8]) -> bool {
     content.windows(part.len()).any(|window| window == part)
 }
 

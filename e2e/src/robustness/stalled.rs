@@ -39,8 +39,8 @@ const PROTOCOL: &str = "SASL_SSL";
 const RECORD: u16 = 1 << 14;
 /// Largest incomplete ClientHello that is not rejected (docs/limits.md).
 const PARTIAL_HELLO: usize = (40 << 10) - 1;
-/// Size of the messages of SASL that clients announce, and how many of its bytes they send. One in
-/// eight announces the largest that brokers take.
+/// The SASL message size that clients announce, and the number of bytes that they send. One client
+/// in eight announces the maximum size instead.
 const MESSAGE: i32 = 64 << 10;
 const LARGEST_MESSAGE: i32 = 512 << 10;
 
@@ -74,26 +74,27 @@ fn check_stall(binary: &Path, stall: Stall) -> Result<()> {
     // Warm up, because the broker retains its first allocations.
     measure_latency(&addresses, &access)?;
     let before = usage::resident_mib(pid)?;
-    let (mut each, mut tries) = (0.0_f64, 1..TRIES);
+    let (mut kib_per_client, mut tries) = (0.0_f64, 1..TRIES);
     let waits = loop {
         let clients = (0..CLIENTS).map(|at| stall(&addresses[0], &secured, at));
-        let _held: Vec<_> = clients.collect::<Result<_>>()?;
+        let _clients: Vec<_> = clients.collect::<Result<_>>()?;
         await_idle(pid)?;
-        each = each.max((usage::resident_mib(pid)? - before) * 1024.0 / f64::from(CLIENTS));
+        kib_per_client =
+            kib_per_client.max((usage::resident_mib(pid)? - before) * 1024.0 / f64::from(CLIENTS));
         let waits = measure_latency(&addresses, &access)?;
-        if are_alike(&waits) || tries.next().is_none() {
+        if is_latency_unaffected(&waits) || tries.next().is_none() {
             break waits;
         }
     };
     ensure!(
-        each <= MEMORY_MAX_KIB,
-        "each costs {each:.0} KiB, at most {MEMORY_MAX_KIB} are allowed"
+        kib_per_client <= MEMORY_MAX_KIB,
+        "a stalled client uses {kib_per_client:.0} KiB; the limit is {MEMORY_MAX_KIB} KiB"
     );
-    let figures = waits.each_ref().map(Latencies::summary).join("; ");
-    ensure!(are_alike(&waits), "the well-behaved client is slowed down: {figures}");
+    let summary = waits.each_ref().map(Latencies::summary).join("; ");
+    ensure!(is_latency_unaffected(&waits), "the well-behaved client is slowed down: {summary}");
     broker.terminate()?;
     other.terminate()?;
-    println!("    {each:.0} KiB each; {figures}");
+    println!("    {kib_per_client:.0} KiB each; {summary}");
     Ok(())
 }
 
@@ -118,14 +119,15 @@ fn measure_latency(addresses: &[String; 2], access: &ClientSecurity) -> Result<[
     let responses = Latencies::interleaved("request", REQUESTS, Duration::ZERO, |at| {
         open[at].brokers().map(drop)
     })?;
-    let logins = Latencies::interleaved("authentication", CONNECTIONS, Duration::ZERO, |at| {
-        Connection::open_with(&addresses[at], access)?.brokers().map(drop)
-    })?;
-    Ok([responses, logins])
+    let authentications =
+        Latencies::interleaved("authentication", CONNECTIONS, Duration::ZERO, |at| {
+            Connection::open_with(&addresses[at], access)?.brokers().map(drop)
+        })?;
+    Ok([responses, authentications])
 }
 
 /// Whether latency is about the same with and without the stalled clients.
-fn are_alike(waits: &[Latencies]) -> bool {
+fn is_latency_unaffected(waits: &[Latencies]) -> bool {
     waits.iter().all(|one| [2, 100].into_iter().all(|part| one.slowdown(part) <= SLOWER_MAX))
 }
 

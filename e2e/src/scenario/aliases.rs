@@ -51,11 +51,11 @@ mod tests {
 
     #[test]
     fn aliases_resolve_to_scenarios_and_shadow_none() {
-        let known: Vec<&str> = known_names();
+        let names: Vec<&str> = known_names();
         for (alias, _) in ALIASES {
-            assert!(known.contains(&resolve(alias)), "{alias}");
+            assert!(names.contains(&resolve(alias)), "{alias}");
         }
-        for name in known {
+        for name in names {
             assert_eq!(resolve(name), name);
         }
     }

@@ -17,9 +17,9 @@ use crate::scenario::watch::{PodHistory, Watch, always_ready};
 
 const CLUSTER: &str = "broken";
 /// An image that cannot be pulled.
-const NOWHERE: &str = "localhost/barnabas/broker:nowhere";
+const MISSING_IMAGE: &str = "localhost/barnabas/broker:nowhere";
 /// Timeout for the stall to be reported. The operator waits a minute for an image.
-const STUCK_MAX: Duration = Duration::from_secs(150);
+const STALL_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// Applies an unpullable image, a non-broker image, then the correct one.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
@@ -32,9 +32,11 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let pods: Watch<Pod> = Watch::start(&fixture.kubernetes, &fixture.namespace, &brokers.label())?;
     let states: Watch<KafkaCluster> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
     let mut load = brokers.load(ClientTimeout::Default)?;
-    let mut named = BTreeSet::new();
-    for (image, reason) in [(NOWHERE, "ImagePullBackOff"), (image::BUSYBOX, "CrashLoopBackOff")] {
-        named.insert(broken_by(fixture, image, reason).context(image)?);
+    let mut reported = BTreeSet::new();
+    for (image, reason) in
+        [(MISSING_IMAGE, "ImagePullBackOff"), (image::BUSYBOX, "CrashLoopBackOff")]
+    {
+        reported.insert(apply_broken_image(fixture, image, reason).context(image)?);
         let wait = load.mark()?.as_secs_f64();
         fixture.log(&format!("{reason}: longest wait {wait:.2} s"));
     }
@@ -42,8 +44,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.patch_spec(CLUSTER, &json!({"image": null}))?;
     brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
-    let healed = started_at.elapsed().as_secs_f64();
-    fixture.log(&format!("recovered {healed:.1} s after the revert, longest wait {wait:.2} s"));
+    let recovery_s = started_at.elapsed().as_secs_f64();
+    fixture.log(&format!("recovered {recovery_s:.1} s after the revert, longest wait {wait:.2} s"));
     brokers.verify(load)?;
 
     let pods = PodHistory::of(&pods.finish()?);
@@ -58,14 +60,17 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     ensure!(stayed == 2, "{stayed} brokers were left alone");
     let victim = before.iter().find(|broker| replaced.contains(broker.pod.as_str()));
     let victim = victim.context("no broker was restarted")?.id;
-    ensure!(named == BTreeSet::from([victim]), "the status named {named:?} instead of {victim}");
+    ensure!(
+        reported == BTreeSet::from([victim]),
+        "the status named {reported:?} instead of {victim}"
+    );
     always_ready(&states.finish()?)
 }
 
 /// Sets the image, waits for `Stalled` and returns the broker named in the condition.
-fn broken_by(fixture: &Fixture<'_>, image: &str, reason: &str) -> Result<i32> {
+fn apply_broken_image(fixture: &Fixture<'_>, image: &str, reason: &str) -> Result<i32> {
     fixture.patch_spec(CLUSTER, &json!({ "image": image }))?;
-    let message = fixture.until_condition(CLUSTER, "Stalled", reason, STUCK_MAX)?;
+    let message = fixture.until_condition(CLUSTER, "Stalled", reason, STALL_TIMEOUT)?;
     fixture.log(&message);
     let (_, rest) = message.split_once("broker ").context("the status names no broker")?;
     let id = rest.split_whitespace().next().and_then(|word| word.parse().ok());

@@ -17,7 +17,7 @@ const FIRST: [i32; 3] = [10, 11, 12];
 /// How long replicas may take to move.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Three, four and three brokers, under the load of a default client.
+/// Scales from three brokers to four and back, under load.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest(3))?;
     fixture.settled(CLUSTER, READY_TIMEOUT)?;
@@ -29,20 +29,21 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     scale_up(fixture)?;
     let all = brokers.list()?;
     ensure!(before.iter().all(|broker| all.contains(broker)), "an existing broker restarted");
-    let moved = lead(brokers)?.as_secs_f64();
+    let moved = move_leadership(brokers)?.as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
-    fixture.log(&format!("it leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
+    fixture
+        .log(&format!("new broker leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
 
     scale_down_is_blocked(fixture, &all)?;
     let started_at = Instant::now();
-    clear(fixture)?;
+    drain_fourth_broker(fixture)?;
     brokers.await_healthy(3)?;
     let gone = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("removed {gone:.1} s after the first move, longest wait {wait:.2} s"));
     ensure!(brokers.list()? == before, "a broker that stays was restarted");
-    let known = brokers.query(Connection::brokers)?;
-    ensure!(!known.contains(&FOURTH), "metadata still lists broker {FOURTH}: {known:?}");
+    let broker_ids = brokers.query(Connection::brokers)?;
+    ensure!(!broker_ids.contains(&FOURTH), "metadata still lists broker {FOURTH}: {broker_ids:?}");
     let claim = format!("persistentvolumeclaim/data-{CLUSTER}-brokers-{FOURTH}");
     fixture.get(&claim)?;
     brokers.verify(load)
@@ -64,7 +65,7 @@ fn scale_up(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Reassigns a partition, replacing its leader with the fourth broker.
-fn lead(brokers: Brokers<'_>) -> Result<Duration> {
+fn move_leadership(brokers: Brokers<'_>) -> Result<Duration> {
     let started_at = Instant::now();
     let leader = brokers.leader()?.id;
     let mut target = vec![FOURTH];
@@ -94,14 +95,14 @@ fn scale_down_is_blocked(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
 }
 
 /// Moves all replicas off the fourth broker.
-fn clear(fixture: &Fixture<'_>) -> Result<()> {
+fn drain_fourth_broker(fixture: &Fixture<'_>) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER);
     fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;
     fixture.ready("kafkatopic/wide")?;
     for topic in [TOPIC, "wide"] {
-        let held = brokers.topic(topic)?;
-        let held = held.iter().filter(|partition| partition.replicas.contains(&FOURTH));
-        let moves: Vec<_> = held.map(|partition| (partition.index, FIRST.to_vec())).collect();
+        let partitions = brokers.topic(topic)?;
+        let partitions = partitions.iter().filter(|partition| partition.replicas.contains(&FOURTH));
+        let moves: Vec<_> = partitions.map(|partition| (partition.index, FIRST.to_vec())).collect();
         brokers.reassign(topic, &moves)?;
         brokers.until(topic, "no replica is on the fourth broker", MOVE_TIMEOUT, |partition| {
             !partition.replicas.contains(&FOURTH)

@@ -143,19 +143,19 @@ impl<'a> Brokers<'a> {
         self.fixture.settled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
     }
 
-    /// Waits until `holds` is true for every partition. On timeout, reports the first that fails.
+    /// Waits until `predicate` holds for every partition. On timeout, reports the first that fails.
     pub(super) fn until(
         self,
         topic: &str,
         what: &str,
         limit: Duration,
-        holds: impl Fn(&Partition) -> bool,
+        predicate: impl Fn(&Partition) -> bool,
     ) -> Result<()> {
-        let look = || match self.topic(topic)?.into_iter().find(|partition| !holds(partition)) {
+        let poll = || match self.topic(topic)?.into_iter().find(|partition| !predicate(partition)) {
             Some(partition) => fail!("{partition:?}"),
             None => Ok(true),
         };
-        self.fixture.kubernetes.until(&format!("{topic}: {what}"), limit, look).map(|_| ())
+        self.fixture.kubernetes.until(&format!("{topic}: {what}"), limit, poll).map(|_| ())
     }
 
     /// Reassigns partitions to the given replicas.
@@ -165,10 +165,10 @@ impl<'a> Brokers<'a> {
 
     /// Starts producing 500 records/s to [`TOPIC`] from the test cluster's network, where broker
     /// names resolve. Fails if nothing is acknowledged.
-    pub(super) fn load(self, patience: ClientTimeout) -> Result<Remote> {
+    pub(super) fn load(self, timeout: ClientTimeout) -> Result<Remote> {
         let bootstrap = format!("{}-bootstrap.{}:9092", self.cluster, self.fixture.namespace);
         let mut command = self.load_command(&bootstrap)?;
-        if patience == ClientTimeout::Short {
+        if timeout == ClientTimeout::Short {
             command.arg("--impatient");
         }
         Remote::start(&mut command)
@@ -181,8 +181,8 @@ impl<'a> Brokers<'a> {
     }
 
     fn load_command(self, bootstrap: &str) -> Result<Command> {
-        let own = self.fixture.bed.harness_binary()?;
-        let mut command = self.fixture.bed.inside(&own.display().to_string());
+        let binary = self.fixture.local_cluster.harness_binary()?;
+        let mut command = self.fixture.local_cluster.inside(&binary.display().to_string());
         command.args(["load", "--bootstrap", bootstrap, "--topic", TOPIC, "--rate", "500"]);
         command.args(["--partitions", &PARTITIONS.to_string()]);
         Ok(command)
@@ -191,14 +191,14 @@ impl<'a> Brokers<'a> {
     /// Stops a load and prints its result. Fails unless every record was acknowledged and retained.
     pub(super) fn verify(self, load: Remote) -> Result<()> {
         let outcome: LoadReport = load.finish()?;
-        let verdict = &outcome.verdict;
+        let report = &outcome.verdict;
         self.fixture.log(&format!(
             "{} acknowledged, {} failed, {} lost, {} duplicated, {} misordered; p99 {:.0} ms",
-            verdict.acked,
-            verdict.failed,
-            verdict.lost,
-            verdict.duplicated,
-            verdict.misordered,
+            report.acked,
+            report.failed,
+            report.lost,
+            report.duplicated,
+            report.misordered,
             outcome.p99_ms
         ));
         outcome.ensure_all_delivered()

@@ -27,10 +27,10 @@ impl Capture {
     /// # Errors
     ///
     /// Fails if tcpdump cannot be installed or started.
-    pub(super) fn start(bed: &LocalCluster, filter: &str) -> Result<Self> {
+    pub(super) fn start(local_cluster: &LocalCluster, filter: &str) -> Result<Self> {
         packages::ensure(&[("tcpdump", "tcpdump")])?;
         let dir = tempfile::tempdir()?;
-        let mut tcpdump = bed.inside("tcpdump");
+        let mut tcpdump = local_cluster.inside("tcpdump");
         // Write unbuffered, as the directory's owner.
         tcpdump.args(["-i", "kube0", "--immediate-mode", "-U", "-Z", "root", "-w"]);
         tcpdump.arg(dir.path().join(FILE)).arg(filter);

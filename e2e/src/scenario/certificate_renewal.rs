@@ -111,7 +111,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let mut users = [user, machine];
     let mut advance = |step: &RenewalStep, change: &dyn Fn() -> Result<()>| {
         let old_key = users[1].files.text("user.key")?;
-        take(fixture, step, change)?;
+        run_step(fixture, step, change)?;
         let what = format!("user Secrets reflect {step:?}");
         fixture.kubernetes.until(&what, DETECTION_TIMEOUT, || {
             let mut have_cas = true;
@@ -170,7 +170,11 @@ fn connect(fixture: &Fixture<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
 
 /// Triggers a step and waits until the operator has performed it and each broker has reloaded any
 /// changed files.
-fn take(fixture: &Fixture<'_>, step: &RenewalStep, change: &dyn Fn() -> Result<()>) -> Result<()> {
+fn run_step(
+    fixture: &Fixture<'_>,
+    step: &RenewalStep,
+    change: &dyn Fn() -> Result<()>,
+) -> Result<()> {
     let before = reloads(fixture)?;
     change()?;
     // A restarted operator checks all certificates immediately.

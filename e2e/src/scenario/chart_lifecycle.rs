@@ -42,7 +42,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.cluster("lasting")?;
     let before = fixture.pod_uid("lasting")?;
     // Another version of the operator; the brokers' image stays that of the chart.
-    fixture.bed.tag(deployment::OPERATOR_IMAGE, NEXT)?;
+    fixture.local_cluster.tag(deployment::OPERATOR_IMAGE, NEXT)?;
     deployment::install(&fixture.kubernetes, &["image.tag=next"])?;
     check_reconciles(fixture, 10_000_000)?;
     ensure!(
@@ -53,7 +53,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
     fixture.apply(&topic_of("lasting", "abandoned", more))?;
     fixture.ready("kafkatopic/abandoned")?;
-    let prometheus = watch_the_operator(fixture)?;
+    let prometheus = monitor_operator(fixture)?;
     revoke_operator_permission(fixture, &prometheus)
         .context("an operator with a missing permission")?;
 
@@ -67,8 +67,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     link.connection.create_topic("meanwhile", 1, &[])?;
     delete_operator_namespace(fixture).context("an operator in its topics' namespace")?;
     fixture
-        .in_sibling("own", |own| {
-            fixture.in_sibling("shop", |shop| with_tenant_namespaces(own, shop))
+        .in_sibling("own", |owner| {
+            fixture.in_sibling("shop", |shop| with_tenant_namespaces(owner, shop))
         })
         .context("an operator with tenantNamespaces")?;
     prometheus.until_raised(DOWN)?;
@@ -77,11 +77,11 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     check_reconciles(fixture, 20_000_000)?;
     ensure!(fixture.pod_uid("lasting")? == before, "the new operator restarted a broker");
     // The new operator has a different address, so start a new Prometheus.
-    watch_the_operator(fixture).map(drop)
+    monitor_operator(fixture).map(drop)
 }
 
 /// Starts a Prometheus and waits until it reports an active operator.
-fn watch_the_operator(fixture: &Fixture<'_>) -> Result<Prometheus> {
+fn monitor_operator(fixture: &Fixture<'_>) -> Result<Prometheus> {
     let prometheus = Prometheus::with_chart_alerts(&operator::targets(fixture)?)?;
     prometheus.until_present("barnabas_operator_leader == 1")?;
     prometheus.until_resolved(DOWN)?;
@@ -133,19 +133,19 @@ fn upgrade_team_operator(inner: &Fixture<'_>) -> Result<()> {
     Ok(())
 }
 
-/// An operator in `own` manages a topic and a user in `shop`, where it may not touch workloads.
-fn with_tenant_namespaces(own: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
-    let (home, tenant) = (own.namespace.as_str(), shop.namespace.as_str());
+/// An operator in `owner` manages a topic and a user in `shop`, where it may not touch workloads.
+fn with_tenant_namespaces(owner: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
+    let (home, tenant) = (owner.namespace.as_str(), shop.namespace.as_str());
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let values =
         format!("crds.enabled=false,watchNamespaces={{{home}}},tenantNamespaces={{{tenant}}}");
-    own.kubernetes.helm(&["install", "small", &chart, "--namespace", home, "--set", &values])?;
+    owner.kubernetes.helm(&["install", "small", &chart, "--namespace", home, "--set", &values])?;
     let rules = shop.get("role/small")?["rules"].to_string();
     for resource in ["statefulsets", "pods", "persistentvolumeclaims", "networkpolicies"] {
         ensure!(!rules.contains(resource), "the Role in {tenant} covers {resource}");
     }
-    own.apply(&scram_cluster("shared"))?;
-    own.apply(&format!(
+    owner.apply(&scram_cluster("shared"))?;
+    owner.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
 metadata: {{name: shop}}
@@ -172,7 +172,7 @@ spec:
   acls: [{{topics: [shop.orders], operations: [Read]}}]
 "
     ))?;
-    own.ready("kafkacluster/shared")?;
+    owner.ready("kafkacluster/shared")?;
     shop.ready("kafkatopic/shop.orders")?;
     shop.ready("kafkauser/app")?;
     shop.get("secret/app")?;

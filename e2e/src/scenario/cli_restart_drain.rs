@@ -16,7 +16,7 @@ const POOLS: &str = "  - {name: control, roles: [controller], storage: {size: 1G
   - {name: brokers, roles: [broker], replicas: 4, firstNodeId: 10, storage: {size: 1Gi}}
 ";
 /// Operation timeout in seconds, generous for a shared machine.
-const DONE_MAX: u32 = 300;
+const WAIT_SECONDS: u32 = 300;
 
 /// Runs the CLI with the test cluster's kubeconfig.
 struct Cli<'a> {
@@ -71,14 +71,14 @@ fn restart(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     ensure!(cli.exit_code("restart 99")? == Some(3), "node 99 was restarted");
     ensure!(brokers.list()? == before, "a dry run restarted a broker");
     let started_at = Instant::now();
-    cli.run(&format!("restart {id} --wait {DONE_MAX}"))?;
+    cli.run(&format!("restart {id} --wait {WAIT_SECONDS}"))?;
     let took = started_at.elapsed().as_secs_f64();
     cli.fixture.log(&format!("a broker was restarted in {took:.1} s"));
     brokers.await_healthy(before.len())?;
     let after = brokers.list()?;
-    let other = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
-    let other: Vec<i32> = other.map(|broker| broker.id).collect();
-    ensure!(other == [id], "expected only broker {id} to restart, got {other:?}");
+    let restarted = after.iter().filter(|now| !before.iter().any(|then| then.uid == now.uid));
+    let restarted: Vec<i32> = restarted.map(|broker| broker.id).collect();
+    ensure!(restarted == [id], "expected only broker {id} to restart, got {restarted:?}");
     Ok(())
 }
 
@@ -88,15 +88,15 @@ fn drain(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     cli.run(&format!("drain {id} --dry-run"))?;
     ensure!(cli.exit_code(&format!("uncordon {id}"))? == Some(3), "a dry run began a drain");
     let started_at = Instant::now();
-    cli.run(&format!("drain {id} --wait {DONE_MAX}"))?;
+    cli.run(&format!("drain {id} --wait {WAIT_SECONDS}"))?;
     let took = started_at.elapsed().as_secs_f64();
     cli.fixture.log(&format!("a broker was drained in {took:.1} s"));
     cli.fixture.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
     cli.fixture.ready("kafkatopic/later")?;
     for topic in [TOPIC, "later"] {
         let partitions = brokers.topic(topic)?;
-        let is_kept = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
-        ensure!(partitions.iter().all(is_kept), "{topic} after the drain: {partitions:?}");
+        let is_drained = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
+        ensure!(partitions.iter().all(is_drained), "{topic} after the drain: {partitions:?}");
     }
     let hint = format!("drained brokers get no replicas: {id}");
     for line in ["why", "status --wait 60"] {
@@ -111,10 +111,16 @@ fn drain(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
 fn uncordon(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     cli.run(&format!("uncordon {id} --dry-run"))?;
     cli.run(&format!("uncordon {id}")).context("after a dry run")?;
-    ensure!(cli.exit_code(&format!("uncordon {id}"))? == Some(3), "it was uncordoned twice");
+    ensure!(
+        cli.exit_code(&format!("uncordon {id}"))? == Some(3),
+        "a second uncordon should exit with 3"
+    );
     cli.fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
     cli.fixture.ready("kafkatopic/wide")?;
     let wide = brokers.topic("wide")?;
-    ensure!(wide.iter().all(|it| it.replicas.contains(&id)), "it is not used again: {wide:?}");
+    ensure!(
+        wide.iter().all(|it| it.replicas.contains(&id)),
+        "the uncordoned broker has no replica: {wide:?}"
+    );
     cli.fixture.settled(CLUSTER, READY_TIMEOUT).map(|_| ())
 }

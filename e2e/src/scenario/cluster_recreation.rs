@@ -19,7 +19,7 @@ const RECREATE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Deletes the cluster and immediately reapplies its manifest.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    correct_the_class(fixture)?;
+    fix_storage_class(fixture)?;
     let manifest = cluster_of(CLUSTER, POOL);
     fixture.apply(&manifest)?;
     fixture.settled(CLUSTER, READY_TIMEOUT)?;
@@ -65,12 +65,12 @@ fn revoke_on_return(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Corrects a nonexistent storage class while the PVC is pending.
-fn correct_the_class(fixture: &Fixture<'_>) -> Result<()> {
-    let of_class = |class: &str| {
+fn fix_storage_class(fixture: &Fixture<'_>) -> Result<()> {
+    let with_class = |class: &str| {
         let pool = format!("  - {{name: brokers, storage: {{size: 1Gi, class: {class}}}}}\n");
         cluster_of("mistyped", &pool)
     };
-    fixture.apply(&of_class("standart"))?;
+    fixture.apply(&with_class("standart"))?;
     let until = |object: &str, what: &str, path: &str, value: Value| {
         let holds = |object: &Value| Ok(object.pointer(path) == Some(&value));
         fixture.kubernetes.until_object(&fixture.namespace, object, what, READY_TIMEOUT, holds)
@@ -79,7 +79,7 @@ fn correct_the_class(fixture: &Fixture<'_>) -> Result<()> {
     until(claim, "the PVC is pending", "/status/phase", "Pending".into())?;
     let disks = "/status/nodePools/0/disks";
     until("kafkacluster/mistyped", "the status reports no volumes", disks, 0.into())?;
-    fixture.apply(&of_class("standard"))?;
+    fixture.apply(&with_class("standard"))?;
     let took = fixture.settled("mistyped", READY_TIMEOUT)?.as_secs_f64();
     fixture.log(&format!("serves {took:.1} s after its storage class was corrected"));
     Ok(())

@@ -18,7 +18,7 @@ const REGISTRY: &str = "registry.example.com:5000/mirror";
 const TOPIC: &str = "greetings";
 const RECORD: &[u8] = b"hello from a container";
 
-/// First the chart, then the containers, one of them with the example for Docker Compose.
+/// Tests the chart, then the container with and without the Docker Compose example's environment.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     check_registry_override(fixture)?;
     let example = fs::read_to_string(repository().join("compose.yaml")).context("compose.yaml")?;
@@ -36,20 +36,20 @@ fn check_registry_override(fixture: &Fixture<'_>) -> Result<()> {
     let chart = repository().join("charts/barnabas-operator").display().to_string();
     let registry = format!("global.imageRegistry={REGISTRY}");
     let render = ["template", "moved", &chart, "--kube-version=1.34", "--set", &registry];
-    let named = |more: &[&str]| -> Result<BTreeSet<String>> {
+    let render_images = |more: &[&str]| -> Result<BTreeSet<String>> {
         let values = ["--set", "crds.enabled=false"];
         Ok(images(&fixture.kubernetes.helm(&[&render[..], &values, more].concat())?))
     };
     let published = [BROKER_IMAGE, OPERATOR_IMAGE].map(str::to_owned);
     let moved = published.clone().map(|it| it.replacen("localhost", REGISTRY, 1));
-    let found = named(&[])?;
+    let found = render_images(&[])?;
     ensure!(found == BTreeSet::from(published), "without opt-in, the chart uses {found:?}");
     let opt_in = ["--set", "image.useGlobalRegistry=true"];
-    let found = named(&opt_in)?;
+    let found = render_images(&opt_in)?;
     ensure!(found == BTreeSet::from(moved), "the chart names {found:?}");
 
-    let own = ["--set", "brokerImage=own/broker:1", "--set", "image.repository=own/operator"];
-    let found = named(&[&opt_in[..], &own].concat())?;
+    let overrides = ["--set", "brokerImage=own/broker:1", "--set", "image.repository=own/operator"];
+    let found = render_images(&[&opt_in[..], &overrides].concat())?;
     let expected = ["own/broker:1".to_owned(), format!("own/operator:{VERSION}")];
     ensure!(found == BTreeSet::from(expected), "the chart names {found:?}");
     Ok(())
@@ -58,10 +58,10 @@ fn check_registry_override(fixture: &Fixture<'_>) -> Result<()> {
 /// The images in the manifests of the operator.
 fn images(manifests: &str) -> BTreeSet<String> {
     let lines = manifests.lines().map(str::trim);
-    let named = lines.filter_map(|line| {
+    let images = lines.filter_map(|line| {
         line.strip_prefix("image: ").or_else(|| line.strip_prefix("- --broker-image="))
     });
-    named.map(|image| image.trim_matches('"').to_owned()).collect()
+    images.map(|image| image.trim_matches('"').to_owned()).collect()
 }
 
 /// Starts a service of a compose file as a pod, and sends it a record.

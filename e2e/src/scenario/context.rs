@@ -15,7 +15,7 @@ pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The environment of one scenario.
 pub(super) struct Fixture<'a> {
-    pub bed: &'a LocalCluster,
+    pub local_cluster: &'a LocalCluster,
     pub kubernetes: Kubernetes,
     /// The namespace of the scenario.
     pub namespace: String,
@@ -24,10 +24,10 @@ pub(super) struct Fixture<'a> {
 }
 
 impl Fixture<'_> {
-    /// Returns a context for a sibling namespace without creating it.
+    /// Returns a fixture for a sibling namespace without creating it.
     pub(super) fn sibling(&self, name: &str) -> Fixture<'_> {
         Fixture {
-            bed: self.bed,
+            local_cluster: self.local_cluster,
             kubernetes: self.kubernetes.clone(),
             namespace: format!("{}-{name}", self.namespace),
             is_shared: self.is_shared,
@@ -76,7 +76,7 @@ impl Fixture<'_> {
     /// Returns a CLI command for the scenario's namespace.
     pub(super) fn barnabas(&self) -> Result<Command> {
         let mut command = Command::new(artifacts::cli()?);
-        command.env("KUBECONFIG", self.bed.kubeconfig()).args(["-n", &self.namespace]);
+        command.env("KUBECONFIG", self.local_cluster.kubeconfig()).args(["-n", &self.namespace]);
         Ok(command)
     }
 
@@ -205,8 +205,8 @@ impl Fixture<'_> {
         limit: Duration,
     ) -> Result<()> {
         let what = format!("{object} is recreated");
-        let is_another = || Ok(self.uid(object)? != before);
-        self.kubernetes.until(&what, limit, is_another).map(|_| ())
+        let is_recreated = || Ok(self.uid(object)? != before);
+        self.kubernetes.until(&what, limit, is_recreated).map(|_| ())
     }
 
     /// Waits until the only broker of a cluster takes connections, and connects to it.
@@ -280,8 +280,8 @@ spec:
 /// Whether an object is fully reconciled according to kstatus.
 fn is_settled(object: &Value) -> bool {
     let is_current = object["status"]["observedGeneration"] == object["metadata"]["generation"];
-    let holds = |kind| condition(object, kind).is_ok_and(|found| found["status"] == "True");
-    is_current && holds("Ready") && !holds("Reconciling") && !holds("Stalled")
+    let is_true = |kind| condition(object, kind).is_ok_and(|found| found["status"] == "True");
+    is_current && is_true("Ready") && !is_true("Reconciling") && !is_true("Stalled")
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ const CLUSTER: &str = "voting";
 const THREE: [i32; 3] = [0, 1, 2];
 const FIVE: [i32; 5] = [0, 1, 2, 3, 4];
 /// Timeout for a scaling step. Other scenarios may restart the operator meanwhile.
-const CHANGED_MAX: Duration = Duration::from_secs(240);
+const SCALE_TIMEOUT: Duration = Duration::from_secs(240);
 /// Maximum gap between acknowledged metadata changes, allowing for an election on a busy machine.
 const WAIT_MAX: Duration = Duration::from_secs(6);
 /// The gap limit on slow machines, as a multiple of the median gap.
@@ -31,7 +31,7 @@ const MEDIAN_FACTOR: u32 = 30;
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest(THREE.len()))?;
-    fixture.settled(CLUSTER, CHANGED_MAX)?;
+    fixture.settled(CLUSTER, SCALE_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = pods(fixture)?;
@@ -63,9 +63,9 @@ fn scale_up(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> Re
     load.mark()?;
     let started_at = Instant::now();
     fixture.apply(&manifest(FIVE.len()))?;
-    probe.until(fixture, "a fourth controller votes", CHANGED_MAX, |voters| voters.len() > 3)?;
+    probe.until(fixture, "a fourth controller votes", SCALE_TIMEOUT, |voters| voters.len() > 3)?;
     operator::restart(fixture)?;
-    settles_with(fixture, &FIVE)?;
+    await_voters(fixture, &FIVE)?;
     let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     fixture.log(&format!("five controllers after {took:.1} s, longest wait of a send {wait:.2} s"));
     Ok(())
@@ -74,9 +74,9 @@ fn scale_up(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> Re
 fn scale_down(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> Result<()> {
     let started_at = Instant::now();
     fixture.apply(&manifest(THREE.len()))?;
-    probe.until(fixture, "one of five has left", CHANGED_MAX, |voters| voters.len() < 5)?;
+    probe.until(fixture, "a voter is removed", SCALE_TIMEOUT, |voters| voters.len() < 5)?;
     operator::kill(fixture)?;
-    settles_with(fixture, &THREE)?;
+    await_voters(fixture, &THREE)?;
     let (took, wait) = (started_at.elapsed().as_secs_f64(), load.mark()?.as_secs_f64());
     fixture.log(&format!(
         "three controllers after {took:.1} s, the operator killed on the way, longest wait of a \
@@ -87,8 +87,8 @@ fn scale_down(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> 
 
 /// Checks that the first settled status lists the voters, a leader among them and no lagging voter.
 /// A later status might catch a momentarily slow controller.
-fn settles_with(fixture: &Fixture<'_>, voters: &[i32]) -> Result<()> {
-    let cluster = fixture.settled_cluster(CLUSTER, CHANGED_MAX)?;
+fn await_voters(fixture: &Fixture<'_>, voters: &[i32]) -> Result<()> {
+    let cluster = fixture.settled_cluster(CLUSTER, SCALE_TIMEOUT)?;
     let quorum = &cluster["status"]["quorum"];
     let leader = quorum["leaderId"].as_i64().and_then(|id| i32::try_from(id).ok());
     let is_healthy = quorum["voters"] == json!(voters)
@@ -111,7 +111,7 @@ fn check_voters(fixture: &Fixture<'_>, history: &QuorumHistory) -> Result<()> {
     ));
     let voters = voters(fixture)?;
     let single = |pair: &[BTreeSet<i64>]| pair[0].symmetric_difference(&pair[1]).count() == 1;
-    ensure!(voters.windows(2).all(single), "not one by one: {voters:?}");
+    ensure!(voters.windows(2).all(single), "voters must change one at a time: {voters:?}");
     let sizes: Vec<usize> = voters.iter().map(BTreeSet::len).collect();
     ensure!(sizes == [3, 4, 5, 4, 3], "unexpected voter sets: {voters:?}");
     let limit = WAIT_MAX.max(median * MEDIAN_FACTOR);

@@ -57,8 +57,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
 
     let app = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
-    let known = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
-    ensure!(known == 2, "the user's Secret has {known} CAs");
+    let ca_count = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
+    ensure!(ca_count == 2, "the user's Secret has {ca_count} CAs");
     // Trust only the custom CA.
     fs::copy(dir.path().join("ca.crt"), app.files.path("ca.crt"))?;
     let shown = || {
@@ -97,7 +97,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     rename_ca_fields(fixture)
 }
 
-/// Replacing the deprecated `ca_file` fields must not restart the broker or reissue certificates.
+/// Replacing the deprecated `authority` fields must not restart the broker or reissue certificates.
 fn rename_ca_fields(fixture: &Fixture<'_>) -> Result<()> {
     let snapshot = || -> Result<_> {
         fixture.settled(CLUSTER, DETECTION_TIMEOUT)?;

@@ -20,7 +20,7 @@ use crate::scenario::context::{Fixture, READY_TIMEOUT};
 /// The cluster of the samples, and the broker that gets a new disk and is restarted.
 const CLUSTER: &str = "events";
 const BROKER: &str = "events-brokers-1";
-/// The manifest that the manual calls `cluster.yaml`, but for its node pools.
+/// The documentation's `cluster.yaml`, without its node pools.
 const LISTENERS: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}
@@ -80,11 +80,11 @@ impl<'a> Walkthrough<'a> {
             ("./kafka-console-producer.sh", format!("echo {TYPED} | ./kafka-console-producer.sh")),
         ];
         let shell = Shell::new(dir, substitutions);
-        shell.install_for(fixture.bed, "kubectl")?;
+        shell.install_for(fixture.local_cluster, "kubectl")?;
         // The operator and the samples are there already.
         shell.install("make", &Command::new("true"))?;
-        shell.install("kcat", &fixture.bed.inside("kcat"))?;
-        shell.install_kafka_tools_in(fixture.bed)?;
+        shell.install("kcat", &fixture.local_cluster.inside("kcat"))?;
+        shell.install_kafka_tools_in(fixture.local_cluster)?;
         shell.link("barnabas", &artifacts::cli()?)?;
         shell.link("manifests", &repository().join("manifests"))?;
         shell.write(&release::samples_file(), &samples::manifest()?)?;
@@ -152,7 +152,7 @@ impl<'a> Walkthrough<'a> {
         image.dirs = vec!["opt/kafka/bin".to_owned()];
         let archive = self.dir.join("image.tar");
         image.write(&archive)?;
-        self.fixture.bed.load_archive(&archive)
+        self.fixture.local_cluster.load_archive(&archive)
     }
 
     /// The Secret of a user, as a pod mounts it at `/user`.
@@ -227,8 +227,8 @@ impl<'a> Walkthrough<'a> {
         page.run(&self.shell, "replace=true")?;
         self.fixture.kubernetes.until("clients trust a second CA", READY_TIMEOUT, || {
             self.mount_secret("orders-app")?;
-            let known = fs::read_to_string(self.dir.join("user/ca.crt"))?;
-            Ok(known.matches("BEGIN CERTIFICATE").count() == 2)
+            let ca_bundle = fs::read_to_string(self.dir.join("user/ca.crt"))?;
+            Ok(ca_bundle.matches("BEGIN CERTIFICATE").count() == 2)
         })?;
         page.end()
     }

@@ -22,7 +22,7 @@ const NODE_PORTS: [u16; 2] = [9090, 9091];
 /// Enough records that most are not split across packets.
 const COUNT: usize = 1_000;
 /// How long the capture may lag behind.
-const SEEN_MAX: Duration = Duration::from_secs(30);
+const CAPTURE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Records of the samples are sent, replicated and read.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
@@ -31,7 +31,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.settled("events", READY_TIMEOUT)?;
     fixture.ready("kafkatopic/orders")?;
     fixture.settled("open", READY_TIMEOUT)?;
-    let capture = Capture::start(fixture.bed, "tcp")?;
+    let capture = Capture::start(fixture.local_cluster, "tcp")?;
     let user = User::of(fixture, "orders-app")?;
     user.send("orders", &format!("{HIDDEN}\n").repeat(COUNT))?;
     let read = user.receive("orders")?.lines().filter(|line| *line == HIDDEN).count();
@@ -39,7 +39,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
     let mut open = produce_plaintext(fixture)?;
     // Sent last, and repeatedly, because captures on a busy network drop packets.
-    fixture.kubernetes.until("the plaintext record is captured", SEEN_MAX, || {
+    fixture.kubernetes.until("the plaintext record is captured", CAPTURE_TIMEOUT, || {
         open.produce(PLAINTEXT_TOPIC, 0, kafka::batch(kafka::now_ms(), [OPEN.as_bytes()]))?;
         capture.has(OPEN)
     })?;
@@ -59,8 +59,9 @@ fn nodes_require_certificates(fixture: &Fixture<'_>, user: &User<'_>) -> Result<
             // With TLS 1.3, the rejection surfaces on the first read.
             let connection = Connection::open_with_server_name(&address, host, &access);
             let received = connection.and_then(|mut connection| connection.receive_bytes());
-            let is_rejected =
-                received.as_ref().is_err_and(|why| why.to_string().contains("CertificateRequired"));
+            let is_rejected = received
+                .as_ref()
+                .is_err_and(|error| error.to_string().contains("CertificateRequired"));
             ensure!(is_rejected, "without a certificate, {address} returned {received:?}");
         }
     }
@@ -75,7 +76,8 @@ fn produce_plaintext(fixture: &Fixture<'_>) -> Result<Connection> {
     brokers.until(PLAINTEXT_TOPIC, "all replicas are in sync", READY_TIMEOUT, is_in_sync)?;
     let leader = brokers.topic(PLAINTEXT_TOPIC)?.first().context("no partition")?.leader;
     let address = brokers.by_id(leader)?.address;
-    let copies = Capture::start(fixture.bed, &format!("tcp port 9091 and host {address}"))?;
+    let copies =
+        Capture::start(fixture.local_cluster, &format!("tcp port 9091 and host {address}"))?;
     let mut connection = Connection::open(&format!("{address}:9092"))?;
     connection.produce(
         PLAINTEXT_TOPIC,
@@ -83,7 +85,9 @@ fn produce_plaintext(fixture: &Fixture<'_>) -> Result<Connection> {
         kafka::batch(kafka::now_ms(), [OPEN.as_bytes(); COUNT]),
     )?;
     let size = u64::try_from(2 * COUNT * OPEN.len())?;
-    fixture.kubernetes.until("both copies are seen", SEEN_MAX, || Ok(copies.size()? >= size))?;
+    fixture
+        .kubernetes
+        .until("both copies are seen", CAPTURE_TIMEOUT, || Ok(copies.size()? >= size))?;
     ensure!(!copies.has(OPEN)?, "brokers copied a record in plaintext");
     Ok(connection)
 }

@@ -57,7 +57,7 @@ const OWNED_KINDS: &str = "pods,statefulsets,services,serviceaccounts,configmaps
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.apply_path(&fixture.namespace, &gateway_api::tls_routes()?)?;
     fixture.kubectl(&["wait", ROUTES_CRD, "--for=condition=Established", "--timeout=30s"])?;
-    let port = fixture.bed.slot().node_port().to_string();
+    let port = fixture.local_cluster.slot().node_port().to_string();
     let listeners = LISTENERS.replace(LAPTOP_PORT, &port);
     fixture.apply(&cluster_with(CLUSTER, &listeners, THREE))?;
     assign_load_balancers(fixture)?;
@@ -133,10 +133,10 @@ fn assign_load_balancers(fixture: &Fixture<'_>) -> Result<()> {
         fixture.kubernetes.until(&format!("{service} exists"), READY_TIMEOUT, || {
             Ok(fixture.kubernetes.get(&fixture.namespace, &service)?.is_some())
         })?;
-        let address = fixture.bed.slot().load_balancer(id + 1).to_string();
+        let address = fixture.local_cluster.slot().load_balancer(id + 1).to_string();
         // The address is in the pod subnet, so an interface there must own it.
-        let own = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
-        process::output(fixture.bed.inside("ip").args(own))?;
+        let arguments = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
+        process::output(fixture.local_cluster.inside("ip").args(arguments))?;
         let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": address}]}}});
         let patch = status.to_string();
         fixture.kubectl(&[
@@ -154,15 +154,15 @@ fn assign_load_balancers(fixture: &Fixture<'_>) -> Result<()> {
 /// Runs the examples of docs/outside.md, with its port-forward in the background.
 fn run_doc_examples(fixture: &Fixture<'_>, client: &dyn Client) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let port = fixture.bed.slot().node_port();
-    let own = [
+    let port = fixture.local_cluster.slot().node_port();
+    let substitutions = [
         ("-n kafka", format!("-n {}", fixture.namespace)),
         ("service/events", format!("service/{CLUSTER}")),
         ("orders-app", USER.to_owned()),
         (LAPTOP_PORT, port.to_string()),
     ];
-    let shell = Shell::new(dir.path(), own.into());
-    shell.install_for(fixture.bed, "kubectl")?;
+    let shell = Shell::new(dir.path(), substitutions.into());
+    shell.install_for(fixture.local_cluster, "kubectl")?;
     let mut page = Page::open("docs/outside.md", DocTest::Outside)?;
     let forwarded = page.start(&shell, "port-forward")?;
     for id in BROKERS {

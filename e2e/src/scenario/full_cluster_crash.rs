@@ -25,12 +25,12 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     for round in 1..=ROUNDS {
         load.mark()?;
         let uids: Vec<String> = brokers.list()?.into_iter().map(|broker| broker.uid).collect();
-        let killed = fixture.bed.processes_in_pods(BROKER, &uids)?;
+        let killed = fixture.local_cluster.processes_in_pods(BROKER, &uids)?;
         let started_at = Instant::now();
-        fixture.bed.kill_in_pods(BROKER, &uids)?;
+        fixture.local_cluster.kill_in_pods(BROKER, &uids)?;
         let started =
-            fixture.kubernetes.until("the kubelet starts them again", READY_TIMEOUT, || {
-                let running = fixture.bed.processes_in_pods(BROKER, &uids)?;
+            fixture.kubernetes.until("the kubelet restarts the brokers", READY_TIMEOUT, || {
+                let running = fixture.local_cluster.processes_in_pods(BROKER, &uids)?;
                 Ok(running.iter().all(|pid| !killed.contains(pid)))
             })?;
         let started = started.as_secs_f64();

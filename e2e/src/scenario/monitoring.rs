@@ -75,12 +75,12 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let mut targets = monitor::targets(fixture, &chart.monitor)?;
     targets.extend(operator::targets(fixture)?);
     let prometheus = Prometheus::start(&targets, &rules)?;
-    let mut left = chart.dashboard_queries(&fixture.namespace)?;
-    left.extend(chart.of_alerts()?);
-    let count = left.len();
+    let mut pending = chart.dashboard_queries(&fixture.namespace)?;
+    pending.extend(chart.alert_queries()?);
+    let count = pending.len();
     fixture.kubernetes.until("every query returns data", VISIBLE_TIMEOUT, || {
-        left.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
-        ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
+        pending.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
+        ensure!(pending.is_empty(), "queries without data:\n{}", pending.join("\n"));
         Ok(true)
     })?;
     fixture.log(&format!("{count} queries of dashboards and alerts return data"));
@@ -127,11 +127,11 @@ impl Monitoring {
         for document in serde_yaml::Deserializer::from_str(&text) {
             objects.push(Value::deserialize(document)?);
         }
-        let of_kind = |kind: &str| objects.iter().find(|it| it["kind"] == kind);
+        let find_kind = |kind: &str| objects.iter().find(|it| it["kind"] == kind);
         // The operator's PodMonitor is the second one.
-        let monitor = of_kind("PodMonitor").context("the chart has no monitors")?;
-        let rules = of_kind("PrometheusRule").context("the chart has no rules")?;
-        let files = of_kind("ConfigMap").context("the chart has no dashboards")?["data"].clone();
+        let monitor = find_kind("PodMonitor").context("the chart has no monitors")?;
+        let rules = find_kind("PrometheusRule").context("the chart has no rules")?;
+        let files = find_kind("ConfigMap").context("the chart has no dashboards")?["data"].clone();
         let files = files.as_object().into_iter().flat_map(|files| files.values());
         let mut dashboards = Vec::new();
         for text in files.filter_map(Value::as_str) {
@@ -150,7 +150,7 @@ impl Monitoring {
     }
 
     /// Returns the series that alerts use. The full expressions are empty on a healthy cluster.
-    fn of_alerts(&self) -> Result<Vec<String>> {
+    fn alert_queries(&self) -> Result<Vec<String>> {
         let mut alerts = Vec::new();
         queries::expressions(&self.rules, &mut alerts);
         let mut found: Vec<String> = alerts.iter().flat_map(|alert| series(alert)).collect();
@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_series_of_an_expression_have_their_labels() {
+    fn extracts_series_with_labels() {
         let expression = "sum by (kafka_barnabas_dev_cluster) (rate(kafka_a{b=\"c\"}[10m])) > 1\n\
              unless on (pod) up{kafka_barnabas_dev_cluster!=\"\"} == 0 and barnabas_d";
         let expected = ["kafka_a{b=\"c\"}", "up{kafka_barnabas_dev_cluster!=\"\"}", "barnabas_d"];

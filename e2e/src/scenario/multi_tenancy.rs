@@ -22,8 +22,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 fn in_shop(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
-    let own = format!("{}.orders", shop.namespace);
-    topic(fixture, shop, "orders", &own, (2, 1_000_000))?;
+    let tenant_topic = format!("{}.orders", shop.namespace);
+    topic(fixture, shop, "orders", &tenant_topic, (2, 1_000_000))?;
     shop.rejected("kafkatopic/orders", "NotGranted")?;
     fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
@@ -50,14 +50,14 @@ spec:
 
     user(fixture, shop, "greedy", ("'*'", 1_000))?;
     shop.rejected("kafkauser/greedy", "AclPrefix")?;
-    user(fixture, shop, "app", (&own, 900_000))?;
+    user(fixture, shop, "app", (&tenant_topic, 900_000))?;
     let app = User::of(shop, "app")?;
-    user(fixture, shop, "fast", (&own, 200_000))?;
+    user(fixture, shop, "fast", (&tenant_topic, 200_000))?;
     shop.rejected("kafkauser/fast", "ProducerLimit")?;
-    app.send(&own, "ours\n")?;
-    ensure!(app.receive(&own)? == "ours\n", "the tenant does not get its own record back");
+    app.send(&tenant_topic, "ours\n")?;
+    ensure!(app.receive(&tenant_topic)? == "ours\n", "the tenant does not get its own record back");
     let seen = app.topics()?;
-    ensure!(seen == [own.as_str()], "the tenant sees {seen:?}, not only its own topic");
+    ensure!(seen == [tenant_topic.as_str()], "the tenant sees {seen:?}, not only its own topic");
     ensure!(app.receive("salaries").is_err(), "the tenant can read a foreign topic");
     ensure!(app.send("salaries", "theirs\n").is_err(), "the tenant can write a foreign topic");
 
@@ -73,7 +73,7 @@ spec:
     };
     fixture.kubernetes.until("the KafkaTenant reports its usage", READY_TIMEOUT, uses)?;
     check_cli_usage(fixture, &shop.namespace)?;
-    tenant_cli::run(fixture, shop, &own)?;
+    tenant_cli::run(fixture, shop, &tenant_topic)?;
     reports_grants(fixture, shop)?;
     let id = || Ok::<_, Failure>(fixture.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
@@ -82,7 +82,7 @@ spec:
     ensure!(id()? == before, "deleting the tenant's KafkaTopic deleted a foreign topic");
     fixture.kubectl(&["delete", "kafkatenant", "shop"])?;
     shop.rejected("kafkauser/app", "NotGranted")?;
-    ensure!(app.receive(&own).is_err(), "the user keeps its ACLs without a KafkaTenant");
+    ensure!(app.receive(&tenant_topic).is_err(), "the user keeps its ACLs without a KafkaTenant");
     Ok(())
 }
 
@@ -125,8 +125,8 @@ fn check_cli_usage(fixture: &Fixture<'_>, tenant: &str) -> Result<()> {
     let expected = json!({
         "name": tenant, "tenant": "shop", "of": "partitions", "used": 2, "limit": 3, "percent": 66,
     });
-    let has_it = shown.as_array().is_some_and(|rows| rows.contains(&expected));
-    ensure!(has_it, "the CLI shows {shown}");
+    let has_row = shown.as_array().is_some_and(|rows| rows.contains(&expected));
+    ensure!(has_row, "the CLI shows {shown}");
     Ok(())
 }
 

@@ -31,7 +31,7 @@ pub(super) fn targets(fixture: &Fixture<'_>) -> Result<Vec<ScrapeTarget>> {
 /// the Lease to expire.
 pub(super) fn kill(fixture: &Fixture<'_>) -> Result<()> {
     // Another scenario may have just killed the operator.
-    let killed = || fixture.bed.kill(PROGRAM).map(|()| true);
+    let killed = || fixture.local_cluster.kill(PROGRAM).map(|()| true);
     fixture.kubernetes.until("an operator runs", READY_TIMEOUT, killed)?;
     delete(fixture, &["--grace-period=0", "--force"])
 }

@@ -21,13 +21,13 @@ const TOPICS: usize = 1_000;
 /// Creates topics one by one, then 1,000 at once, then measures the idle operator.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.cluster("figures")?;
-    let one = one_by_one(fixture)?;
-    let many = at_once(fixture)?;
-    let (writes, resident) = at_rest(fixture)?;
+    let median_ms = measure_sequential(fixture)?;
+    let bulk_s = measure_bulk(fixture)?;
+    let (writes, resident) = measure_idle(fixture)?;
     let mut missed = Vec::new();
     for (what, value, goal, unit) in [
-        ("topic apply to Ready, median", one, 100.0, "ms"),
-        ("1,000 topics at once, all Ready", many, 20.0, "s"),
+        ("topic apply to Ready, median", median_ms, 100.0, "ms"),
+        ("1,000 topics at once, all Ready", bulk_s, 20.0, "s"),
         ("writes at rest, but for the Lease", writes, 0.0, ""),
         ("resident memory with 1,000 topics", resident, 25.0, "MiB"),
     ] {
@@ -42,7 +42,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Measures with a watch opened before the apply, because API server timestamps have one-second
 /// resolution. The first topic opens the watch and is excluded.
-fn one_by_one(fixture: &Fixture<'_>) -> Result<f64> {
+fn measure_sequential(fixture: &Fixture<'_>) -> Result<f64> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut times: Vec<f64> = Vec::new();
     runtime.block_on(async {
@@ -71,7 +71,7 @@ fn one_by_one(fixture: &Fixture<'_>) -> Result<f64> {
     times.get(times.len() / 2).copied().context("nothing was measured")
 }
 
-fn at_once(fixture: &Fixture<'_>) -> Result<f64> {
+fn measure_bulk(fixture: &Fixture<'_>) -> Result<f64> {
     let manifests: Vec<String> = (0..TOPICS)
         .map(|number| topic_of("figures", &format!("many{number}"), "  partitions: 3\n"))
         .collect();
@@ -90,7 +90,7 @@ fn at_once(fixture: &Fixture<'_>) -> Result<f64> {
 }
 
 /// Counts idle writes by comparing the resource versions of everything the operator owns.
-fn at_rest(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
+fn measure_idle(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
     let versions = || {
         let kinds = "kafkaclusters,kafkatopics,statefulsets,services,configmaps,\
                      poddisruptionbudgets,networkpolicies,serviceaccounts,persistentvolumeclaims,\
@@ -102,7 +102,7 @@ fn at_rest(fixture: &Fixture<'_>) -> Result<(f64, f64)> {
     std::thread::sleep(Duration::from_secs(20));
     let after = versions()?;
     let written = before.split(' ').zip(after.split(' ')).filter(|(a, b)| a != b).count();
-    let pid = fixture.bed.processes("barnabas-operator").into_iter().next();
+    let pid = fixture.local_cluster.processes("barnabas-operator").into_iter().next();
     let resident = barnabas_testkit::usage::resident_mib(pid.context("no operator runs")?)?;
     #[expect(clippy::cast_precision_loss, reason = "hundreds")]
     let written = written as f64;

@@ -29,7 +29,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     verify_data(fixture).context("after the deletion of the pod")?;
 
     let uid = container_of(fixture)?;
-    fixture.bed.kill_in_pods("barnabas-broker", &[fixture.pod_uid("durable")?])?;
+    fixture.local_cluster.kill_in_pods("barnabas-broker", &[fixture.pod_uid("durable")?])?;
     fixture
         .kubernetes
         .until("a new container runs", READY_TIMEOUT, || Ok(container_of(fixture)? != uid))?;

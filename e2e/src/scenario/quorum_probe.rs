@@ -53,21 +53,21 @@ impl QuorumProbe {
         let mut connection = Connection::open(address)?;
         connection.create_replicated(TOPIC, 1, 3, &[])?;
         let shared = Arc::new(Shared::default());
-        let (address, theirs) = (address.to_owned(), Arc::clone(&shared));
-        let thread = std::thread::spawn(move || run_probe(&address, &theirs));
+        let (address, thread_shared) = (address.to_owned(), Arc::clone(&shared));
+        let thread = std::thread::spawn(move || run_probe(&address, &thread_shared));
         Ok(Self { shared, thread })
     }
 
-    /// Waits up to `limit` until the voter set satisfies `holds`.
+    /// Waits up to `limit` until the voter set satisfies `predicate`.
     pub(super) fn until(
         &self,
         fixture: &Fixture<'_>,
         what: &str,
         limit: Duration,
-        holds: impl Fn(&BTreeSet<i32>) -> bool,
+        predicate: impl Fn(&BTreeSet<i32>) -> bool,
     ) -> Result<()> {
         let take_sample = || match self.shared.samples().last() {
-            Some(sample) if holds(&sample.voters) => Ok(true),
+            Some(sample) if predicate(&sample.voters) => Ok(true),
             last => Err(Failure::new(format!("{last:?}"))),
         };
         fixture.kubernetes.until(what, limit, take_sample).map(|_| ())
@@ -97,10 +97,10 @@ fn run_probe(address: &str, shared: &Shared) {
     }
 }
 
-fn take_sample(kept: &mut Option<Connection>, address: &str, number: u64) -> Result<Sample> {
-    let connection = match kept {
+fn take_sample(cached: &mut Option<Connection>, address: &str, number: u64) -> Result<Sample> {
+    let connection = match cached {
         Some(connection) => connection,
-        None => kept.insert(Connection::open(address)?),
+        None => cached.insert(Connection::open(address)?),
     };
     connection.set_read_timeout(RESPONSE_TIMEOUT)?;
     let retention = (3_600_000 + number).to_string();

@@ -12,9 +12,9 @@ pub(super) fn given() -> Option<PathBuf> {
 }
 
 /// Loads both release images into every node.
-pub(super) fn load(bed: &LocalCluster, dir: &Path) -> Result<()> {
+pub(super) fn load(local_cluster: &LocalCluster, dir: &Path) -> Result<()> {
     for image in ["broker", "operator"] {
-        bed.load_archive(&dir.join(release::image_file(image)))?;
+        local_cluster.load_archive(&dir.join(release::image_file(image)))?;
     }
     Ok(())
 }

@@ -64,10 +64,10 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let dir = match release_files::given() {
         Some(given) => given,
-        None => packed(temporary.path())?,
+        None => package_release(temporary.path())?,
     };
     deployment::uninstall(&fixture.kubernetes)?;
-    release_files::load(fixture.bed, &dir)?;
+    release_files::load(fixture.local_cluster, &dir)?;
     let manifest = dir.join(release::manifest_file()).display().to_string();
     // Another release may have left its custom resources.
     let server_side = ["apply", "--server-side", "--force-conflicts", "-f", &manifest];
@@ -120,7 +120,7 @@ fn timed<T>(fixture: &Fixture<'_>, budget: Budget, work: impl FnOnce() -> Result
 }
 
 /// Packages the binaries under test as a release.
-fn packed(parent: &Path) -> Result<PathBuf> {
+fn package_release(parent: &Path) -> Result<PathBuf> {
     let Binaries { broker, operator } = Binaries::build()?;
     let command_line = artifacts::cli()?;
     let programs = ReleaseBinaries {
@@ -160,13 +160,13 @@ fn unpack_plugin(dir: &Path, programs: &Path) -> Result<()> {
 /// Runs the documentation's release examples in new namespaces.
 fn run_doc_examples(fixture: &Fixture<'_>, dir: &Path) -> Result<()> {
     let (work_dir, stored) = (tempfile::tempdir()?, tempfile::tempdir()?);
-    let registry = Registry::start(fixture.bed, stored.path())?;
-    let stages = ["manual", "moved"].map(|name| fixture.sibling(name));
-    let shell = shell(&stages, work_dir.path(), &std::path::absolute(dir)?, &registry)?;
+    let registry = Registry::start(fixture.local_cluster, stored.path())?;
+    let fixtures = ["manual", "moved"].map(|name| fixture.sibling(name));
+    let shell = shell(&fixtures, work_dir.path(), &std::path::absolute(dir)?, &registry)?;
     let result = run_pages(&shell, &registry);
-    let cleaned = stages.each_ref().map(clean_up);
+    let cleaned = fixtures.each_ref().map(clean_up);
     result?;
-    for (fixture, cleaned) in stages.iter().zip(cleaned) {
+    for (fixture, cleaned) in fixtures.iter().zip(cleaned) {
         cleaned?;
         await_removal(&fixture.kubernetes, &fixture.namespace)?;
     }
@@ -182,7 +182,7 @@ fn shell(
     registry: &Registry,
 ) -> Result<Shell> {
     let images = release_files::images(dir)?;
-    let path = path_of(images.first().context("the release names no image")?);
+    let path = image_path(images.first().context("the release names no image")?);
     let Registry { writers, readers, .. } = registry;
     let account = Registry::account();
     let values = format!("global.imageRegistry={readers},image.useGlobalRegistry=true");
@@ -208,28 +208,28 @@ fn shell(
         shell.link(&name, &dir.join(&name))?;
     }
     shell.link(&release::chart_file(), &dir.join(release::chart_file()))?;
-    shell.install_for(inner.bed, "kubectl")?;
-    install_publishers(&shell, inner.bed, work_dir)?;
+    shell.install_for(inner.local_cluster, "kubectl")?;
+    install_publishers(&shell, inner.local_cluster, work_dir)?;
     unpack_plugin(dir, work_dir)?;
     shell.link("barnabas", &work_dir.join("kubectl-barnabas"))?;
     Ok(shell)
 }
 
 /// Installs skopeo and helm, with their registry credentials stored in `work_dir`.
-fn install_publishers(shell: &Shell, bed: &LocalCluster, work_dir: &Path) -> Result<()> {
+fn install_publishers(shell: &Shell, local_cluster: &LocalCluster, work_dir: &Path) -> Result<()> {
     packages::ensure(&[("skopeo", "skopeo")])?;
-    let mut skopeo = bed.inside("env");
+    let mut skopeo = local_cluster.inside("env");
     skopeo.arg(format!("REGISTRY_AUTH_FILE={}", work_dir.join("skopeo.json").display()));
     // Ignore the host's signature policy.
     shell.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
-    let mut helm = bed.inside("env");
-    helm.arg(format!("KUBECONFIG={}", bed.kubeconfig().display()));
+    let mut helm = local_cluster.inside("env");
+    helm.arg(format!("KUBECONFIG={}", local_cluster.kubeconfig().display()));
     helm.arg(format!("HELM_REGISTRY_CONFIG={}", work_dir.join("helm.json").display()));
-    shell.install("helm", helm.arg(bed.bin_dir().join("helm")))
+    shell.install("helm", helm.arg(local_cluster.bin_dir().join("helm")))
 }
 
 /// Returns an image's path below the registry host, which the chart keeps for other registries.
-fn path_of(image: &str) -> &str {
+fn image_path(image: &str) -> &str {
     let is_host = |part: &str| part == "localhost" || part.contains(['.', ':']);
     let below = image.split_once('/').filter(|(first, _)| is_host(first));
     let path = below.map_or(image, |(_, path)| path);
@@ -327,8 +327,8 @@ impl<'a> Cli<'a> {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut kubectl = Command::new(self.fixture.bed.bin_dir().join("kubectl"));
-        kubectl.env("KUBECONFIG", self.fixture.bed.kubeconfig()).env("PATH", &self.path);
+        let mut kubectl = Command::new(self.fixture.local_cluster.bin_dir().join("kubectl"));
+        kubectl.env("KUBECONFIG", self.fixture.local_cluster.kubeconfig()).env("PATH", &self.path);
         kubectl.args(["barnabas", "-n", &self.fixture.namespace, "-c", CLUSTER]);
         kubectl.args(line.split(' '));
         kubectl
@@ -349,14 +349,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn images_keep_their_paths_in_another_registry() {
+    fn extracts_image_path() {
         for (image, path) in [
             ("localhost/release/broker:1", "release"),
             ("ghcr.io/acme/barnabas/broker:1", "acme/barnabas"),
             ("10.0.0.1:5000/a/broker:1", "a"),
             ("acme/barnabas/broker:1", "acme/barnabas"),
         ] {
-            assert_eq!(path_of(image), path);
+            assert_eq!(image_path(image), path);
         }
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn from_0_1_0(fixture: &Fixture<'_>) -> Result<()> {
 pub(super) fn from_0_1_0_with_security(fixture: &Fixture<'_>) -> Result<()> {
     install_earlier(fixture, V0_1_0)?;
     upgrade(fixture, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(fixture))?;
-    reads_its_record(&user_with_a_record(fixture)?)
+    verify_record(&create_user_and_produce(fixture)?)
 }
 
 /// The credentials, ACLs and certificates that 0.2.0 created still work after one rolling restart.
@@ -51,9 +51,9 @@ pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
     install_earlier(fixture, V0_2_0)?;
     enable_security(fixture)?;
     fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
-    let user = user_with_a_record(fixture)?;
+    let user = create_user_and_produce(fixture)?;
     upgrade(fixture, 1..=1, || Ok(()))?;
-    reads_its_record(&user)
+    verify_record(&user)
 }
 
 fn accepts_manifests_of(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
@@ -73,7 +73,7 @@ fn enable_security(fixture: &Fixture<'_>) -> Result<()> {
     fixture.patch_spec(CLUSTER, &json!({"listeners": listeners}))
 }
 
-fn user_with_a_record<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
+fn create_user_and_produce<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
     fixture.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
     fixture.ready("kafkatopic/orders")?;
     let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", "orders")?;
@@ -81,9 +81,9 @@ fn user_with_a_record<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
     Ok(user)
 }
 
-fn reads_its_record(user: &User<'_>) -> Result<()> {
+fn verify_record(user: &User<'_>) -> Result<()> {
     let read = user.receive("orders")?;
-    ensure!(read.trim() == RECORD, "{read:?} came back");
+    ensure!(read.trim() == RECORD, "unexpected records: {read:?}");
     Ok(())
 }
 
@@ -120,11 +120,11 @@ fn upgrade(
 /// Installs the prebuilt release if given, otherwise the checkout. Returns the broker image.
 fn install_next(fixture: &Fixture<'_>) -> Result<String> {
     let Some(dir) = release_files::given() else {
-        deployment::load_images(fixture.bed, &Binaries::build()?)?;
+        deployment::load_images(fixture.local_cluster, &Binaries::build()?)?;
         deployment::install(&fixture.kubernetes, DEFAULTS)?;
         return Ok(deployment::BROKER_IMAGE.to_owned());
     };
-    release_files::load(fixture.bed, &dir)?;
+    release_files::load(fixture.local_cluster, &dir)?;
     deployment::install_chart(&fixture.kubernetes, &dir.join(release::chart_file()), DEFAULTS)?;
     release_files::images(&dir)?.into_iter().next().context("a release without images")
 }
@@ -133,8 +133,8 @@ fn install_next(fixture: &Fixture<'_>) -> Result<String> {
 fn install_earlier(fixture: &Fixture<'_>, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
     let Binaries { broker, operator } = release.binaries();
-    fixture.bed.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
-    fixture.bed.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
+    fixture.local_cluster.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
+    fixture.local_cluster.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
     let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
     deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)?;
     fixture.apply(&cluster_of(CLUSTER, THREE))?;

@@ -31,14 +31,14 @@ const THROTTLE: i32 = 1_000_000;
 /// Tolerated overshoot of the throttle, which measures over windows.
 const THROTTLE_SLACK: f64 = 1.5;
 /// Timeout for seven nodes to start on a shared machine.
-const STARTED_MAX: Duration = Duration::from_secs(240);
+const START_TIMEOUT: Duration = Duration::from_secs(240);
 /// Reassignment timeout. Other scenarios may restart the operator meanwhile.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Moves to another node pool with a throttle, then to two racks without one.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest())?;
-    fixture.settled(CLUSTER, STARTED_MAX)?;
+    fixture.settled(CLUSTER, START_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     let all = brokers.list()?;
     fixture.apply(&bulk("{pools: [first]}"))?;
@@ -51,7 +51,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
     let states: Watch<KafkaTopic> = Watch::start(&fixture.kubernetes, &fixture.namespace, "")?;
     load.mark()?;
-    to_the_second_pool(fixture, &all)?;
+    move_to_second_pool(fixture, &all)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("longest wait of a send meanwhile {wait:.2} s"));
     let states = states.finish()?;
@@ -59,7 +59,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
     fixture.patch_spec(CLUSTER, &json!({"replicationThrottle": null}))?;
     fixture.settled(CLUSTER, READY_TIMEOUT)?;
-    to_two_racks(fixture, &all)?;
+    move_to_two_racks(fixture, &all)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("longest wait of a send meanwhile {wait:.2} s"));
     verify_data(brokers, &all).context("after the move to two racks")?;
@@ -68,12 +68,13 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Checks that the throttle is set, enforced and removed, even across an operator restart.
-fn to_the_second_pool(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
+fn move_to_second_pool(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER);
     let started_at = Instant::now();
     let broker = all.first().context("a cluster without brokers")?;
     thread::scope(|scope| {
-        // The move is over within seconds, which calls of kubectl can take on a busy machine.
+        // Start watching first: on a busy machine, the reassignment can finish before kubectl
+        // returns.
         let throttled = scope.spawn(|| until_throttled(broker, BULK, true));
         let reported = scope.spawn(|| until_reported(fixture));
         fixture.apply(&bulk("{pools: [second]}"))?;
@@ -124,13 +125,13 @@ fn until_reported(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Waits until a topic's throttle is set or removed. Brokers apply it after the controllers,
 /// possibly after the status update.
-fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> {
+fn until_throttled(broker: &Broker, topic: &str, is_expected: bool) -> Result<()> {
     let mut connection = connect(broker)?;
-    let what = format!("{topic} is {}throttled", if is_wanted { "" } else { "no longer " });
+    let what = format!("{topic} is {}throttled", if is_expected { "" } else { "no longer " });
     let seen = until(&what, MOVE_TIMEOUT, || {
         for name in THROTTLED {
             let value = connection.topic_config(topic, name)?;
-            if (value.as_deref() == Some("*")) != is_wanted {
+            if (value.as_deref() == Some("*")) != is_expected {
                 return Ok(Some(format!("{name} is {value:?}")));
             }
         }
@@ -140,7 +141,7 @@ fn until_throttled(broker: &Broker, topic: &str, is_wanted: bool) -> Result<()> 
 }
 
 /// Reduces the replication factor and restricts placement to two of three racks.
-fn to_two_racks(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
+fn move_to_two_racks(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER);
     let zones = zones(fixture, all)?;
     let started_at = Instant::now();
@@ -214,7 +215,7 @@ fn verify_data(brokers: Brokers<'_>, all: &[Broker]) -> Result<()> {
         let (mut connection, index) = (leader_of(&partition, all)?, partition.index);
         let end = connection.await_end_offset(BULK, index)?;
         let read = kafka::read_values(&mut connection, BULK, index, 0, end)?;
-        ensure!(read.into_iter().eq(values(index)), "{BULK}-{index} holds something else");
+        ensure!(read.into_iter().eq(values(index)), "{BULK}-{index} has unexpected records");
     }
     Ok(())
 }

@@ -42,19 +42,19 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     brokers.verify(load)?;
 
     let (pods, states) = (PodHistory::of(&pods.finish()?), states.finish()?);
-    one_at_a_time(&pods, &states)?;
+    check_restart_order(&pods, &states)?;
     check_status(&pods, &states)
 }
 
 /// Checks that each node restarted once, one at a time, with the active controller last.
-fn one_at_a_time(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
+fn check_restart_order(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
     let unavailable = &pods.max_unavailable;
     ensure!(unavailable.len() == 1, "unavailable at the same time: {unavailable:?}");
     let names = pods.names();
-    let mut each = names.clone();
-    each.sort_unstable();
-    each.dedup();
-    ensure!(names.len() == NODES && each.len() == NODES, "restarted: {names:?}");
+    let mut unique = names.clone();
+    unique.sort_unstable();
+    unique.dedup();
+    ensure!(names.len() == NODES && unique.len() == NODES, "restarted: {names:?}");
     let is_broker = |name: &&str| name.contains("-brokers-");
     ensure!(names[..3].iter().all(is_broker), "controllers before brokers: {names:?}");
     let (last, name) = pods.replaced.last().context("nothing was restarted")?;

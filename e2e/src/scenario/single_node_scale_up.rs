@@ -21,7 +21,7 @@ const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
 /// Internal topics, each created on first use.
 const INTERNAL: [&str; 3] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 /// Timeout for two brokers to join and the first to be reconfigured.
-const GROWN_MAX: Duration = Duration::from_secs(120);
+const SCALE_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.cluster(CLUSTER)?;
@@ -34,7 +34,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
     let started_at = Instant::now();
     fixture.apply(&cluster_of(CLUSTER, POOLS))?;
-    fixture.settled(CLUSTER, GROWN_MAX)?;
+    fixture.settled(CLUSTER, SCALE_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     fixture
@@ -46,11 +46,16 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         |partition: &Partition| partition.replicas.len() == 3 && partition.in_sync.len() == 3;
     ensure!(newer.iter().all(is_replicated), "a new topic must have three replicas: {newer:?}");
     for topic in INTERNAL {
-        brokers.until(topic, "it has three replicas", GROWN_MAX, is_replicated)?;
+        brokers.until(
+            topic,
+            "the internal topic has three replicas",
+            SCALE_TIMEOUT,
+            is_replicated,
+        )?;
     }
 
     fixture.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
-    brokers.until(TOPIC, "the older topic has three replicas", GROWN_MAX, is_replicated)?;
+    brokers.until(TOPIC, "the older topic has three replicas", SCALE_TIMEOUT, is_replicated)?;
     fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
     brokers.await_healthy(3)?;
     brokers.verify(load)

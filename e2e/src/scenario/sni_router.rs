@@ -53,7 +53,7 @@ impl Drop for Router {
 }
 
 fn proxy(client: &TcpStream, routes: &BTreeMap<String, String>) -> Result<()> {
-    let name = name_of(client)?;
+    let name = peek_server_name(client)?;
     let server = TcpStream::connect(routes.get(&name).context(format!("no route to {name}"))?)?;
     let (mut from_client, mut to_server) = (client.try_clone()?, server.try_clone()?);
     thread::spawn(move || {
@@ -67,7 +67,7 @@ fn proxy(client: &TcpStream, routes: &BTreeMap<String, String>) -> Result<()> {
 }
 
 /// Peeks the SNI name without consuming the ClientHello.
-fn name_of(client: &TcpStream) -> Result<String> {
+fn peek_server_name(client: &TcpStream) -> Result<String> {
     let mut hello = vec![0; HELLO_MAX];
     loop {
         let length = client.peek(&mut hello)?;

@@ -29,7 +29,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     ensure!(set.as_deref() == Some("3600000"), "retention.ms is {set:?}");
 
     fixture.apply(&config(6, 7_200_000))?;
-    until(fixture, "it has 6 partitions and the new retention", READY_TIMEOUT, || {
+    until(fixture, "the topic has 6 partitions and the new retention", READY_TIMEOUT, || {
         let set = link.connection.topic_config("orders", "retention.ms")?;
         let grown = link.connection.partitions("orders")? == Some(6);
         Ok(grown && set.as_deref() == Some("7200000"))
@@ -64,7 +64,7 @@ fn adoption(fixture: &Fixture<'_>, link: &mut Link) -> Result<()> {
     fixture.ready("kafkatopic/older")?;
     ensure!(link.connection.end_offset("older", 0)? == 1, "adoption lost a record");
 
-    keeps_its_configs(fixture, link)?;
+    check_configs_preserved(fixture, link)?;
 
     // The partition count cannot decrease, which the status must report.
     link.connection.create_topic("wide", 4, &[])?;
@@ -78,21 +78,21 @@ fn adoption(fixture: &Fixture<'_>, link: &mut Link) -> Result<()> {
 }
 
 /// Checks that a topic with infinite retention is not adopted by a spec that omits the config.
-fn keeps_its_configs(fixture: &Fixture<'_>, link: &mut Link) -> Result<()> {
+fn check_configs_preserved(fixture: &Fixture<'_>, link: &mut Link) -> Result<()> {
     link.connection.create_topic("forever", 1, &[("retention.ms", "-1")])?;
     fixture.apply(&topic_of("topics", "forever", "  partitions: 1\n"))?;
     until(fixture, "status names the config that the spec lacks", READY_TIMEOUT, || {
         let object = fixture.kubernetes.get(&fixture.namespace, "kafkatopic/forever")?;
         let object = object.unwrap_or_default();
         let Ok(stalled) = condition(&object, "Stalled") else { return Ok(false) };
-        let named =
+        let names_config =
             stalled["message"].as_str().is_some_and(|text| text.contains("retention.ms=-1"));
-        Ok(stalled["reason"] == "ConfigsNotInSpec" && named)
+        Ok(stalled["reason"] == "ConfigsNotInSpec" && names_config)
     })?;
     let retention = link.connection.topic_config("forever", "retention.ms")?;
     ensure!(retention.as_deref() == Some("-1"), "adoption has set retention.ms to {retention:?}");
-    let named = "  partitions: 1\n  config: {retention.ms: -1}\n";
-    fixture.apply(&topic_of("topics", "forever", named))?;
+    let spec = "  partitions: 1\n  config: {retention.ms: -1}\n";
+    fixture.apply(&topic_of("topics", "forever", spec))?;
     fixture.ready("kafkatopic/forever")
 }
 
@@ -113,7 +113,7 @@ fn until(
     fixture: &Fixture<'_>,
     what: &str,
     limit: Duration,
-    holds: impl FnMut() -> Result<bool>,
+    predicate: impl FnMut() -> Result<bool>,
 ) -> Result<Duration> {
-    fixture.kubernetes.until(what, limit, holds)
+    fixture.kubernetes.until(what, limit, predicate)
 }

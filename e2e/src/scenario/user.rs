@@ -86,7 +86,7 @@ spec:
     }
 
     fn kcat(&self) -> Result<Command> {
-        let mut kcat = self.fixture.bed.inside("kcat");
+        let mut kcat = self.fixture.local_cluster.inside("kcat");
         kcat.arg("-F").arg(self.files.kcat()?);
         Ok(kcat)
     }

@@ -32,30 +32,30 @@ const REVOKE_GOAL: Duration = Duration::from_secs(2);
 /// Revocation timeout while other scenarios share the machine and the operator.
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Timeout for status updates to stop.
-const DIFFERS_MAX: Duration = Duration::from_secs(20);
+const DIFF_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The samples, used by kcat and by Java.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    let [own, foreign] = TOPICS;
+    let [allowed, denied] = TOPICS;
     fixture.kubernetes.apply_path(&fixture.namespace, &repository().join("manifests/samples"))?;
-    fixture.apply(&topic_of("events", foreign, "  partitions: 1\n"))?;
+    fixture.apply(&topic_of("events", denied, "  partitions: 1\n"))?;
     fixture.settled("events", READY_TIMEOUT)?;
     for topic in TOPICS {
         fixture.ready(&format!("kafkatopic/{topic}"))?;
     }
     let user = User::of(fixture, "orders-app")?;
-    stays_as_applied(fixture)?;
-    user.send(own, "first\nsecond\n")?;
-    let read = user.receive(own)?;
+    check_no_diff(fixture)?;
+    user.send(allowed, "first\nsecond\n")?;
+    let read = user.receive(allowed)?;
     let mut lines: Vec<&str> = read.lines().collect();
     lines.sort_unstable();
     ensure!(lines == ["first", "second"], "these records came back: {lines:?}");
-    ensure!(user.receive(foreign).is_err(), "the user reads {foreign}, which no ACL allows");
+    ensure!(user.receive(denied).is_err(), "the user reads {denied}, which no ACL allows");
     check_librdkafka(fixture, &user)?;
     check_java(fixture, &user)?;
     check_cli(fixture)?;
-    shows_no_secret(fixture, &user)?;
-    reports(fixture, &user)?;
+    check_no_leaks(fixture, &user)?;
+    check_report(fixture, &user)?;
     reverts_drift(fixture)?;
 
     delete(fixture, &user)?;
@@ -65,7 +65,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Checks that live resources do not differ from their manifests, or GitOps tools would keep
 /// reapplying them. Temporarily adds a KafkaTenant and a fuller KafkaUser to cover more fields.
-fn stays_as_applied(fixture: &Fixture<'_>) -> Result<()> {
+fn check_no_diff(fixture: &Fixture<'_>) -> Result<()> {
     let read = |name: &str| {
         let path = repository().join("crds/tests/good").join(name);
         std::fs::read_to_string(&path).context(path.display())
@@ -80,10 +80,10 @@ fn stays_as_applied(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.apply_path(&fixture.namespace, &more)?;
     let more = more.display().to_string();
     let samples = repository().join("manifests/samples").display().to_string();
-    for way in ["--server-side=true", "--server-side=false"] {
+    for mode in ["--server-side=true", "--server-side=false"] {
         // A status that is written while kubectl compares shows as a difference, too.
-        fixture.kubernetes.until("nothing differs from what was applied", DIFFERS_MAX, || {
-            fixture.kubectl(&["diff", way, "-f", &samples, "-f", &more]).map(|_| true)
+        fixture.kubernetes.until("nothing differs from what was applied", DIFF_TIMEOUT, || {
+            fixture.kubectl(&["diff", mode, "-f", &samples, "-f", &more]).map(|_| true)
         })?;
     }
     // The CLI selects a user automatically only if there is exactly one.
@@ -92,15 +92,15 @@ fn stays_as_applied(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Checks that the Secret's keys work directly as librdkafka properties.
 fn check_librdkafka(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
-    let mut kcat = fixture.bed.inside("kcat");
+    let mut kcat = fixture.local_cluster.inside("kcat");
     kcat.args(["-F", "none", "-L"]);
     for name in PROPERTIES {
         // kcat config files do not support multi-line values.
         kcat.arg("-X").arg(format!("{name}={}", user.files.text(name)?));
     }
     let seen = process::output(&mut kcat)?;
-    let own = format!("topic \"{}\"", TOPICS[0]);
-    ensure!(seen.contains(&own), "by the properties of its Secret, the user sees {seen}");
+    let allowed = format!("topic \"{}\"", TOPICS[0]);
+    ensure!(seen.contains(&allowed), "by the properties of its Secret, the user sees {seen}");
     Ok(())
 }
 
@@ -120,7 +120,7 @@ fn check_java(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let libs = clients::kafka_libs()?;
     let bootstrap = user.files.text("bootstrap.servers")?;
     for properties in [whole, pkcs12] {
-        let mut java = fixture.bed.inside("java");
+        let mut java = fixture.local_cluster.inside("java");
         java.arg("-cp").arg(format!("{}/*", libs.display()));
         java.args(["org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server"]);
         java.arg(&bootstrap).arg("--command-config").arg(&properties);
@@ -145,7 +145,7 @@ fn check_cli(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Checks that the support bundle has Kubernetes data and no secrets.
-fn reports(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
+fn check_report(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let path = dir.path().join("report.tar.gz");
     let report = ["--user", "orders-app", "report", "-o"];
@@ -244,12 +244,12 @@ fn delete(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
 }
 
 /// Checks that resources, Events, metrics and the operator log contain no secrets.
-fn shows_no_secret(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
+fn check_no_leaks(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let password = user.files.text("password")?;
     let all = "events,kafkausers,kafkaclusters,statefulsets,configmaps,pods";
     let logs = ["logs", "-n", OPERATOR_NAMESPACE, "-l", OPERATOR_LABEL, "--tail=-1"];
-    let metrics = |namespace: &str, of: &str| {
-        let path = format!("/api/v1/namespaces/{namespace}/{of}/proxy/metrics");
+    let metrics = |namespace: &str, object: &str| {
+        let path = format!("/api/v1/namespaces/{namespace}/{object}/proxy/metrics");
         fixture.kubernetes.kubectl(&["get", "--raw", &path])
     };
     for text in [

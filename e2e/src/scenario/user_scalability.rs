@@ -47,7 +47,7 @@ const MEMORY_SLACK: f64 = 2.5;
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     // Goals apply only to release builds.
-    let alone = artifacts::wants_release().then(|| baseline::measure(fixture)).transpose()?;
+    let baseline_s = artifacts::wants_release().then(|| baseline::measure(fixture)).transpose()?;
     fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
     fixture.settled(CLUSTER, READY_TIMEOUT)?;
     let few = create(fixture, 0..FEW)?;
@@ -55,32 +55,32 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let many = create(fixture, FEW..FEW + MANY)?;
     let rest = create(fixture, FEW + MANY..ALL)?;
     let (median, slow) = change(fixture)?;
-    let operator = fixture.bed.processes("barnabas-operator").into_iter().next();
+    let operator = fixture.local_cluster.processes("barnabas-operator").into_iter().next();
     let resident = usage::resident_mib(operator.context("no operator runs")?)?;
     for (count, seconds) in [(FEW, few), (MANY, many), (ALL - FEW - MANY, rest)] {
         let rate = f64::from(count) / seconds;
         fixture.log(&format!("{count} more users at once: {rate:.0} a second"));
     }
     let mut missed = Vec::new();
-    let (at_once, why) = baseline::goal(alone);
-    for (what, value, goal, unit, why) in [
-        ("1,000 users at once, all Ready", many, at_once, "s", why),
+    let (at_once, note) = baseline::goal(baseline_s);
+    for (what, value, goal, unit, note) in [
+        ("1,000 users at once, all Ready", many, at_once, "s", note),
         ("a change among 5,000 users, p99", slow * 1e3, 500.0, "ms", ""),
         ("resident memory with 5,000 users", resident, MEMORY, "MiB", ""),
     ] {
-        fixture.log(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}{why}"));
+        fixture.log(&format!("{what:<36} {value:>8.1} {unit:<4} goal {goal}{note}"));
         if value > goal {
-            missed.push(format!("{what}: {value:.1} {unit}, goal {goal}{why}"));
+            missed.push(format!("{what}: {value:.1} {unit}, goal {goal}{note}"));
         }
     }
-    let of_new = (many / f64::from(MANY)) / (few / f64::from(FEW));
-    for (what, growth) in [("a new user", of_new), ("a change", median / usual)] {
+    let create_growth = (many / f64::from(MANY)) / (few / f64::from(FEW));
+    for (what, growth) in [("a new user", create_growth), ("a change", median / usual)] {
         fixture.log(&format!("{what} takes {growth:.2} times as long among many"));
         ensure!(growth <= GROWTH_MAX, "{what} takes {growth:.1} times as long among many");
     }
     ensure!(resident <= MEMORY * MEMORY_SLACK, "the operator takes {resident:.0} MiB");
-    let has_to_reach = artifacts::wants_release() && !fixture.is_shared;
-    ensure!(!has_to_reach || missed.is_empty(), "goals are missed:\n{}", missed.join("\n"));
+    let enforces_goals = artifacts::wants_release() && !fixture.is_shared;
+    ensure!(!enforces_goals || missed.is_empty(), "goals are missed:\n{}", missed.join("\n"));
     Ok(())
 }
 

@@ -61,7 +61,7 @@ where
         });
         match has_listed.recv_timeout(LIST_TIMEOUT) {
             Ok(()) => Ok(Self { stop, thread }),
-            Err(_) if thread.is_finished() => Err(ended(thread)),
+            Err(_) if thread.is_finished() => Err(join_error(thread)),
             Err(_) => Err(Failure::new("the initial list timed out")),
         }
     }
@@ -69,12 +69,12 @@ where
     /// Stops the watch and returns its events. Fails if the watch had already ended.
     pub(super) fn finish(self) -> Result<Vec<WatchEvent<K>>> {
         // If the watch has already ended, its result has the reason.
-        let _ended = self.stop.send(());
+        let _ignored = self.stop.send(());
         self.thread.join().map_err(|_| Failure::new("the watch panicked"))?
     }
 }
 
-fn ended<K>(thread: JoinHandle<Result<Vec<WatchEvent<K>>>>) -> Failure {
+fn join_error<K>(thread: JoinHandle<Result<Vec<WatchEvent<K>>>>) -> Failure {
     match thread.join() {
         Ok(Err(error)) => error,
         _ => Failure::new("the watch has ended"),

@@ -13,7 +13,7 @@ use crate::scenario::context::{Fixture, cluster_of};
 
 const CLUSTER: &str = "zones";
 /// How long the network partition continues after sends resume.
-const CUT_OFF: Duration = Duration::from_secs(5);
+const ISOLATION_TIME: Duration = Duration::from_secs(5);
 
 /// Injects the faults in sequence, with full recovery in between.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
@@ -30,40 +30,40 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     brokers.create_topic("")?;
 
     let mut load = brokers.load(ClientTimeout::Short)?;
-    pod_is_killed(fixture, &mut load).context("a pod is killed")?;
-    node_dies(fixture, &mut load).context("a node dies")?;
-    broker_is_cut_off(fixture, &mut load).context("a broker is cut off")?;
+    kill_pod(fixture, &mut load).context("a pod is killed")?;
+    fail_node(fixture, &mut load).context("a node dies")?;
+    isolate_broker(fixture, &mut load).context("a broker is isolated")?;
     brokers.verify(load)
 }
 
-fn pod_is_killed(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
+fn kill_pod(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
     let leader = Brokers::new(fixture, CLUSTER).leader()?;
     fixture.kubectl(&["delete", "pod", &leader.pod, "--grace-period=0", "--force"])?;
-    survived(fixture, load, "a pod is killed")
+    await_recovery(fixture, load, "a pod is killed")
 }
 
-fn node_dies(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
+fn fail_node(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
     let leader = Brokers::new(fixture, CLUSTER).leader()?;
-    fixture.bed.kill_node(&leader.node)?;
+    fixture.local_cluster.kill_node(&leader.node)?;
     let wait = load.mark();
-    fixture.bed.start_node(&leader.node)?;
+    fixture.local_cluster.start_node(&leader.node)?;
     fixture.log(&format!("{:<40} {:>6.2} s", "a node dies: longest wait", wait?.as_secs_f64()));
-    survived(fixture, load, "the node comes back")
+    await_recovery(fixture, load, "the node comes back")
 }
 
-fn broker_is_cut_off(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
+fn isolate_broker(fixture: &Fixture<'_>, load: &mut Remote) -> Result<()> {
     let leader = Brokers::new(fixture, CLUSTER).leader()?;
-    fixture.bed.isolate(&leader.address)?;
+    fixture.local_cluster.isolate(&leader.address)?;
     let wait = load.mark();
-    std::thread::sleep(CUT_OFF);
-    fixture.bed.rejoin(&leader.address)?;
+    std::thread::sleep(ISOLATION_TIME);
+    fixture.local_cluster.rejoin(&leader.address)?;
     let wait = wait?.as_secs_f64();
-    fixture.log(&format!("{:<40} {wait:>6.2} s", "a broker is cut off: longest wait"));
-    survived(fixture, load, "it is reached again")
+    fixture.log(&format!("{:<40} {wait:>6.2} s", "a broker is isolated: longest wait"));
+    await_recovery(fixture, load, "the broker rejoins")
 }
 
 /// Waits until everything is in sync and prints how long a record has waited at most.
-fn survived(fixture: &Fixture<'_>, load: &mut Remote, what: &str) -> Result<()> {
+fn await_recovery(fixture: &Fixture<'_>, load: &mut Remote, what: &str) -> Result<()> {
     let wait = load.mark()?;
     let started_at = Instant::now();
     Brokers::new(fixture, CLUSTER).await_healthy(3)?;

@@ -13,8 +13,8 @@ use tempfile::TempDir;
 use crate::docs::{DocTest, Page, Shell};
 use crate::faults::RunOptions;
 
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let System::Barnabas(binary) = setting.system else {
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let System::Barnabas(binary) = options.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
     let dir = TempDir::with_prefix("barnabas-manual-")?;

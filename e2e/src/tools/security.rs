@@ -25,7 +25,7 @@ use crate::faults::RunOptions;
 
 /// Timeout for a credential change to reach a broker.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(60);
-/// The passwords of the page.
+/// The passwords used in the examples.
 const PASSWORD: &str = "PASSWORD";
 const NEW_PASSWORD: &str = "NEW";
 /// The inter-broker user, which also creates the other users.
@@ -61,8 +61,8 @@ struct Node {
     tls: Arc<ClientConfig>,
 }
 
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let System::Barnabas(binary) = setting.system else {
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let System::Barnabas(binary) = options.system else {
         fail!("the page is about Barnabas: name its binary with --broker");
     };
     packages::ensure(&[("openssl", "openssl")])?;
@@ -71,11 +71,12 @@ pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
     three_nodes(binary, dir.path())
 }
 
-/// All commands of the page.
+/// Runs all examples on a single node.
 fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     let [clients, controllers] = ports::free()?;
     let mut page = Page::open("docs/security.md", DocTest::Security)?;
-    let shell = shell(binary, dir, 1, clients, vec![("localhost:9093", at(controllers))])?;
+    let shell =
+        shell(binary, dir, 1, clients, vec![("localhost:9093", local_address(controllers))])?;
     page.run(&shell, "openssl req -x509")?;
     let subject = page.run(&shell, "-noout -subject")?;
     ensure!(subject.contains("CN=broker"), "the certificate is for {subject}");
@@ -83,18 +84,18 @@ fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     let mut node = Node::format(page, shell, file, clients, dir)?;
     node.start()?;
     node.await_ready()?;
-    passwords(&mut node)?;
+    rotate_password(&mut node)?;
     node.restart_with("authorizer.class.name=")?;
     let acl = "principal=User:app, host=*, operation=READ, permissionType=ALLOW";
-    node.shows("kafka-acls.sh", acl)?;
-    node.shows("--entity-name ann", "producer_byte_rate=1048576")?;
+    node.expect_output("kafka-acls.sh", acl)?;
+    node.expect_output("--entity-name ann", "producer_byte_rate=1048576")?;
     node.restart_with("delegation.token.secret.key=")?;
-    node.shows("kafka-delegation-tokens.sh", "User:app")?;
+    node.expect_output("kafka-delegation-tokens.sh", "User:app")?;
     node.page.end()
 }
 
-/// A user is added, and gets a new password while clients have the old one.
-fn passwords(node: &mut Node) -> Result<()> {
+/// Adds a user and rotates its password while clients still use the old password.
+fn rotate_password(node: &mut Node) -> Result<()> {
     node.run_next(ADD_APP)?;
     node.await_accepts(&APP)?;
     node.run_next("'SCRAM-SHA-256=[password=NEW]'")?;
@@ -102,23 +103,23 @@ fn passwords(node: &mut Node) -> Result<()> {
     node.accepts(&APP)?;
     node.run_next("--delete-config SCRAM-SHA-512")?;
     until("the old password is rejected", PROPAGATION_TIMEOUT, || {
-        Ok(node.accepts(&APP).is_ok().then(|| "it still works".to_owned()))
+        Ok(node.accepts(&APP).is_ok().then(|| "the old password is still accepted".to_owned()))
     })?;
     node.accepts(&NEW_APP)
 }
 
-/// The lines that the page changes for three nodes, with access control. They have the certificate
-/// of [`one_node`], since all are on the same host.
+/// Runs the three-node example with ACLs. The nodes share a host, so they reuse the certificate
+/// from [`one_node`].
 fn three_nodes(binary: &Path, dir: &Path) -> Result<()> {
     let (clients, controllers): ([u16; 3], [u16; 3]) = (ports::free()?, ports::free()?);
     let mut nodes = Vec::new();
     for (id, (clients, controller)) in (1..).zip(clients.into_iter().zip(controllers)) {
         let mut substitutions = vec![
-            ("CONTROLLER://HOST1:9093", format!("CONTROLLER://{}", at(controller))),
-            ("CONTROLLER://:9093", format!("CONTROLLER://{}", at(controller))),
+            ("CONTROLLER://HOST1:9093", format!("CONTROLLER://{}", local_address(controller))),
+            ("CONTROLLER://:9093", format!("CONTROLLER://{}", local_address(controller))),
         ];
         let voters = ["HOST1:9093", "HOST2:9093", "HOST3:9093"];
-        substitutions.extend(voters.into_iter().zip(controllers.map(at)));
+        substitutions.extend(voters.into_iter().zip(controllers.map(local_address)));
         let shell = shell(binary, dir, id, clients, substitutions)?;
         let mut page = Page::open("docs/security.md", DocTest::Security)?;
         page.take("openssl req -x509")?;
@@ -152,10 +153,10 @@ fn shell(
     let home = dir.join(clients.to_string());
     fs::create_dir(&home).context(home.display())?;
     substitutions.extend([
-        ("HOST:PORT", at(clients)),
-        ("HOST:9092", at(clients)),
-        ("HOST1:9092", at(clients)),
-        ("://:9092", format!("://{}", at(clients))),
+        ("HOST:PORT", local_address(clients)),
+        ("HOST:9092", local_address(clients)),
+        ("HOST1:9092", local_address(clients)),
+        ("://:9092", format!("://{}", local_address(clients))),
         ("DNS:HOST", "DNS:localhost".to_owned()),
         ("node.id=1", format!("node.id={id}")),
         ("--cluster-id ID", format!("--cluster-id {CLUSTER_ID}")),
@@ -169,7 +170,7 @@ fn shell(
 }
 
 /// Returns an address with the certificate's host name.
-fn at(port: u16) -> String {
+fn local_address(port: u16) -> String {
     format!("localhost:{port}")
 }
 
@@ -200,7 +201,7 @@ impl Node {
         Ok(())
     }
 
-    /// Adds the lines of the page that have this text, and restarts the node.
+    /// Appends the page's config block that contains `part`, and restarts the node.
     fn restart_with(&mut self, part: &str) -> Result<()> {
         self.file.push_str(self.page.configuration(part)?);
         self.shell.write("server.properties", &self.file)?;
@@ -224,7 +225,7 @@ impl Node {
     }
 
     /// Runs the next block and checks that it prints `expected`.
-    fn shows(&mut self, part: &str, expected: &str) -> Result<()> {
+    fn expect_output(&mut self, part: &str, expected: &str) -> Result<()> {
         let printed = self.run_next(part)?;
         ensure!(printed.contains(expected), "{part} does not show {expected}: {printed}");
         Ok(())
@@ -237,7 +238,7 @@ impl Node {
             password: Secret::new(user.password),
         };
         let access = ClientSecurity { tls: Some(Arc::clone(&self.tls)), login: Some(login) };
-        Connection::open_with(&at(self.port), &access).map(|_| ())
+        Connection::open_with(&local_address(self.port), &access).map(|_| ())
     }
 
     fn await_accepts(&self, user: &User) -> Result<()> {

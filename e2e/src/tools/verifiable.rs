@@ -20,21 +20,21 @@ const TOPIC: &str = "verified";
 const PARTITIONS: i32 = 6;
 /// Records per second.
 const RATE: &str = "500";
-const START_MAX: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the consumer may take to read the last record that was acknowledged.
-const READ_MAX: Duration = Duration::from_secs(90);
+const READ_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Kills each broker twice in a short run, otherwise ten times.
-pub(super) fn run(setting: RunOptions<'_>) -> Result<()> {
-    let rounds = if setting.is_short { 2 } else { 10 };
-    let mut cluster = Cluster::start(&ClusterOptions::three(setting.system))?;
+pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
+    let rounds = if options.is_short { 2 } else { 10 };
+    let mut cluster = Cluster::start(&ClusterOptions::three(options.system))?;
     cluster.create(TOPIC, PARTITIONS, &[])?;
-    let outcome = kills(&mut cluster, rounds);
+    let outcome = kill_brokers(&mut cluster, rounds);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }
 
-fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
+fn kill_brokers(cluster: &mut Cluster, rounds: u32) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-verifiable-")?;
     let bootstrap = cluster.bootstrap().join(",");
     let settings = dir.path().join("producer.properties");
@@ -68,7 +68,7 @@ fn kills(cluster: &mut Cluster, rounds: u32) -> Result<()> {
             &settings,
         ],
     )?;
-    until("records are produced and consumed", START_MAX, || {
+    until("records are produced and consumed", START_TIMEOUT, || {
         let (acked, read) = (producer.acknowledged()?.len(), consumer.read()?.0.len());
         Ok((acked < 100 || read < 100).then(|| format!("{acked} acknowledged, {read} read")))
     })?;
@@ -96,7 +96,7 @@ fn verify(mut producer: Tool, mut consumer: Tool) -> Result<()> {
     let missing = loop {
         let (read, _) = consumer.read()?;
         let missing = acked.difference(&read).count();
-        if missing == 0 || started_at.elapsed() > READ_MAX {
+        if missing == 0 || started_at.elapsed() > READ_TIMEOUT {
             break missing;
         }
         std::thread::sleep(Duration::from_millis(200));
@@ -170,8 +170,8 @@ impl Tool {
 impl Drop for Tool {
     fn drop(&mut self) {
         // The process may have exited already.
-        let _ended = self.process.kill();
-        let _ended = self.process.wait();
+        let _ignored = self.process.kill();
+        let _ignored = self.process.wait();
     }
 }
 

@@ -27,21 +27,21 @@ const RESOURCES: &[(i8, &str, &str, &str)] = &[
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{AlterConfigs, DescribeConfigs};
     use ResourceType::{Cluster, Group, Topic};
-    const SEE: [&[Permission]; 3] =
+    const DESCRIBE: [&[Permission]; 3] =
         [&[(DescribeConfigs, Topic)], &[(DescribeConfigs, Cluster)], &[(DescribeConfigs, Group)]];
     const ALTER: [&[Permission]; 3] =
         [&[(AlterConfigs, Topic)], &[(AlterConfigs, Cluster)], &[(AlterConfigs, Group)]];
-    const OF: [&str; 3] = ["of topics", "of the cluster", "of groups"];
+    const LABELS: [&str; 3] = ["of topics", "of the cluster", "of groups"];
     let mut rows = Vec::new();
-    for ((see, alter), of) in SEE.into_iter().zip(ALTER).zip(OF) {
-        rows.push(row(see, |_| describe()).called(of));
-        rows.push(row(alter, |_| replace()).called(of));
-        rows.push(row(alter, |_| change()).called(of));
+    for ((describe_acls, alter), label) in DESCRIBE.into_iter().zip(ALTER).zip(LABELS) {
+        rows.push(row(describe_acls, |_| describe()).called(label));
+        rows.push(row(alter, |_| replace()).called(label));
+        rows.push(row(alter, |_| change()).called(label));
     }
     rows.extend([
-        row(SEE[1], |_| ListConfigResourcesRequest::default()),
-        row(SEE[1], |_| ListConfigResourcesRequest::default()).at(0),
-        row(SEE[1], |_| DescribeClientQuotasRequest::default()),
+        row(DESCRIBE[1], |_| ListConfigResourcesRequest::default()),
+        row(DESCRIBE[1], |_| ListConfigResourcesRequest::default()).at(0),
+        row(DESCRIBE[1], |_| DescribeClientQuotasRequest::default()),
         row(ALTER[1], |_| quota()),
     ]);
     rows

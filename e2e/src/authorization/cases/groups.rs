@@ -42,11 +42,11 @@ use crate::authorization::resources::{ABSENT, DOOMED_GROUP, GROUP, ResourceIds, 
 /// An unknown member id.
 const MEMBER: &str = "nobody";
 /// The last version that identifies topics by name.
-const NAMED: i16 = 9;
+const TOPIC_NAME_VERSION: i16 = 9;
 /// The last single-group version.
-const ONE_GROUP: i16 = 7;
+const SINGLE_GROUP_VERSION: i16 = 7;
 /// The last single-coordinator version.
-const ONE_COORDINATOR: i16 = 3;
+const SINGLE_KEY_VERSION: i16 = 3;
 
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{Delete, Describe, Read};
@@ -62,7 +62,7 @@ pub(super) fn rows() -> Vec<Row> {
             key: GROUP.to_owned(),
             ..FindCoordinatorRequest::default()
         })
-        .at(ONE_COORDINATOR),
+        .at(SINGLE_KEY_VERSION),
         row(&[(Read, Group)], |_| join()),
         row(&[(Read, Group)], |_| HeartbeatRequest {
             group_id: GROUP.to_owned(),
@@ -120,12 +120,17 @@ fn offsets() -> Vec<Row> {
     use Operation::{Describe, Read};
     use ResourceType::{Group, Topic};
     vec![
-        row(&[(Read, Group)], commit).at(NAMED).called("without the topic"),
-        row(&[(Read, Group), (Read, Topic)], commit).at(NAMED),
+        row(&[(Read, Group)], commit).at(TOPIC_NAME_VERSION).called("without the topic"),
+        row(&[(Read, Group), (Read, Topic)], commit).at(TOPIC_NAME_VERSION),
         row(&[(Read, Group), (Read, Topic)], commit),
-        row(&[(Describe, Group)], |_| fetch(Some(both()))).at(NAMED).called("without the topic"),
-        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(Some(both()))).at(NAMED),
-        row(&[(Describe, Group)], |_| fetch(None)).at(NAMED).called("all without the topic"),
+        row(&[(Describe, Group)], |_| fetch(Some(both())))
+            .at(TOPIC_NAME_VERSION)
+            .called("without the topic"),
+        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(Some(both())))
+            .at(TOPIC_NAME_VERSION),
+        row(&[(Describe, Group)], |_| fetch(None))
+            .at(TOPIC_NAME_VERSION)
+            .called("all without the topic"),
         row(&[(Describe, Group), (Describe, Topic)], |_| fetch(None)).called("all"),
         row(&[(Describe, Group), (Describe, Topic)], |_| OffsetFetchRequest {
             group_id: GROUP.to_owned(),
@@ -136,7 +141,7 @@ fn offsets() -> Vec<Row> {
             ),
             ..OffsetFetchRequest::default()
         })
-        .at(ONE_GROUP),
+        .at(SINGLE_GROUP_VERSION),
     ]
 }
 

@@ -22,7 +22,7 @@ const MEMBER: &str = "nobody";
 /// A group with a member that reads [`TOPIC`].
 const READING: &str = "reading";
 /// Timeout for the member's assignment.
-const ASSIGNED_MAX: Duration = Duration::from_secs(30);
+const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{Describe, Read};
@@ -99,7 +99,7 @@ fn read(server: &Server) -> Result<()> {
         topic_partitions: Some(Vec::new()),
         ..ConsumerGroupHeartbeatRequest::default()
     };
-    until(&format!("a member of {READING} reads {TOPIC}"), ASSIGNED_MAX, || {
+    until(&format!("a member of {READING} reads {TOPIC}"), ASSIGNMENT_TIMEOUT, || {
         let response = admin.request(&heartbeat, version)?;
         if response.error_code == ErrorCode::NONE {
             heartbeat.member_epoch = response.member_epoch;

@@ -25,37 +25,37 @@ pub(super) fn rows() -> Vec<Row> {
             }],
         }),
         row(&[(ClusterAction, Cluster)], |_| VoteRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..VoteRequest::default()
         }),
         row(&[(ClusterAction, Cluster)], |_| BeginQuorumEpochRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..BeginQuorumEpochRequest::default()
         }),
         row(&[(ClusterAction, Cluster)], |_| EndQuorumEpochRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..EndQuorumEpochRequest::default()
         }),
         row(&[(ClusterAction, Cluster)], |_| FetchSnapshotRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..FetchSnapshotRequest::default()
         }),
         row(&[(ClusterAction, Cluster)], |_| UpdateRaftVoterRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..UpdateRaftVoterRequest::default()
         }),
         row(&[(Alter, Cluster)], |_| AddRaftVoterRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             timeout_ms: 10_000,
             ..AddRaftVoterRequest::default()
         }),
         row(&[(Alter, Cluster)], |_| RemoveRaftVoterRequest {
-            cluster_id: another(),
+            cluster_id: wrong_cluster_id(),
             ..RemoveRaftVoterRequest::default()
         }),
     ]
 }
 
-fn another() -> Option<String> {
+fn wrong_cluster_id() -> Option<String> {
     Some("another".to_owned())
 }

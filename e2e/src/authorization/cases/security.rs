@@ -28,7 +28,7 @@ const ANY: i8 = 1;
 const HOUR_MS: i64 = 3_600_000;
 
 /// An HMAC that matches no token.
-fn unknown() -> SecretBytes {
+fn unknown_hmac() -> SecretBytes {
     SecretBytes(vec![1; 64].into())
 }
 
@@ -89,9 +89,9 @@ fn tokens() -> Vec<Row> {
             ..CreateDelegationTokenRequest::default()
         })
         .called("for another user"),
-        row(&[], |_| renewal(unknown())),
+        row(&[], |_| renewal(unknown_hmac())),
         row(&[], |ids| renewal(ids.token.clone())).called("of another user"),
-        row(&[], |_| expiry(unknown())),
+        row(&[], |_| expiry(unknown_hmac())),
         row(&[], |ids| expiry(ids.token.clone())).called("of another user"),
     ]
 }

@@ -32,7 +32,7 @@ const SHARING: &str = "sharing";
 /// The share group state topic and its default partition count.
 const STATE: (&str, i32) = ("__share_group_state", 50);
 /// How long it may take until [`SHARING`] has offsets.
-const OFFSETS_MAX: Duration = Duration::from_secs(30);
+const OFFSETS_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{ClusterAction, Delete, Read};
@@ -77,7 +77,7 @@ pub(super) fn rows() -> Vec<Row> {
         }),
         row(&[(Delete, Group), (Read, Topic)], |_| delete_offsets())
             .called("of a share group")
-            .after(give_offsets),
+            .after(init_share_offsets),
         row(&[(Delete, Group)], |_| delete_offsets()).called("of a share group, without the topic"),
     ]
 }
@@ -91,7 +91,7 @@ fn delete_offsets() -> DeleteShareGroupOffsetsRequest {
 }
 
 /// Creates [`SHARING`]. Apache Kafka would need three brokers to auto-create the state topic.
-fn give_offsets(server: &Server) -> Result<()> {
+fn init_share_offsets(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
     admin.create_topic(STATE.0, STATE.1, &[])?;
     let topic = AlterShareGroupOffsetsRequestTopic {
@@ -101,7 +101,7 @@ fn give_offsets(server: &Server) -> Result<()> {
     let request =
         AlterShareGroupOffsetsRequest { group_id: SHARING.to_owned(), topics: vec![topic] };
     let version = AlterShareGroupOffsetsRequest::KEY.latest_stable_version();
-    until(&format!("{SHARING} gets offsets"), OFFSETS_MAX, || {
+    until(&format!("{SHARING} gets offsets"), OFFSETS_TIMEOUT, || {
         let response = admin.request(&request, version)?;
         let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
         let codes = partitions.map(|partition| partition.error_code);

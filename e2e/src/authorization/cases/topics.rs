@@ -65,7 +65,7 @@ pub(super) fn rows() -> Vec<Row> {
         })
         .called("by id"),
     ]);
-    rows.extend(creating());
+    rows.extend(auto_create_rows());
     rows
 }
 
@@ -74,7 +74,7 @@ fn metadata() -> Vec<Row> {
     use ResourceType::{Cluster, Topic};
     vec![
         row(&[(Describe, Topic)], |_| {
-            metadata_request(Some(both().map(|name| named(&name)).into()))
+            metadata_request(Some(both().map(|name| topic_by_name(&name)).into()))
         }),
         row(&[(Describe, Topic)], |_| metadata_request(None)).called("all"),
         row(&[(Describe, Cluster)], |_| MetadataRequest {
@@ -83,15 +83,15 @@ fn metadata() -> Vec<Row> {
         })
         .at(METADATA_OF_CLUSTER),
         row(&[(Describe, Topic)], |ids| {
-            let known = MetadataRequestTopic { topic_id: ids.topic, name: None };
-            metadata_request(Some(vec![known]))
+            let topic_by_id = MetadataRequestTopic { topic_id: ids.topic, name: None };
+            metadata_request(Some(vec![topic_by_id]))
         })
         .called("by id"),
     ]
 }
 
 /// Apache Kafka responds before the topics exist, so no later row may list topics.
-fn creating() -> Vec<Row> {
+fn auto_create_rows() -> Vec<Row> {
     use Operation::{Create, Describe};
     use ResourceType::{Cluster, Topic};
     vec![
@@ -101,7 +101,7 @@ fn creating() -> Vec<Row> {
     ]
 }
 
-fn named(name: &str) -> MetadataRequestTopic {
+fn topic_by_name(name: &str) -> MetadataRequestTopic {
     MetadataRequestTopic { name: Some(name.to_owned()), ..MetadataRequestTopic::default() }
 }
 
@@ -115,7 +115,10 @@ fn metadata_request(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataReques
 }
 
 fn create(name: &str) -> MetadataRequest {
-    MetadataRequest { allow_auto_topic_creation: true, ..metadata_request(Some(vec![named(name)])) }
+    MetadataRequest {
+        allow_auto_topic_creation: true,
+        ..metadata_request(Some(vec![topic_by_name(name)]))
+    }
 }
 
 fn pages(names: &[String]) -> DescribeTopicPartitionsRequest {

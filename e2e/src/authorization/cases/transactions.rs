@@ -30,7 +30,7 @@ const ID: &str = "payments";
 /// The transactional id that the last rows find and list.
 const COORDINATED: &str = "orders";
 /// Timeout for the coordinator to become available.
-const COORDINATED_MAX: Duration = Duration::from_secs(30);
+const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(30);
 /// The type of a transactional id in FindCoordinator.
 const TRANSACTION: i8 = 1;
 /// The last version of AddPartitionsToTxn that clients send.
@@ -40,7 +40,7 @@ const INIT_VERSION: i16 = 4;
 
 pub(super) fn rows() -> Vec<Row> {
     let mut rows = records();
-    rows.extend(steps());
+    rows.extend(producer_rows());
     rows.extend(coordinated());
     rows
 }
@@ -62,7 +62,7 @@ fn records() -> Vec<Row> {
 }
 
 /// The requests that a producer sends during a transaction.
-fn steps() -> Vec<Row> {
+fn producer_rows() -> Vec<Row> {
     use Operation::{ClusterAction, Describe, Read, Write};
     use ResourceType::{Cluster, Group, Topic, TransactionalId};
     vec![
@@ -106,7 +106,7 @@ fn coordinated() -> Vec<Row> {
     vec![
         row(&[(Describe, TransactionalId)], |_| coordinators())
             .called("of transactions")
-            .after(coordinate),
+            .after(await_coordinator),
         row(&[(Describe, TransactionalId)], |_| describe())
             .called("that is open, without its topic")
             .after(begin),
@@ -137,9 +137,9 @@ fn coordinators() -> FindCoordinatorRequest {
 }
 
 /// Waits until [`COORDINATED`] has a coordinator. FindCoordinator creates the state topic.
-fn coordinate(server: &Server) -> Result<()> {
+fn await_coordinator(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
-    until(&format!("{COORDINATED} has a coordinator"), COORDINATED_MAX, || {
+    until(&format!("{COORDINATED} has a coordinator"), COORDINATOR_TIMEOUT, || {
         admin.request(&coordinators(), FindCoordinatorRequest::KEY.latest_stable_version())?;
         let code = admin.request(&producer(), INIT_VERSION)?.error_code;
         Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))
@@ -150,9 +150,9 @@ fn coordinate(server: &Server) -> Result<()> {
 /// Opens a transaction of [`COORDINATED`] in [`TOPIC`].
 fn begin(server: &Server) -> Result<()> {
     let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
-    until(&format!("{COORDINATED} has a transaction"), COORDINATED_MAX, || {
-        let started_at = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
-        Ok(started_at.err().map(|error| error.to_string()))
+    until(&format!("{COORDINATED} has a transaction"), COORDINATOR_TIMEOUT, || {
+        let result = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
+        Ok(result.err().map(|error| error.to_string()))
     })?;
     Ok(())
 }

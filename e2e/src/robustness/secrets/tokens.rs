@@ -57,9 +57,9 @@ impl Tokens {
     /// Authenticates with each token, then creates and renews a delegation token. Returns the
     /// authentication errors and the HMAC.
     pub(super) fn show(&self, secured: &SecurityConfig, address: &str) -> Result<(String, Bytes)> {
-        let by = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
-        Connection::open_with(address, &by(&self.valid))?.brokers()?;
-        let mut errors = rejection(address, &by(&self.foreign))?;
+        let with_token = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
+        Connection::open_with(address, &with_token(&self.valid))?.brokers()?;
+        let mut errors = rejection(address, &with_token(&self.foreign))?;
         let mut admin = Connection::open_with(address, &secured.admin(PROTOCOL))?;
         let request = CreateDelegationTokenRequest {
             owner_principal_type: None,
@@ -67,16 +67,16 @@ impl Tokens {
             renewers: Vec::new(),
             max_lifetime_ms: DEFAULT,
         };
-        let made = admin.request(&request, 3)?;
-        ensure!(made.error_code == ErrorCode::NONE, "no delegation token: {made:?}");
+        let created = admin.request(&request, 3)?;
+        ensure!(created.error_code == ErrorCode::NONE, "no delegation token: {created:?}");
         let request =
-            RenewDelegationTokenRequest { hmac: made.hmac.clone(), renew_period_ms: DEFAULT };
+            RenewDelegationTokenRequest { hmac: created.hmac.clone(), renew_period_ms: DEFAULT };
         let renewed = admin.request(&request, 2)?;
         ensure!(renewed.error_code == ErrorCode::NONE, "the token is not renewed: {renewed:?}");
-        let SecretBytes(hmac) = made.hmac;
+        let SecretBytes(hmac) = created.hmac;
         // Delegation tokens are for SCRAM: with PLAIN, the HMAC itself is sent.
         let password = STANDARD.encode(&hmac);
-        let mistake = secured.access(PROTOCOL, Mechanism::Plain, &made.token_id, &password);
+        let mistake = secured.access(PROTOCOL, Mechanism::Plain, &created.token_id, &password);
         errors += &rejection(address, &mistake)?;
         Ok((errors, hmac))
     }

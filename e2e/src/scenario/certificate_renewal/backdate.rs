@@ -108,7 +108,7 @@ mod tests {
         let verifier = verifier.build().unwrap();
         let is_valid = |days: u32| {
             let aged = older(&text("app.pem"), &text("ca.key"), days).unwrap();
-            assert!(aged.starts_with(&text("app.key")), "the key stays");
+            assert!(aged.starts_with(&text("app.key")), "the private key should be unchanged");
             let certificate = CertificateDer::from_pem_slice(aged.as_bytes()).unwrap();
             verifier.verify_client_cert(&certificate, &[], UnixTime::now()).is_ok()
         };

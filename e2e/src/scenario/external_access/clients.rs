@@ -37,7 +37,7 @@ pub(super) struct Outside<'a> {
 impl<'a> Outside<'a> {
     /// A client that connects as this user.
     pub(super) fn new(fixture: &Fixture<'_>, user: &'a User<'a>) -> Result<Self> {
-        let (router, names) = (fixture.bed.slot().host(), names().join(" "));
+        let (router, names) = (fixture.local_cluster.slot().host(), names().join(" "));
         let hosts = user.files.path("hosts");
         fs::write(&hosts, format!("127.0.0.1 localhost\n{router} {names}\n"))?;
         Ok(Self { user, hosts })
@@ -84,14 +84,14 @@ impl<'a> Pod<'a> {
         let dir = tempfile::tempdir()?;
         let archive = dir.path().join("image.tar");
         image.write(&archive)?;
-        fixture.bed.load_archive(&archive)
+        fixture.local_cluster.load_archive(&archive)
     }
 
     /// Starts the pod with the Secret of this user.
     pub(super) fn start(fixture: &'a Fixture<'a>, user: &str) -> Result<Self> {
         let manifest = fs::read_to_string(repository().join("manifests/client.yaml"))?;
         let mut pod: Value = serde_yaml::from_str(&manifest.replace(SAMPLE, user))?;
-        let router = fixture.bed.slot().host();
+        let router = fixture.local_cluster.slot().host();
         pod["spec"]["hostAliases"] = json!([{"ip": router, "hostnames": names()}]);
         pod["spec"]["containers"][0]["image"] = json!(IMAGE);
         fixture.apply(&pod.to_string())?;

@@ -11,26 +11,26 @@ use crate::scenario::context::Fixture;
 use crate::scenario::sni_router::Router;
 
 /// Timeout for the previous router to release its port.
-const FREE_MAX: Duration = Duration::from_secs(5);
+const BIND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts a router from the TLSRoutes.
 pub(super) fn gateway(fixture: &Fixture<'_>) -> Result<Router> {
-    start(fixture, "tlsroute", of_tls_route)
+    start(fixture, "tlsroute", parse_tls_route)
 }
 
 /// An Ingress controller that passes TLS through.
 pub(super) fn ingress_controller(fixture: &Fixture<'_>) -> Result<Router> {
-    start(fixture, "ingress", of_ingress)
+    start(fixture, "ingress", parse_ingress)
 }
 
 /// Returns a TLSRoute's host name, backend Service and port.
-fn of_tls_route(spec: &Value) -> [&Value; 3] {
+fn parse_tls_route(spec: &Value) -> [&Value; 3] {
     let backend = &spec["rules"][0]["backendRefs"][0];
     [&spec["hostnames"][0], &backend["name"], &backend["port"]]
 }
 
 /// Returns an Ingress's host name, backend Service and port.
-fn of_ingress(spec: &Value) -> [&Value; 3] {
+fn parse_ingress(spec: &Value) -> [&Value; 3] {
     let rule = &spec["rules"][0];
     let service = &rule["http"]["paths"][0]["backend"]["service"];
     [&rule["host"], &service["name"], &service["port"]["number"]]
@@ -49,8 +49,8 @@ fn start(fixture: &Fixture<'_>, kind: &str, parts: fn(&Value) -> [&Value; 3]) ->
         routes.insert(name.to_owned(), format!("{address}:{port}"));
     }
     let mut router = None;
-    fixture.kubernetes.until("a router listens", FREE_MAX, || {
-        router = Some(Router::start(fixture.bed.slot().host(), routes.clone())?);
+    fixture.kubernetes.until("a router listens", BIND_TIMEOUT, || {
+        router = Some(Router::start(fixture.local_cluster.slot().host(), routes.clone())?);
         Ok(true)
     })?;
     router.context("no router")

@@ -12,18 +12,18 @@ pub(super) enum Cause {
     Producer,
     /// A quorum that has lost its majority.
     Quorum,
-    /// A member of a group that commits nothing.
+    /// A consumer that never commits offsets.
     Consumer,
     /// A user-provided certificate that expires in ten days.
     Certificate,
     /// An operator that is down or lacks a permission. Tested in `chart-lifecycle`, because other
     /// scenarios share the operator here.
     Operator,
-    /// Faults of brokers without Kubernetes, in the stage `alerts`.
+    /// Standalone broker faults, tested in the `alerts` CI stage.
     Standalone,
 }
 
-/// The alerts in the order of their file.
+/// In the same order as `alerts.yaml`.
 const ALERTS: &[(&str, Cause)] = &[
     ("KafkaOfflinePartitions", Broker),
     ("KafkaUnderMinIsr", Broker),
@@ -50,7 +50,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaOperatorDown", Operator),
 ];
 
-/// The alerts that one of these causes raises.
+/// Returns the alerts that any of `causes` triggers.
 pub(super) fn of(causes: &[Cause]) -> Vec<&'static str> {
     let rows = ALERTS.iter().filter(|(_, cause)| causes.contains(cause));
     rows.map(|(alert, _)| *alert).collect()
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_alert_of_the_chart_has_a_row() {
+    fn covers_every_chart_alert() {
         let file = barnabas_testkit::repository().join(CHART).join("alerts.yaml");
         let rules = std::fs::read_to_string(file).unwrap();
         let alerts = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: "));

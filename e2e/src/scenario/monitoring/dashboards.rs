@@ -31,13 +31,13 @@ pub(super) fn check_external(fixture: &Fixture<'_>, prometheus: &Prometheus) -> 
         let all = queries::of_dashboard(&dashboard);
         let count = all.len();
         let filled = all.iter().map(|query| queries::fill(query, &fixture.namespace, CLUSTER));
-        let (excepted, mut left): (Vec<_>, Vec<_>) =
+        let (excepted, mut pending): (Vec<_>, Vec<_>) =
             filled.partition(|query| exception(query).is_some());
         // Rates need two scrapes.
         let what = format!("{} has its data", file.display());
         fixture.kubernetes.until(&what, VISIBLE_TIMEOUT, || {
-            left.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
-            ensure!(left.is_empty(), "nothing for\n{}", left.join("\n"));
+            pending.retain(|query| !prometheus.query(query).is_ok_and(|result| !result.is_empty()));
+            ensure!(pending.is_empty(), "queries without data:\n{}", pending.join("\n"));
             Ok(true)
         })?;
         let with_data = count - excepted.len();

@@ -46,8 +46,8 @@ pub(super) fn prepare(fixture: &Fixture<'_>) -> Result<()> {
 /// process keeps its connections open but does not respond.
 pub(super) fn raise_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
     let all = [Cause::Broker, Cause::Producer, Cause::Quorum, Cause::Consumer];
-    none_is_raised(fixture, prometheus, &all)?;
-    all_are_raised(fixture, prometheus, &[Cause::Certificate], || Ok(()))?;
+    await_no_alerts(fixture, prometheus, &all)?;
+    await_alerts(fixture, prometheus, &[Cause::Certificate], || Ok(()))?;
     stall_consumer(fixture, prometheus)?;
     fixture.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
     fixture.kubernetes.wait(
@@ -62,7 +62,7 @@ pub(super) fn raise_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Re
     let strict = brokers.topic(STRICT)?.into_iter().find(|partition| partition.leader != only);
     let strict = strict.context("one broker leads everything")?;
     let mut leader = connect(brokers, strict.leader)?;
-    let broker = Stopped::new(fixture, &brokers.by_id(only)?)?;
+    let broker = SuspendedBroker::new(fixture, &brokers.by_id(only)?)?;
     // The first record waits until the broker leaves the ISR; the second is rejected immediately.
     for which in ["first", "second"] {
         let request = produce_request(STRICT, strict.index, record());
@@ -72,15 +72,15 @@ pub(super) fn raise_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Re
             "{STRICT} accepted a {which} record with a broker down"
         );
     }
-    all_are_raised(fixture, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
-    let controller = Stopped::new(fixture, &brokers.by_id(leader.quorum()?.leader)?)?;
-    all_are_raised(fixture, prometheus, &[Cause::Quorum], || Ok(()))?;
+    await_alerts(fixture, prometheus, &[Cause::Broker, Cause::Producer], || Ok(()))?;
+    let controller = SuspendedBroker::new(fixture, &brokers.by_id(leader.quorum()?.leader)?)?;
+    await_alerts(fixture, prometheus, &[Cause::Quorum], || Ok(()))?;
     drop((broker, controller));
     fixture.kubectl(&["delete", "kafkatopic", "impossible", "--timeout=60s"])?;
-    none_is_raised(fixture, prometheus, &[Cause::Broker, Cause::Quorum])
+    await_no_alerts(fixture, prometheus, &[Cause::Broker, Cause::Quorum])
 }
 
-/// Keeps a consumer in its group that reads and commits nothing.
+/// Keeps a consumer in its group without fetching or committing.
 fn stall_consumer(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER).list()?;
     let open = |broker: &Broker| Member::open(&format!("{}:9092", broker.address));
@@ -89,7 +89,7 @@ fn stall_consumer(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> 
         consumer.join(0)?;
         group_members::assign(slice::from_mut(consumer))
     };
-    all_are_raised(fixture, prometheus, &[Cause::Consumer], || {
+    await_alerts(fixture, prometheus, &[Cause::Consumer], || {
         // Rejoining replaces heartbeats, and succeeds only at the group's coordinator.
         let joined = consumers.iter_mut().filter_map(|consumer| join(consumer).ok()).count();
         ensure!(joined == 1, "{joined} brokers accepted the consumer");
@@ -98,7 +98,7 @@ fn stall_consumer(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> 
 }
 
 /// Waits until all alerts for `causes` fire, calling `meanwhile` before each poll.
-fn all_are_raised(
+fn await_alerts(
     fixture: &Fixture<'_>,
     prometheus: &Prometheus,
     causes: &[Cause],
@@ -109,7 +109,10 @@ fn all_are_raised(
         fixture.kubernetes.until("the faults raise their alerts", VISIBLE_TIMEOUT, || {
             meanwhile()?;
             let raised = prometheus.raised(&expected)?;
-            ensure!(raised.lines().count() == expected.len(), "of {expected:?} only\n{raised}");
+            ensure!(
+                raised.lines().count() == expected.len(),
+                "expected {expected:?}, got:\n{raised}"
+            );
             Ok(true)
         })?;
     let (alerts, seconds) = (expected.join(", "), taken.as_secs_f64());
@@ -117,7 +120,7 @@ fn all_are_raised(
     Ok(())
 }
 
-fn none_is_raised(fixture: &Fixture<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
+fn await_no_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
     let none = || {
         let raised = prometheus.raised(&alerts::of(causes))?;
         ensure!(raised.is_empty(), "{raised}");
@@ -138,18 +141,18 @@ fn record() -> Bytes {
 }
 
 /// A broker that is stopped until this is dropped.
-struct Stopped(Vec<u32>);
+struct SuspendedBroker(Vec<u32>);
 
-impl Stopped {
+impl SuspendedBroker {
     fn new(fixture: &Fixture<'_>, broker: &Broker) -> Result<Self> {
         let uid = slice::from_ref(&broker.uid);
-        let stopped = Self(fixture.bed.processes_in_pods("barnabas-broker", uid)?);
+        let stopped = Self(fixture.local_cluster.processes_in_pods("barnabas-broker", uid)?);
         stopped.0.iter().copied().try_for_each(process::stop_process)?;
         Ok(stopped)
     }
 }
 
-impl Drop for Stopped {
+impl Drop for SuspendedBroker {
     fn drop(&mut self) {
         self.0.iter().for_each(|pid| process::signal_process(*pid, Signal::CONT));
     }

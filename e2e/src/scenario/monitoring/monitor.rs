@@ -59,9 +59,9 @@ fn relabelings(spec: &Value) -> Vec<Value> {
         copy("pod_container_name", "container"),
         copy("pod_name", "pod"),
     ];
-    let of_pods = list(&spec["podTargetLabels"]).filter_map(Value::as_str).map(sanitized);
-    all.extend(of_pods.map(|label| copy(&format!("pod_label_{label}"), &label)));
-    all.extend(list(&spec["podMetricsEndpoints"][0]["relabelings"]).map(in_prometheus));
+    let pod_labels = list(&spec["podTargetLabels"]).filter_map(Value::as_str).map(sanitized);
+    all.extend(pod_labels.map(|label| copy(&format!("pod_label_{label}"), &label)));
+    all.extend(list(&spec["podMetricsEndpoints"][0]["relabelings"]).map(to_relabel_config));
     all
 }
 
@@ -70,13 +70,13 @@ fn copy(from: &str, to: &str) -> Value {
 }
 
 /// Converts keys such as `targetLabel` to Prometheus's `target_label`.
-fn in_prometheus(relabeling: &Value) -> Value {
+fn to_relabel_config(relabeling: &Value) -> Value {
     let members = relabeling.as_object().into_iter().flatten();
-    let members = members.map(|(name, value)| (in_snake_case(name), value.clone()));
+    let members = members.map(|(name, value)| (to_snake_case(name), value.clone()));
     Value::Object(members.collect())
 }
 
-fn in_snake_case(name: &str) -> String {
+fn to_snake_case(name: &str) -> String {
     let mut text = String::new();
     for letter in name.chars() {
         if letter.is_ascii_uppercase() {
@@ -102,10 +102,10 @@ mod tests {
 
     #[test]
     fn converts_monitor_relabelings() {
-        let own = json!({"sourceLabels": ["a"], "targetLabel": "b", "replacement": "$1-c"});
+        let custom = json!({"sourceLabels": ["a"], "targetLabel": "b", "replacement": "$1-c"});
         let all = relabelings(&json!({
             "podTargetLabels": ["kafka.example/cluster"],
-            "podMetricsEndpoints": [{"port": "http", "relabelings": [own]}],
+            "podMetricsEndpoints": [{"port": "http", "relabelings": [custom]}],
         }));
         let expected = [
             json!({

@@ -12,7 +12,7 @@ pub(super) fn of_dashboard(dashboard: &Value) -> Vec<String> {
         let query = &variable["query"];
         query.as_str().or_else(|| query["query"].as_str())
     });
-    found.extend(texts.filter_map(of_variable).map(str::to_owned));
+    found.extend(texts.filter_map(variable_query).map(str::to_owned));
     found
 }
 
@@ -52,7 +52,7 @@ pub(super) fn expressions(document: &Value, found: &mut Vec<String>) {
 }
 
 /// Returns the query that populates a Grafana variable.
-fn of_variable(text: &str) -> Option<&str> {
+fn variable_query(text: &str) -> Option<&str> {
     let inside = text.trim().strip_suffix(')')?;
     if let Some(query) = inside.strip_prefix("query_result(") {
         return Some(query);

@@ -5,17 +5,17 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::Prometheus;
 
-use self::Needs::{Labels, LeftOut};
+use self::Expectation::{Absent, Labels};
 use super::{CLUSTER, VISIBLE_TIMEOUT};
 use crate::scenario::context::Fixture;
 
 /// The expectation for a metric.
 #[derive(Clone, Copy, Debug)]
-enum Needs {
+enum Expectation {
     /// A series with these labels, and with those that the chart's monitor adds for Strimzi.
     Labels(&'static [&'static str]),
     /// No series, for this reason.
-    LeftOut(&'static str),
+    Absent(&'static str),
 }
 
 const NO_JVM: &str = "there is no JVM";
@@ -24,13 +24,13 @@ const OTHER_CONTAINER: &str = "queries choose the container `kafka`, and here it
 
 /// All metrics in the queries of `strimzi-kafka`, `strimzi-kraft` and `strimzi-kafka-exporter`:
 /// those of panels and of variables.
-const METRICS: &[(&str, Needs)] = &[
-    ("container_cpu_usage_seconds_total", LeftOut(OTHER_CONTAINER)),
-    ("container_memory_usage_bytes", LeftOut(OTHER_CONTAINER)),
-    ("jvm_gc_collection_seconds_count", LeftOut(NO_JVM)),
-    ("jvm_gc_collection_seconds_sum", LeftOut(NO_JVM)),
-    ("jvm_memory_used_bytes", LeftOut(NO_JVM)),
-    ("jvm_threads_current", LeftOut(NO_JVM)),
+const METRICS: &[(&str, Expectation)] = &[
+    ("container_cpu_usage_seconds_total", Absent(OTHER_CONTAINER)),
+    ("container_memory_usage_bytes", Absent(OTHER_CONTAINER)),
+    ("jvm_gc_collection_seconds_count", Absent(NO_JVM)),
+    ("jvm_gc_collection_seconds_sum", Absent(NO_JVM)),
+    ("jvm_memory_used_bytes", Absent(NO_JVM)),
+    ("jvm_threads_current", Absent(NO_JVM)),
     ("kafka_broker_info", Labels(&[])),
     ("kafka_cluster_partition_atminisr", Labels(&["topic"])),
     ("kafka_cluster_partition_replicascount", Labels(&["topic"])),
@@ -76,41 +76,46 @@ const METRICS: &[(&str, Needs)] = &[
     ("kafka_topic_partition_replicas", Labels(&["topic"])),
     ("kafka_topic_partition_under_replicated_partition", Labels(&["topic"])),
     ("kafka_topic_partitions", Labels(&["topic"])),
-    ("kubelet_volume_stats_available_bytes", LeftOut(NO_KUBELET)),
+    ("kubelet_volume_stats_available_bytes", Absent(NO_KUBELET)),
     ("process_open_fds", Labels(&[])),
 ];
 
 /// Waits until each metric has the expected series.
 pub(super) fn dashboards_have_series(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Result<()> {
-    let all = METRICS.iter().map(|(metric, needs)| selector(metric, *needs, &fixture.namespace));
+    let all = METRICS
+        .iter()
+        .map(|(metric, expectation)| selector(metric, *expectation, &fixture.namespace));
     // Without `on`, series with equal labels would count as one, whatever their names are.
     let all = all.collect::<Vec<_>>().join(" or on (__name__) ");
     let query = format!("count by (__name__) ({all})");
     fixture.kubernetes.until("Strimzi's dashboards have their series", VISIBLE_TIMEOUT, || {
         let result = prometheus.query(&query)?;
         let found: Vec<&str> = result.lines().filter_map(|line| line.split(' ').next()).collect();
-        let wrong = differences(&found, &fixture.namespace);
-        ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
+        let mismatches = differences(&found, &fixture.namespace);
+        ensure!(mismatches.is_empty(), "{}", mismatches.join("\n"));
         Ok(true)
     })?;
-    let shown = METRICS.iter().filter(|(_, needs)| matches!(needs, Labels(_))).count();
+    let shown = METRICS.iter().filter(|(_, expectation)| matches!(expectation, Labels(_))).count();
     fixture.log(&format!("{shown} of {} metrics in Strimzi's dashboards have data", METRICS.len()));
     Ok(())
 }
 
 /// Returns the differences between `found` and [`METRICS`].
 fn differences(found: &[&str], namespace: &str) -> Vec<String> {
-    let difference = |(metric, needs): &(&str, Needs)| match (needs, found.contains(metric)) {
-        (Labels(_), false) => Some(format!("nothing for {}", selector(metric, *needs, namespace))),
-        (LeftOut(reason), true) => Some(format!("{metric} has data, but is left out: {reason}")),
-        _ => None,
-    };
+    let difference =
+        |(metric, expectation): &(&str, Expectation)| match (expectation, found.contains(metric)) {
+            (Labels(_), false) => {
+                Some(format!("nothing for {}", selector(metric, *expectation, namespace)))
+            }
+            (Absent(reason), true) => Some(format!("{metric} has data, but is left out: {reason}")),
+            _ => None,
+        };
     METRICS.iter().filter_map(difference).collect()
 }
 
 /// Returns a selector with the required labels, or the bare name if no series is expected.
-fn selector(metric: &str, needs: Needs, namespace: &str) -> String {
-    let Labels(own) = needs else { return metric.to_owned() };
+fn selector(metric: &str, expectation: Expectation, namespace: &str) -> String {
+    let Labels(required) = expectation else { return metric.to_owned() };
     let mut labels = vec![
         format!("namespace=\"{namespace}\""),
         format!("strimzi_io_cluster=\"{CLUSTER}\""),
@@ -118,7 +123,7 @@ fn selector(metric: &str, needs: Needs, namespace: &str) -> String {
         format!("kubernetes_pod_name=~\"{CLUSTER}-.+\""),
         "container=\"kafka\"".to_owned(),
     ];
-    labels.extend(own.iter().map(|label| format!("{label}!=\"\"")));
+    labels.extend(required.iter().map(|label| format!("{label}!=\"\"")));
     format!("{metric}{{{}}}", labels.join(","))
 }
 
@@ -127,8 +132,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_series_and_an_outdated_exception_are_reported() {
-        let shown = METRICS.iter().filter(|(_, needs)| matches!(needs, Labels(_)));
+    fn reports_missing_and_unexpected_series() {
+        let shown = METRICS.iter().filter(|(_, expectation)| matches!(expectation, Labels(_)));
         let mut found: Vec<&str> = shown.map(|(metric, _)| *metric).collect();
         assert_eq!(differences(&found, "ns"), Vec::<String>::new());
 

@@ -33,9 +33,9 @@ pub(super) fn run(fixture: &Fixture<'_>, shop: &Fixture<'_>, topic: &str) -> Res
 
     // Inside the pod network, the address in the Secret is enough.
     grant(shop, shop, IN_OWN_NAMESPACE, "secrets/app")?;
-    let listed = as_tenant(fixture.bed.inside(&cli), "topic list --output name")?;
+    let listed = as_tenant(fixture.local_cluster.inside(&cli), "topic list --output name")?;
     ensure!(listed.trim() == topic, "the tenant's CLI lists {listed:?}");
-    let mismatch = as_tenant(fixture.bed.inside(&cli), "-c other topic list");
+    let mismatch = as_tenant(fixture.local_cluster.inside(&cli), "-c other topic list");
     let error = mismatch.err().context("-c with another cluster was accepted")?.to_string();
     ensure!(error.contains("omit -c"), "with another cluster: {error}");
 
@@ -49,7 +49,8 @@ pub(super) fn run(fixture: &Fixture<'_>, shop: &Fixture<'_>, topic: &str) -> Res
 /// The test cluster's kubeconfig, with a token of the ServiceAccount as its only credential.
 fn kubeconfig(shop: &Fixture<'_>) -> Result<NamedTempFile> {
     let token = shop.kubectl(&["create", "token", ACCOUNT])?;
-    let mut config: Value = serde_yaml::from_str(&fs::read_to_string(shop.bed.kubeconfig())?)?;
+    let mut config: Value =
+        serde_yaml::from_str(&fs::read_to_string(shop.local_cluster.kubeconfig())?)?;
     config["users"][0]["user"] = json!({"token": token.trim()});
     let file = NamedTempFile::new()?;
     fs::write(file.path(), config.to_string())?;

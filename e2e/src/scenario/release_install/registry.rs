@@ -13,7 +13,7 @@ use barnabas_testkit::{cache, ports, process};
 
 /// Name of both the Debian package and its binary.
 const PACKAGE: &str = "docker-registry";
-const START_MAX: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 const USER: &str = "publisher";
 const PASSWORD: &str = "allmine";
 /// The bcrypt hash of [`PASSWORD`], the only kind that the registry supports.
@@ -32,13 +32,16 @@ pub(super) struct Registry {
 impl Registry {
     /// Starts the registry on the test cluster's loopback, where containerd pulls without TLS. Data
     /// is stored in `dir`.
-    pub(super) fn start(bed: &LocalCluster, dir: &Path) -> Result<Self> {
+    pub(super) fn start(local_cluster: &LocalCluster, dir: &Path) -> Result<Self> {
         let users = dir.join("users");
         fs::write(&users, format!("{USER}:{HASH}\n")).context(users.display())?;
         let login = format!("auth: {{htpasswd: {{realm: all, path: '{}'}}}}\n", users.display());
         let free: [u16; 2] = ports::free()?;
         let [writers, readers] = free.map(|port| format!("127.0.0.1:{port}"));
-        let servers = [serve(bed, dir, &writers, &login)?, serve(bed, dir, &readers, "")?];
+        let servers = [
+            serve(local_cluster, dir, &writers, &login)?,
+            serve(local_cluster, dir, &readers, "")?,
+        ];
         Ok(Self { writers, readers, _servers: servers })
     }
 
@@ -49,7 +52,12 @@ impl Registry {
 }
 
 /// Starts a server at an address, with more lines of its configuration.
-fn serve(bed: &LocalCluster, dir: &Path, address: &str, more: &str) -> Result<ChildGuard> {
+fn serve(
+    local_cluster: &LocalCluster,
+    dir: &Path,
+    address: &str,
+    more: &str,
+) -> Result<ChildGuard> {
     let file = dir.join(format!("{address}.yaml"));
     let storage = dir.join("storage");
     let configuration = format!(
@@ -62,11 +70,11 @@ http: {{addr: '{address}'}}
     fs::write(&file, configuration).context(file.display())?;
     let log = dir.join(format!("{address}.log"));
     let output = File::create(&log).context(log.display())?;
-    let mut server = bed.inside(&find()?.display().to_string());
+    let mut server = local_cluster.inside(&find()?.display().to_string());
     server.arg("serve").arg(&file);
     server.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
     let server = ChildGuard(server.spawn().context(PACKAGE)?);
-    until("the registry listens", START_MAX, || {
+    until("the registry listens", START_TIMEOUT, || {
         let logged = fs::read_to_string(&log)?;
         Ok((!logged.contains("listening on")).then_some(logged))
     })?;

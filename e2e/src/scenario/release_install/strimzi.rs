@@ -18,7 +18,8 @@ const PASSWORD: &str = "as-in-the-old-cluster";
 const SECRET: &str = "kubectl create secret generic app -n kafka --from-literal=password=";
 const READY: &str = "kubectl wait kafkacluster/shop kafkatopic/orders kafkauser/app -n events \
      --for=condition=Ready --timeout=3m";
-const KEPT: &str = "kubectl get secret app -n events -o jsonpath='{.data.password}' | base64 -d";
+const GET_PASSWORD: &str =
+    "kubectl get secret app -n events -o jsonpath='{.data.password}' | base64 -d";
 
 /// Follows `docs/migration.md`, after the example of `docs/cli.md`.
 pub(super) fn import(shell: &Shell, examples: &mut Page) -> Result<()> {
@@ -34,8 +35,8 @@ pub(super) fn import(shell: &Shell, examples: &mut Page) -> Result<()> {
     page.run(shell, "kubectl apply")?;
     page.end()?;
     shell.run(READY)?;
-    let kept = shell.run(KEPT)?;
-    ensure!(kept == PASSWORD, "the user has another password: {kept}");
+    let password = shell.run(GET_PASSWORD)?;
+    ensure!(password == PASSWORD, "the user has another password: {password}");
     let topics = shell.run("kubectl barnabas -n events --user app topic list")?;
     ensure!(topics.contains("orders"), "with the old password, the user sees {topics:?}");
     Ok(())
@@ -50,9 +51,12 @@ fn write_resources(shell: &Shell, examples: &mut Page, page: &mut Page) -> Resul
     examples.run(shell, "import-strimzi")?;
     page.run(shell, "create namespace")?;
     page.run(shell, "import-strimzi")?;
-    let of_namespace = shell.run("cat barnabas.yaml")?;
-    let of_file = shell.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
-    ensure!(of_namespace == of_file, "the namespace gives\n{of_namespace}\na file\n{of_file}");
+    let from_namespace = shell.run("cat barnabas.yaml")?;
+    let from_file = shell.run(&format!("barnabas import-strimzi -f - <{LISTED}"))?;
+    ensure!(
+        from_namespace == from_file,
+        "the namespace gives\n{from_namespace}\na file\n{from_file}"
+    );
     Ok(())
 }
 

@@ -36,9 +36,9 @@ const GOAL: f64 = 15.0;
 /// Goal on slow machines, as a multiple of the baseline.
 const BASELINE_FACTOR: f64 = 2.0;
 
-/// Returns the goal in seconds and a note that explains it. `alone` is the baseline, if measured.
-pub(super) fn goal(alone: Option<f64>) -> (f64, &'static str) {
-    match alone.map(|seconds| (BASELINE_FACTOR * seconds).round()) {
+/// Returns the goal in seconds and a note that explains it. `baseline` is in seconds, if measured.
+pub(super) fn goal(baseline: Option<f64>) -> (f64, &'static str) {
+    match baseline.map(|seconds| (BASELINE_FACTOR * seconds).round()) {
         Some(seconds) if seconds > GOAL => (seconds, ", twice what the API server alone takes"),
         _ => (GOAL, ""),
     }
@@ -134,8 +134,9 @@ impl Baseline {
 
     /// Deletes Secrets first, or the garbage collector would do so during the measurement.
     async fn remove_all(&self) -> Result<()> {
-        let (background, ours) = (DeleteParams::background(), ListParams::default().labels(LABEL));
-        let secrets = self.secrets.delete_collection(&background, &ours).await;
+        let (background, selector) =
+            (DeleteParams::background(), ListParams::default().labels(LABEL));
+        let secrets = self.secrets.delete_collection(&background, &selector).await;
         let users = self.users.delete_collection(&background, &ListParams::default()).await;
         secrets?;
         users?;
@@ -169,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_slow_api_server_gives_users_more_time() {
+    fn goal_scales_with_slow_baseline() {
         assert_eq!(goal(None), (15.0, ""));
         assert_eq!(goal(Some(5.0)), (15.0, ""));
         assert_eq!(goal(Some(14.9)), (30.0, ", twice what the API server alone takes"));

@@ -36,7 +36,7 @@ pub(super) fn properties(security: &Security, built: &Path) -> Result<[String; 2
 /// Builds the test for a listener with `ssl.client.auth` set to `auth`.
 pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
     let file = |name: &str| security.dir().join(name).display().to_string();
-    let own = |extension: &str| file(&format!("{}.{extension}", AuthMethod::Mtls.name()));
+    let client_file = |extension: &str| file(&format!("{}.{extension}", AuthMethod::Mtls.name()));
     Test {
         name: format!("0097-{auth}"),
         number: "0097".to_owned(),
@@ -49,10 +49,10 @@ pub(super) fn test(security: &Security, auth: &str, bootstrap: &str) -> Test {
             ("SSL_password", PASSWORD.to_owned()),
             ("SSL_all_cas_pem", security.ca_file()),
             ("SSL_ca_der", file("ca.der")),
-            ("SSL_pkcs", own("p12")),
-            ("SSL_priv_pem", own("key")),
-            ("SSL_pub_pem", own("crt")),
-            ("SSL_pub_der", own("der")),
+            ("SSL_pkcs", client_file("p12")),
+            ("SSL_priv_pem", client_file("key")),
+            ("SSL_pub_pem", client_file("crt")),
+            ("SSL_pub_der", client_file("der")),
         ],
     }
 }
@@ -68,8 +68,8 @@ pub(super) fn convert(dir: &Path) -> Result<()> {
     let [key, certificate, store] =
         ["key", "crt", "p12"].map(|extension| format!("{user}.{extension}"));
     let password = format!("pass:{PASSWORD}");
-    let own = ["pkcs12", "-export", "-inkey", &key, "-in", &certificate, "-certfile", "ca.crt"];
-    openssl(dir, &[&own[..], &["-passout", &password, "-out", &store]].concat())
+    let export = ["pkcs12", "-export", "-inkey", &key, "-in", &certificate, "-certfile", "ca.crt"];
+    openssl(dir, &[&export[..], &["-passout", &password, "-out", &store]].concat())
 }
 
 fn openssl(dir: &Path, arguments: &[&str]) -> Result<()> {

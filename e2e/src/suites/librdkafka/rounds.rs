@@ -70,8 +70,8 @@ pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Res
         for worker in 0..workers {
             rounds.push(scope.spawn(move || plaintext(runner, binary, worker, queue)));
         }
-        for way in PASSWORDS {
-            rounds.push(scope.spawn(move || admin(runner, binary, way, |test| test)));
+        for method in PASSWORDS {
+            rounds.push(scope.spawn(move || admin(runner, binary, method, |test| test)));
         }
         rounds.push(
             scope.spawn(move || {
@@ -146,12 +146,12 @@ fn plaintext(
 fn admin(
     runner: &Runner<'_>,
     binary: &Path,
-    way: AuthMethod,
+    method: AuthMethod,
     variant: fn(Test) -> Test,
 ) -> Result<()> {
     let dir = tempfile::tempdir_in(runner.dir)?;
     let security = Security::create(&dir.path().join("security"))?;
-    let test = variant(sasl_test("0081", way, &security));
+    let test = variant(sasl_test("0081", method, &security));
     if !runner.is_selected(&test) {
         return Ok(());
     }
@@ -227,7 +227,7 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let security = Security::create(&runner.dir.join("replicated"))?;
     let plain = security::plain_users();
     let scram = format!("{SCRAM_LOGIN};");
-    let (keystore, authorities) = (security.keystore(), security.ca_file());
+    let (keystore, truststore) = (security.keystore(), security.ca_file());
     let properties = [
         ("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT"),
         ("barnabas.migration.protocol.map", "PLAINTEXT:PLAINTEXT"),
@@ -237,22 +237,22 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
         ("listener.name.plaintext.scram-sha-256.sasl.jaas.config", scram.as_str()),
         ("listener.name.plaintext.scram-sha-512.sasl.jaas.config", scram.as_str()),
         ("ssl.keystore.location", keystore.as_str()),
-        ("ssl.truststore.location", authorities.as_str()),
+        ("ssl.truststore.location", truststore.as_str()),
         ("connections.max.reauth.ms", SESSION_MAX),
         // 0142 fails if librdkafka forgets its coordinator while it waits for a rejection: it
         // closes that connection itself, and reports a transport error.
         ("connection.failed.authentication.delay.ms", "0"),
     ];
     three_brokers(runner, binary, &properties, users::add, |bootstrap| {
-        let secured = |number, way| {
-            let mut test = sasl_test(number, way, &security);
+        let secured = |number, method| {
+            let mut test = sasl_test(number, method, &security);
             // Later properties override earlier ones.
             test.settings += &format!("bootstrap.servers={bootstrap}\n");
             test
         };
         // 0135 and 0142 use fixed group ids, so their variants must not overlap.
         let mut lists =
-            PASSWORDS.map(|way| vec![secured("0142", way), secured("0135", way)]).to_vec();
+            PASSWORDS.map(|method| vec![secured("0142", method), secured("0135", method)]).to_vec();
         let transactions = Test::plaintext("0103", bootstrap);
         lists.push(vec![
             secured("0142", AuthMethod::Plain).with_consumer_protocol(),
@@ -285,11 +285,11 @@ fn three_brokers(
 }
 
 /// A test whose clients authenticate with a password.
-fn sasl_test(number: &str, way: AuthMethod, security: &Security) -> Test {
+fn sasl_test(number: &str, method: AuthMethod, security: &Security) -> Test {
     Test {
-        name: format!("{number}-{}", way.name()),
+        name: format!("{number}-{}", method.name()),
         number: number.to_owned(),
-        settings: security.settings(way, ""),
+        settings: security.settings(method, ""),
         environment: Vec::new(),
     }
 }
@@ -299,7 +299,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_tests_come_first_and_none_is_lost() {
+    fn orders_long_tests_first() {
         let numbers = ["0001", "0081", "0113", "0170"].map(str::to_owned);
         let names: Vec<String> = cases(&numbers).iter().map(|case| case.test("").name).collect();
         assert_eq!(names[..3], ["0113", "0113 consumer", "0170"]);

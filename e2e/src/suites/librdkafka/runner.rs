@@ -13,7 +13,7 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use super::SuiteReport;
 
 /// How long one test may take, in seconds.
-const TEST_MAX: &str = "1800";
+const TEST_TIMEOUT: &str = "1800";
 /// Tests that run in full, because quick mode (`-Q`) would skip too much of them.
 const FULL: [&str; 34] = [
     "0018", "0022", "0026", "0030", "0045", "0050", "0061", "0077", "0081", "0082", "0089", "0094",
@@ -134,7 +134,7 @@ impl Runner<'_> {
         let libraries = format!("{0}/src:{0}/src-cpp", self.built.display());
         let is_full = FULL.contains(&test.number.as_str());
         let output = Command::new("timeout")
-            .arg(TEST_MAX)
+            .arg(TEST_TIMEOUT)
             .arg(self.built.join("tests/test-runner"))
             .args((!is_full).then_some("-Q"))
             // Skip local subtests, which connect to ports that other processes may use.

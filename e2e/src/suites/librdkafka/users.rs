@@ -10,10 +10,10 @@ use barnabas_testkit::kafka::Connection;
 pub(super) fn add(bootstrap: &[String]) -> Result<()> {
     for address in bootstrap {
         let mut connection = Connection::open(address)?;
-        for (way, mechanism) in
+        for (method, mechanism) in
             [(AuthMethod::ScramSha256, Sha256), (AuthMethod::ScramSha512, Sha512)]
         {
-            connection.add_user(mechanism, way.name(), &security::password(way))?;
+            connection.add_user(mechanism, method.name(), &security::password(method))?;
         }
     }
     Ok(())

@@ -39,7 +39,7 @@ pub(super) fn page(dashboard: &Value, panels: &str) -> String {
 
 /// Dashboard height in pixels.
 pub(super) fn height(dashboard: &Value) -> u64 {
-    let ends = list(&dashboard["panels"]).map(|panel| side(panel, "y") + side(panel, "h"));
+    let ends = list(&dashboard["panels"]).map(|panel| grid_pos(panel, "y") + grid_pos(panel, "h"));
     ends.max().unwrap_or_default() * ROW + MARGIN
 }
 
@@ -58,7 +58,7 @@ pub(super) fn panel(panel: &Value, shown: &[(&str, Series)], period: Period) -> 
         "table" => table(panel, shown, period),
         _ => numbers(panel, shown, period),
     };
-    let [x, y, width, height] = ["x", "y", "w", "h"].map(|name| side(panel, name));
+    let [x, y, width, height] = ["x", "y", "w", "h"].map(|name| grid_pos(panel, name));
     let area = format!("{} / {} / span {height} / span {width}", y + 1, x + 1);
     let title = escaped(panel["title"].as_str().unwrap_or_default());
     let kind = escaped(kind);
@@ -68,7 +68,7 @@ pub(super) fn panel(panel: &Value, shown: &[(&str, Series)], period: Period) -> 
     )
 }
 
-fn side(panel: &Value, name: &str) -> u64 {
+fn grid_pos(panel: &Value, name: &str) -> u64 {
     panel["gridPos"][name].as_u64().unwrap_or_default()
 }
 
@@ -90,7 +90,7 @@ fn lines(panel: &Value, shown: &[(&str, Series)], period: Period) -> String {
             path += &format!("{command}{x:.2} {y:.2}");
         }
         paths += &format!("<path stroke=\"{colour}\" d=\"{path}\"/>");
-        let name = escaped(&named(legend, &series.labels));
+        let name = escaped(&expand_legend(legend, &series.labels));
         names += &format!("<li style=\"color: {colour}\">{name}</li>");
     }
     let [low, high] = [low, high].map(|value| with_unit(value, panel));
@@ -141,7 +141,7 @@ fn newest(series: &Series, period: Period) -> Option<f64> {
 }
 
 /// Expands a legend format, in which `{{pod}}` is the label `pod`.
-fn named(legend: &str, labels: &BTreeMap<String, String>) -> String {
+fn expand_legend(legend: &str, labels: &BTreeMap<String, String>) -> String {
     let mut name = String::new();
     let mut rest = legend;
     while let Some((before, after)) = rest.split_once("{{") {
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_have_gaps_and_names_without_markup() {
+    fn renders_gaps_and_escapes_names() {
         let place = json!({"x": 8, "y": 5, "w": 8, "h": 6});
         let defaults = json!({"unit": "Bps"});
         let bytes = json!({
