@@ -29,11 +29,11 @@ const WITH_GO: [&str; 3] = ["tests", "external", "clients"];
 ///
 /// Fails if a name is unknown, or a check failed.
 pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
-    let known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
+    let valid_names: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
     let names: Vec<String> = names.iter().map(|name| aliases::resolve(name).to_owned()).collect();
-    let chosen = select("stage", &known, &names)?;
-    let named = [Phase { foreground: &chosen, background: &[] }];
-    let phases = if names.is_empty() { GATE } else { &named[..] };
+    let chosen = select("stage", &valid_names, &names)?;
+    let selected_phases = [Phase { foreground: &chosen, background: &[] }];
+    let phases = if names.is_empty() { GATE } else { &selected_phases[..] };
     let stopwatch = Stopwatch::start();
     let report = run(phases)?;
     match file {
@@ -48,23 +48,23 @@ pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
 ///
 /// Fails if a name is unknown, or a check failed.
 pub(crate) fn qualify(names: &[String]) -> Result<()> {
-    let known: Vec<&str> = SHARDS.iter().map(|shard| shard.name).collect();
-    let chosen = select("shard", &known, names)?;
+    let valid_names: Vec<&str> = SHARDS.iter().map(|shard| shard.name).collect();
+    let chosen = select("shard", &valid_names, names)?;
     let shards = SHARDS.iter().filter(|shard| names.is_empty() || chosen.contains(&shard.name));
     let phases: Vec<Phase<'_>> = shards.flat_map(|shard| shard.phases).copied().collect();
     let stopwatch = Stopwatch::start();
     run(&phases)?.print_summary(stopwatch.spent())
 }
 
-/// Returns `names` in the order of `known`, or an error that lists the known ones.
-fn select<'a>(kind: &str, known: &[&'a str], names: &[String]) -> Result<Vec<&'a str>> {
-    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
+/// Returns `names` in the order of `valid_names`, or an error that lists the valid names.
+fn select<'a>(kind: &str, valid_names: &[&'a str], names: &[String]) -> Result<Vec<&'a str>> {
+    if let Some(name) = names.iter().find(|name| !valid_names.contains(&name.as_str())) {
         return Err(Failure::new(format!(
             "unknown {kind} {name}; expected one of {}",
-            known.join(", ")
+            valid_names.join(", ")
         )));
     }
-    Ok(known.iter().copied().filter(|known| names.iter().any(|name| name == known)).collect())
+    Ok(valid_names.iter().copied().filter(|valid| names.iter().any(|name| name == valid)).collect())
 }
 
 fn run(phases: &[Phase<'_>]) -> Result<Report> {
@@ -79,7 +79,7 @@ fn run(phases: &[Phase<'_>]) -> Result<Report> {
     Ok(report)
 }
 
-/// A background list whose process cannot start, or ends without a report, runs in the foreground.
+/// Falls back to the foreground if a background process fails to start or exits without a report.
 fn run_phase(phase: &Phase<'_>, report: &mut Report) {
     let start = |&(names, niceness): &(&[&str], u8)| {
         println!("\nStarted in the background: {}", names.join(", "));
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_name_is_rejected_with_the_known_ones() {
+    fn rejects_unknown_name() {
         let names = ["b".to_owned(), "a".to_owned()];
         assert_eq!(select("shard", &["a", "b", "c"], &names).unwrap(), ["a", "b"]);
         let error = select("shard", &["a", "c"], &names).unwrap_err();

@@ -25,7 +25,7 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::release::verify;
 
-/// Runs the checks, test clusters, benchmarks and release builds of Barnabas.
+/// Run Barnabas checks, test clusters, benchmarks and release builds.
 #[derive(Parser)]
 #[command(version, max_term_width = 100)]
 struct Arguments {
@@ -69,9 +69,9 @@ enum Command {
         #[arg(long)]
         files_only: bool,
     },
-    /// Run the CI gate or individual stages.
+    /// Run the pre-merge checks or individual stages.
     Test {
-        /// Stages from the gate or any shard. Defaults to the whole gate.
+        /// Stages to run. Defaults to all pre-merge stages.
         stages: Vec<String>,
         /// Write the summary to this file instead of printing it.
         #[arg(long, value_name = "FILE", hide = true)]
@@ -79,7 +79,7 @@ enum Command {
     },
     /// Run the slower checks, in independent shards.
     Qualify {
-        /// The shards to run; all if none is named.
+        /// Shards to run. Defaults to all.
         #[arg(value_delimiter = ',')]
         shards: Vec<String>,
     },
@@ -126,14 +126,14 @@ enum Command {
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-    /// Inject faults into three local brokers under a verified load.
+    /// Inject faults into three local brokers while a verifiable producer and consumer run.
     #[command(visible_alias = "cluster")]
     Faults(FaultArguments),
     /// Run Apache Kafka's tools against three local brokers.
     Tools(ClusterArguments),
     /// Test Kafka Streams and other frameworks on local brokers, with injected crashes.
     Frameworks(ClusterArguments),
-    /// Run a verified load against an existing cluster.
+    /// Run a verifiable producer and consumer against an existing cluster.
     ///
     /// Each line on stdin prints the maximum latency since the previous line. Closing stdin prints
     /// the result as JSON.
@@ -177,8 +177,8 @@ enum Command {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
-        /// Only tests whose name contains one of these, as in `0097,0115`.
-        #[arg(long, value_name = "PART", value_delimiter = ',')]
+        /// Filter tests by name substring, such as `0097,0115`.
+        #[arg(long, value_name = "SUBSTRING", value_delimiter = ',')]
         only: Vec<String>,
     },
     /// Benchmark Barnabas against Apache Kafka 4.3.1 or another Barnabas binary.
@@ -187,7 +187,7 @@ enum Command {
 
 #[derive(Args)]
 struct BenchArguments {
-    /// Fewer and shorter runs.
+    /// Use fewer and shorter runs.
     #[arg(long)]
     quick: bool,
     /// Use three brokers with replication factor 3 instead of one broker.
@@ -228,8 +228,8 @@ struct ClientsTarget {
 struct ClientsArguments {
     #[command(flatten)]
     target: ClientsTarget,
-    /// Only clients whose name contains this.
-    #[arg(long, value_name = "PART")]
+    /// Filter clients by name substring.
+    #[arg(long, value_name = "SUBSTRING")]
     only: Option<String>,
 }
 
@@ -400,20 +400,20 @@ fn bench(arguments: BenchArguments) -> Result<()> {
 fn cluster(arguments: &FaultArguments) -> Result<()> {
     let FaultArguments { cluster, json } = arguments;
     let system = cluster.system();
-    let setting = RunOptions { system: &system, is_short: cluster.short };
-    faults::run(setting, &cluster.names, json.as_deref())?.conclude()
+    let options = RunOptions { system: &system, is_short: cluster.short };
+    faults::run(options, &cluster.names, json.as_deref())?.conclude()
 }
 
 fn tools(arguments: &ClusterArguments) -> Result<()> {
     let system = arguments.system();
-    let setting = RunOptions { system: &system, is_short: arguments.short };
-    barnabas_e2e::tools::run(setting, &arguments.names)?.conclude()
+    let options = RunOptions { system: &system, is_short: arguments.short };
+    barnabas_e2e::tools::run(options, &arguments.names)?.conclude()
 }
 
 fn frameworks(arguments: &ClusterArguments) -> Result<()> {
     let system = arguments.system();
-    let setting = RunOptions { system: &system, is_short: arguments.short };
-    barnabas_e2e::frameworks::run(setting, &arguments.names)?.conclude()
+    let options = RunOptions { system: &system, is_short: arguments.short };
+    barnabas_e2e::frameworks::run(options, &arguments.names)?.conclude()
 }
 
 impl ClusterArguments {

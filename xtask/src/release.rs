@@ -83,8 +83,9 @@ fn build_for_macos(architecture: Architecture) -> Result<PathBuf> {
 /// Whether `text` is a valid lowercase `HOST/PATH` image prefix.
 fn is_registry(text: &str) -> bool {
     let is_part = |part: &str| {
-        let is_known = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-        !part.is_empty() && part.bytes().all(|byte| is_known(byte) || b"-._:".contains(&byte))
+        let is_alphanumeric = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+        !part.is_empty()
+            && part.bytes().all(|byte| is_alphanumeric(byte) || b"-._:".contains(&byte))
     };
     text.contains('/') && text.split('/').all(is_part)
 }
@@ -101,30 +102,30 @@ mod tests {
     #[test]
     fn release_includes_arm64_and_macos_by_default() -> Result<()> {
         for (variable, option) in [("ARM64", "--arm64"), ("MACOS", "--macos")] {
-            for (value, is_wanted) in [(None, true), (Some(1), true), (Some(0), false)] {
+            for (value, is_expected) in [(None, true), (Some(1), true), (Some(0), false)] {
                 let assignment = value.map(|value| format!("{variable}={value}"));
                 let mut make = Command::new("make");
                 // A parent make would pass down its flags and variables.
                 make.current_dir(repository()).env_remove("MAKEFLAGS").env_remove(variable);
                 let printed =
                     process::output(make.args(["--dry-run", "release"]).args(&assignment))?;
-                assert_eq!(printed.contains(option), is_wanted, "{assignment:?}: {printed}");
+                assert_eq!(printed.contains(option), is_expected, "{assignment:?}: {printed}");
             }
         }
         Ok(())
     }
 
     #[test]
-    fn a_registry_is_a_host_and_a_path() {
+    fn validates_registry_format() {
         assert!(
             [LOCAL_REGISTRY, "ghcr.io/acme/kafka", "10.0.0.1:5000/a"]
                 .iter()
                 .all(|it| is_registry(it))
         );
-        for wrong in
+        for invalid in
             ["", "ghcr.io", "https://ghcr.io/acme", "ghcr.io/Acme", "ghcr.io/acme/", "a/b c"]
         {
-            assert!(!is_registry(wrong), "{wrong}");
+            assert!(!is_registry(invalid), "{invalid}");
         }
     }
 }

@@ -113,7 +113,7 @@ fn start(target: Target, name: &str) -> Result<String> {
 /// Fails if the cluster cannot be reached.
 pub(crate) fn down(target: Target) -> Result<()> {
     match target {
-        Target::Local => end(&cluster_name())?,
+        Target::Local => remove_cluster(&cluster_name())?,
         Target::Current => {
             let kubernetes = Kubernetes::current()?;
             delete_samples(&kubernetes)?;
@@ -125,7 +125,7 @@ pub(crate) fn down(target: Target) -> Result<()> {
 }
 
 /// Removes the named test cluster.
-fn end(name: &str) -> Result<()> {
+fn remove_cluster(name: &str) -> Result<()> {
     match LocalCluster::find(name)? {
         Some(local) => {
             local.down();
@@ -147,9 +147,9 @@ fn end(name: &str) -> Result<()> {
 /// Fails if any step fails.
 pub(crate) fn smoke_test(name: &str) -> Result<()> {
     let outcome = start(Target::Local, name).and_then(|suggested| run_suggested(&suggested));
-    let ended = end(name);
+    let removed = remove_cluster(name);
     outcome?;
-    ended
+    removed
 }
 
 fn run_suggested(suggested: &str) -> Result<()> {

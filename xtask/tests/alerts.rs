@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_yaml::Value;
 
 #[test]
-fn each_alert_has_a_section_in_the_documentation() {
+fn every_alert_has_runbook() {
     let root = barnabas_testkit::repository();
     let rules = std::fs::read(root.join("charts/barnabas-operator/alerts.yaml")).unwrap();
     let rules: Value = serde_yaml::from_slice(&rules).unwrap();

@@ -189,39 +189,39 @@ const LAYERS: &[&str] = &["common", "protocol", "core", "io", "node", "testing"]
 /// Layers without I/O, clocks or threads.
 const PURE: &[&str] = &["common", "protocol", "core"];
 /// Layers whose tasks, threads and randomness the simulator must control.
-const SHELL: &[&str] = &["io", "node"];
-/// Crates of [`SHELL`] that use the workspace's default lints.
+const IO_LAYERS: &[&str] = &["io", "node"];
+/// Crates in [`IO_LAYERS`] that use the workspace's default lints.
 const DEFAULT_LINTS: &[&str] = &["disk", "http", "storage"];
 
 #[test]
 fn source_files_are_short() {
     let mut sizes = Vec::new();
-    let mut over = Vec::new();
+    let mut violations = Vec::new();
     for file in rust_files() {
         let lines = read(&file).lines().count();
         sizes.push(lines);
         if lines > FILE_LINES_MAX {
-            over.push(format!("{}: {lines} lines", file.display()));
+            violations.push(format!("{}: {lines} lines", file.display()));
         }
     }
     sizes.sort_unstable();
     let median = sizes[sizes.len() / 2];
-    assert!(over.is_empty(), "files over {FILE_LINES_MAX} lines:\n{}", over.join("\n"));
+    assert!(violations.is_empty(), "files over {FILE_LINES_MAX} lines:\n{}", violations.join("\n"));
     assert!(median <= FILE_LINES_MEDIAN_MAX, "median file has {median} lines");
 }
 
 #[test]
 fn lines_fit_column_limit() {
-    let mut over = Vec::new();
+    let mut violations = Vec::new();
     for file in rust_files() {
         for (number, line) in read(&file).lines().enumerate() {
             let columns = line.chars().count();
             if columns > COLUMNS_MAX && !unbreakable(line) {
-                over.push(format!("{}:{}: {columns} columns", file.display(), number + 1));
+                violations.push(format!("{}:{}: {columns} columns", file.display(), number + 1));
             }
         }
     }
-    assert!(over.is_empty(), "lines over {COLUMNS_MAX} columns:\n{}", over.join("\n"));
+    assert!(violations.is_empty(), "lines over {COLUMNS_MAX} columns:\n{}", violations.join("\n"));
 }
 
 /// A single long word, such as a URL or hex string, cannot be wrapped.
@@ -231,19 +231,23 @@ fn unbreakable(line: &str) -> bool {
 
 #[test]
 fn functions_are_short() {
-    let mut over = Vec::new();
+    let mut violations = Vec::new();
     for file in rust_files() {
         let syntax = syn::parse_file(&read(&file))
             .unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-        let mut visitor = LongFunctions { file: &file, over: &mut over };
+        let mut visitor = LongFunctions { file: &file, violations: &mut violations };
         visitor.visit_file(&syntax);
     }
-    assert!(over.is_empty(), "functions over {FUNCTION_LINES_MAX} lines:\n{}", over.join("\n"));
+    assert!(
+        violations.is_empty(),
+        "functions over {FUNCTION_LINES_MAX} lines:\n{}",
+        violations.join("\n")
+    );
 }
 
 struct LongFunctions<'a> {
     file: &'a Path,
-    over: &'a mut Vec<String>,
+    violations: &'a mut Vec<String>,
 }
 
 impl LongFunctions<'_> {
@@ -251,7 +255,7 @@ impl LongFunctions<'_> {
         let span = block.span();
         let lines = span.end().line - span.start().line + 1;
         if lines > FUNCTION_LINES_MAX {
-            self.over.push(format!("{}: {name} has {lines} lines", self.file.display()));
+            self.violations.push(format!("{}: {name} has {lines} lines", self.file.display()));
         }
     }
 }
@@ -293,9 +297,10 @@ fn pure_crates_have_no_runtime() {
     for package in packages_in(PURE) {
         let name = short_name(&package);
         for dependency in package["dependencies"].as_array().unwrap() {
-            let on = dependency["name"].as_str().unwrap();
-            let shell = ["tokio", "mio", "warp", "rustix", "socket2", "tracing"].contains(&on);
-            assert!(!shell, "the pure crate {name} must not depend on {on}");
+            let dependency_name = dependency["name"].as_str().unwrap();
+            let is_io_crate =
+                ["tokio", "mio", "warp", "rustix", "socket2", "tracing"].contains(&dependency_name);
+            assert!(!is_io_crate, "the pure crate {name} must not depend on {dependency_name}");
         }
     }
 }
@@ -315,9 +320,9 @@ fn pure_crates_have_the_strict_lints() {
 fn io_and_node_layers_have_determinism_lints() {
     let reference = read(Path::new("broker/crates/node/clippy.toml"));
     for method in ["tokio::spawn", "spawn_blocking", "thread::spawn", "rand::random"] {
-        assert!(reference.contains(method), "the lints of the shell do not ban {method}");
+        assert!(reference.contains(method), "the I/O layer lints do not ban {method}");
     }
-    for package in packages_in(SHELL) {
+    for package in packages_in(IO_LAYERS) {
         if !DEFAULT_LINTS.contains(&short_name(&package)) {
             assert_eq!(clippy_config(&package), reference, "{}", package["name"]);
         }
@@ -329,11 +334,12 @@ fn layers_depend_only_downward() {
     let packages = workspace_packages();
     let layers: BTreeMap<_, _> = packages.iter().map(|it| (short_name(it), layer(it))).collect();
     for package in &packages {
-        let Some(own) = layer(package) else { continue };
+        let Some(package_layer) = layer(package) else { continue };
         for dependency in workspace_dependencies(package) {
             // Only the simulator uses a crate outside the layers: it runs the whole broker.
             let edge = (short_name(package), dependency);
-            let is_allowed = layers[dependency].map_or(edge == ("sim", "broker"), |it| it <= own);
+            let is_allowed =
+                layers[dependency].map_or(edge == ("sim", "broker"), |it| it <= package_layer);
             assert!(is_allowed, "{} must not depend on {dependency}", edge.0);
         }
     }
@@ -393,7 +399,7 @@ fn every_crate_inherits_workspace_lints() {
 }
 
 #[test]
-fn nothing_is_left_unfinished() {
+fn sources_have_no_unfinished_markers() {
     let marks = ["TO".to_owned() + "DO", "FIX".to_owned() + "ME", "for ".to_owned() + "now"];
     let mut found = Vec::new();
     for file in rust_files() {
@@ -423,13 +429,17 @@ fn examples_in_comments_are_text() {
             }
         }
     }
-    assert!(found.is_empty(), "mark them as ```text, or write a test:\n{}", found.join("\n"));
+    assert!(
+        found.is_empty(),
+        "mark these examples as ```text, or write a test:\n{}",
+        found.join("\n")
+    );
 }
 
 /// Cargo tracks external includes by their compile-time path, which may be in another checkout
 /// because the target directory is shared.
 #[test]
-fn crates_include_only_files_of_their_own() {
+fn includes_stay_within_crate() {
     let mut found = Vec::new();
     for file in rust_files() {
         let path = root().join(&file);
@@ -443,7 +453,11 @@ fn crates_include_only_files_of_their_own() {
             }
         }
     }
-    assert!(found.is_empty(), "read them when the test runs:\n{}", found.join("\n"));
+    assert!(
+        found.is_empty(),
+        "files outside the crate must be read at run time:\n{}",
+        found.join("\n")
+    );
 }
 
 fn rust_files() -> Vec<PathBuf> {
@@ -451,7 +465,7 @@ fn rust_files() -> Vec<PathBuf> {
         .args(["ls-files", "--cached", "--others", "--exclude-standard", "*.rs"])
         .current_dir(root())
         .output()
-        .expect("git lists the tracked files");
+        .expect("git ls-files should run");
     assert!(output.status.success(), "git ls-files failed");
     let listed = String::from_utf8(output.stdout).unwrap();
     let files: Vec<PathBuf> =
@@ -471,7 +485,7 @@ fn documentation_links_resolve() {
         .args(["ls-files", "--cached", "--others", "--exclude-standard", "*.md"])
         .current_dir(root())
         .output()
-        .expect("git lists the tracked files");
+        .expect("git ls-files should run");
     let listed = String::from_utf8(output.stdout).unwrap();
     let mut broken = Vec::new();
     for file in listed.lines() {

@@ -14,13 +14,13 @@ fn schema_matches_chart_values() {
     let read = |name| std::fs::read(chart.join(name)).unwrap();
     let values: Value = serde_yaml::from_slice(&read("values.yaml")).unwrap();
     let schema: Value = serde_json::from_slice(&read("values.schema.json")).unwrap();
-    let mut known = BTreeMap::new();
-    types(&schema, "", &mut known);
+    let mut schema_types = BTreeMap::new();
+    types(&schema, "", &mut schema_types);
     // A parent chart passes down its conventional `enabled` condition.
-    assert!(known.remove(".enabled").is_some());
-    let mut present = BTreeMap::new();
-    defaults(&values, &schema, "", &mut present);
-    assert_eq!(known, present);
+    assert!(schema_types.remove(".enabled").is_some());
+    let mut value_types = BTreeMap::new();
+    defaults(&values, &schema, "", &mut value_types);
+    assert_eq!(schema_types, value_types);
 }
 
 /// Grafana adds the columns `Time` and `Value` to the labels of a query.
@@ -57,7 +57,7 @@ fn operator() -> Value {
 
 /// The checkov rule is disabled because brokers may have no limit.
 #[test]
-fn the_memory_of_the_operator_is_limited() {
+fn operator_has_memory_limit() {
     let operator = operator();
     for container in operator["containers"].as_array().unwrap() {
         assert!(container["resources"]["limits"]["memory"].is_string(), "{container}");
@@ -76,19 +76,19 @@ fn operator_prefers_nodes_of_its_architecture() {
 
 /// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
-fn kubernetes_roles_let_teams_manage_topics_and_users_and_nothing_else() {
+fn aggregated_roles_edit_only_topics_and_users() {
     let all = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
-    assert_eq!(added("view", "get"), all);
+    assert_eq!(aggregated_resources("view", "get"), all);
     for verb in ["create", "update", "patch", "delete"] {
-        assert!(added("view", verb).is_empty(), "{verb}");
-        assert_eq!(added("edit", verb), ["kafkatopics", "kafkausers"], "{verb}");
+        assert!(aggregated_resources("view", verb).is_empty(), "{verb}");
+        assert_eq!(aggregated_resources("edit", verb), ["kafkatopics", "kafkausers"], "{verb}");
         // `admin` needs no rules of its own, since it aggregates `edit`.
-        assert!(added("admin", verb).is_empty(), "{verb}");
+        assert!(aggregated_resources("admin", verb).is_empty(), "{verb}");
     }
 }
 
 /// The resources for which the chart adds a verb to a role of Kubernetes.
-fn added(role: &str, verb: &str) -> Vec<Value> {
+fn aggregated_resources(role: &str, verb: &str) -> Vec<Value> {
     let label = format!("rbac.authorization.k8s.io/aggregate-to-{role}");
     let objects = objects();
     let roles = objects.iter().filter(|object| object["metadata"]["labels"][&label] == "true");

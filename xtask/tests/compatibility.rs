@@ -71,7 +71,7 @@ fn version(file: &str, before: &str) -> String {
 }
 
 #[test]
-fn versions_are_those_of_the_tests() {
+fn documented_versions_match_tests() {
     let rows = rows();
     for (name, (file, before)) in VERSIONS {
         let row = rows.iter().find(|row| row.name.starts_with(name));
@@ -95,8 +95,8 @@ fn every_check_has_a_row() {
         .chain(suites)
         .chain(["scenarios".to_owned()])
         .collect();
-    let named: BTreeSet<String> = rows().into_iter().flat_map(|row| row.checks).collect();
-    assert_eq!(named, expected);
+    let documented: BTreeSet<String> = rows().into_iter().flat_map(|row| row.checks).collect();
+    assert_eq!(documented, expected);
 }
 
 #[test]

@@ -41,32 +41,30 @@ fn sources(dir: &Path) -> Vec<String> {
 #[test]
 fn every_command_block_is_tested_or_skipped() {
     let texts = texts();
-    let wrong: Vec<String> = texts
+    let violations: Vec<String> = texts
         .iter()
         .filter_map(|(name, text)| coverage(name, text, rows(name)).err())
         .map(|error| error.to_string())
         .collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let gone: Vec<&str> =
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+    let missing: Vec<&str> =
         pages().filter(|page| !texts.iter().any(|(name, _)| name == page)).collect();
-    assert!(gone.is_empty(), "the table lists missing pages: {gone:?}");
+    assert!(missing.is_empty(), "the table lists missing pages: {missing:?}");
 }
 
 #[test]
 fn every_test_opens_its_assigned_pages() {
     let sources = sources(&barnabas_testkit::repository().join("e2e/src"));
     for page in pages() {
-        let readers: BTreeSet<String> = rows(page)
+        let expected_calls: BTreeSet<String> = rows(page)
             .iter()
-            .filter_map(|(_, fate)| match fate {
-                Coverage::RunBy(reader) => {
-                    Some(format!("Page::open(\"{page}\", Reader::{reader:?})"))
-                }
+            .filter_map(|(_, coverage)| match coverage {
+                Coverage::RunBy(test) => Some(format!("Page::open(\"{page}\", DocTest::{test:?})")),
                 Coverage::Skipped(_) => None,
             })
             .collect();
-        for opens in readers {
-            assert!(sources.iter().any(|text| text.contains(&opens)), "no test calls {opens}");
+        for call in expected_calls {
+            assert!(sources.iter().any(|text| text.contains(&call)), "no test calls {call}");
         }
     }
 }
@@ -86,9 +84,9 @@ fn code_blocks_use_known_languages() {
 #[test]
 fn pipelines_are_in_code_blocks() {
     for (name, text) in texts() {
-        let wrong: Vec<String> =
+        let violations: Vec<String> =
             quoted(&text).into_iter().filter(|code| code.contains(" | ")).collect();
-        assert!(wrong.is_empty(), "{name}: put these into blocks: {wrong:#?}");
+        assert!(violations.is_empty(), "{name}: put these into blocks: {violations:#?}");
     }
 }
 
@@ -109,7 +107,7 @@ fn quoted(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn quoted_commands_are_found_across_lines() {
+fn finds_inline_code_across_lines() {
     let text = "a `b |\n  c` d\n\n```sh\ne | `f`\n```\n`g`\n";
     assert_eq!(quoted(text), ["b | c", "g"]);
 }

@@ -26,11 +26,11 @@ mod tests {
 
     #[test]
     fn aliases_resolve_to_stages_and_shadow_none() {
-        let known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
+        let stage_names: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
         for (alias, _) in ALIASES {
-            assert!(known.contains(&resolve(alias)), "{alias}");
+            assert!(stage_names.contains(&resolve(alias)), "{alias}");
         }
-        for name in known {
+        for name in stage_names {
             assert_eq!(resolve(name), name);
         }
     }

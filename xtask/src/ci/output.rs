@@ -20,20 +20,20 @@ const SUMMARY: &str = "{";
 /// Runs a command and tallies the results that `count` parses from each output line.
 pub(super) fn run_and_tally(command: &mut Command, count: impl Fn(&str) -> Tally) -> Tally {
     let mut tally = Tally::default();
-    let mut explanation = 0;
+    let mut detail_lines_left = 0;
     let outcome = stream_output(command, |line| {
-        let one = count(line);
+        let line_tally = count(line);
         let has_ended = line.is_empty()
             || line == SUMMARY
-            || one.passed + one.failed > 0
+            || line_tally.passed + line_tally.failed > 0
             || END_OF_PANIC.iter().any(|end| line.starts_with(end));
-        if explanation > 0 && !has_ended {
-            explanation -= 1;
+        if detail_lines_left > 0 && !has_ended {
+            detail_lines_left -= 1;
             return tally.add(Tally::cause(line));
         }
-        tally.add(one);
+        tally.add(line_tally);
         let explained = DETAIL_MARKERS.iter().find(|(part, _)| line.contains(part));
-        explanation = explained.map_or(0, |(_, lines)| *lines);
+        detail_lines_left = explained.map_or(0, |(_, lines)| *lines);
     });
     if let Err(error) = outcome {
         println!("{error}");
@@ -125,21 +125,21 @@ fn stream_output(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result
         .context(&name)?;
     let error = child.stderr.take().context("no pipe from the program")?;
     let errors = std::thread::spawn(move || lines(error));
-    let mut kept = Vec::new();
+    let mut captured = Vec::new();
     if let Some(output) = child.stdout.take() {
         for line in BufReader::new(output).lines().map_while(std::io::Result::ok) {
             on_line(&line);
             if !line.ends_with("... ok") {
-                kept.push(line);
+                captured.push(line);
             }
         }
     }
     let status = child.wait()?;
-    kept.extend(errors.join().unwrap_or_default());
+    captured.extend(errors.join().unwrap_or_default());
     if status.success() {
         return Ok(());
     }
-    let last = &kept[kept.len().saturating_sub(SHOWN_LINES)..];
+    let last = &captured[captured.len().saturating_sub(SHOWN_LINES)..];
     Err(Failure::new(format!("{name}: {status}\n{}", last.join("\n"))))
 }
 
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_that_follow_a_failed_one_are_counted() {
+    fn counts_seeds_after_failure() {
         let printed = "seed 1 FAILED; replay: sim --seed 1\n  Lost: a\n  Lost: b\n\
                        seed 2 FAILED; replay: sim --seed 2\n  Lost: c\n\
                        seed 3 passed\n\
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn checks_of_manifests_are_counted() {
+    fn parses_checkov_results() {
         let count = |line| {
             let tally = parse_checkov_line(line);
             (tally.passed, tally.failed)
@@ -235,14 +235,14 @@ mod tests {
     }
 
     #[test]
-    fn warnings_are_counted_by_crate() {
+    fn detects_warning_summary() {
         assert!(is_warning_summary("warning: `barnabas-wire` (lib) generated 2 warnings"));
         assert!(!is_warning_summary("warning: unused variable: `x`"));
         assert!(!is_warning_summary("   Compiling barnabas-wire v0.1.0"));
     }
 
     #[test]
-    fn a_failed_program_is_a_failure() {
+    fn reports_nonzero_exit_as_failure() {
         assert!(run_quietly(&mut Command::new("false")).is_err());
         assert!(run_quietly(&mut Command::new("true")).is_ok());
         let tally = run_and_tally(&mut Command::new("false"), parse_test_line);

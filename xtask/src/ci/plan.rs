@@ -78,14 +78,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_stage_is_in_the_gate_or_in_exactly_one_shard() {
+    fn schedules_every_stage_once() {
         let phases = GATE.iter().chain(SHARDS.iter().flat_map(|shard| shard.phases));
         let mut planned: Vec<&str> = phases.flat_map(Phase::stages).collect();
         // These only repeat tests of `unit` and `external`.
         planned.extend(["quick", "tests"]);
         planned.sort_unstable();
-        let mut known: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
-        known.sort_unstable();
-        assert_eq!(planned, known);
+        let mut stage_names: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
+        stage_names.sort_unstable();
+        assert_eq!(planned, stage_names);
     }
 }

@@ -113,15 +113,15 @@ mod tests {
         other.add("bugs", "Seeded bugs", Ok(Tally::failure("bug VoteTwice NOT FOUND")), spent);
         other.write(file.path())?;
 
-        let mut own = Report::default();
-        own.add("format", "Format", Ok(Tally::ONE), Elapsed::default());
-        assert!(own.print_summary(Elapsed::default()).is_ok());
-        own.append(Report::read(file.path())?);
-        assert_eq!(own.stages[1].tally.causes, ["bugs: bug VoteTwice NOT FOUND"]);
-        let line = own.stages[1].line();
+        let mut report = Report::default();
+        report.add("format", "Format", Ok(Tally::ONE), Elapsed::default());
+        assert!(report.print_summary(Elapsed::default()).is_ok());
+        report.append(Report::read(file.path())?);
+        assert_eq!(report.stages[1].tally.causes, ["bugs: bug VoteTwice NOT FOUND"]);
+        let line = report.stages[1].line();
         assert!(line.contains("1 min 01 s") && line.ends_with(" 2 min 05 s CPU"), "{line}");
         assert_eq!(
-            own.print_summary(Elapsed::default()).unwrap_err().to_string(),
+            report.print_summary(Elapsed::default()).unwrap_err().to_string(),
             "1 checks failed"
         );
         Ok(())

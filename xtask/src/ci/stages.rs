@@ -198,8 +198,8 @@ fn simulation() -> Result<Tally> {
     })
 }
 
-/// Runs the seeds of `once`, then those of `twice` two times each to check determinism. Budgets
-/// are seconds of CPU for each job, so a slow machine runs fewer seeds.
+/// Runs the `once` seeds, then runs each `twice` seed twice to check determinism. Budgets are CPU
+/// seconds per job, so a slow machine runs fewer seeds.
 fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
     let mut tally = run_and_tally(simulator(program, once).arg("--keep-going"), parse_seed_line);
     tally.add(run_and_tally(
@@ -212,12 +212,13 @@ fn simulate(program: &Path, once: &[&str], twice: &[&str]) -> Tally {
 /// Enables each seeded bug in turn until a check finds it. The seeds that found it last, on this
 /// machine or in the repository, are tried first. A bug that is not found within the budget fails.
 fn bugs() -> Result<Tally> {
-    let own = artifacts::target().join("found-by.json");
-    let known = barnabas_testkit::repository().join("broker/crates/testing/sim/found-by.json");
+    let local_seeds = artifacts::target().join("found-by.json");
+    let committed_seeds =
+        barnabas_testkit::repository().join("broker/crates/testing/sim/found-by.json");
     let program = artifacts::optimized_simulator()?;
-    let mut hunt = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
-    hunt.arg("--memory").arg(own).arg("--memory").arg(known);
-    Ok(run_and_tally(&mut hunt, parse_bug_line))
+    let mut command = simulator(&program, &["--bugs", "--seeds", "0..1000", "--budget", "1200"]);
+    command.arg("--memory").arg(local_seeds).arg("--memory").arg(committed_seeds);
+    Ok(run_and_tally(&mut command, parse_bug_line))
 }
 
 fn simulator(program: &Path, arguments: &[&str]) -> Command {
@@ -360,13 +361,13 @@ mod tests {
     }
 
     #[test]
-    fn the_clients_and_scenarios_of_the_gate_exist() {
+    fn smoke_clients_and_scenarios_exist() {
         let [scenarios, _] = scenario::parts();
         for name in SMOKE_SCENARIOS {
-            assert!(scenarios.iter().any(|known| known == name), "{name}");
+            assert!(scenarios.iter().any(|it| it == name), "{name}");
         }
         for name in SMOKE_CLIENTS {
-            assert!(client_matrix::names().any(|known| known == *name), "{name}");
+            assert!(client_matrix::names().any(|it| it == *name), "{name}");
         }
     }
 

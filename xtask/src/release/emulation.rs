@@ -49,6 +49,6 @@ fn round_trip(image: &Path, cli: &Path) -> Result<()> {
     process::output(&mut barnabas("topic create"))?;
     process::output_with_input(&mut barnabas("produce"), LINE.as_bytes())?;
     let read = process::output(&mut barnabas("consume --exit"))?;
-    ensure!(read == LINE, "read {read:?}");
+    ensure!(read == LINE, "consumed {read:?}, expected {LINE:?}");
     broker.terminate()
 }

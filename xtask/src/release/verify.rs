@@ -35,8 +35,8 @@ pub(crate) fn run(dir: &Path) -> Result<()> {
     emulation::run(dir)?;
     for arguments in COMMANDS {
         // `/proc/PID/exe` works even if the executable has been replaced.
-        let mut own = Command::new(format!("/proc/{}/exe", std::process::id()));
-        process::run(own.args(arguments).env("BARNABAS_RELEASE", dir))?;
+        let mut command = Command::new(format!("/proc/{}/exe", std::process::id()));
+        process::run(command.args(arguments).env("BARNABAS_RELEASE", dir))?;
     }
     Ok(())
 }
