@@ -48,21 +48,20 @@ impl CurrentAssignment {
     /// The member's partitions, including those pending revocation.
     pub(crate) fn partitions(&self) -> impl Iterator<Item = (Uuid, i32)> {
         let topics = self.assigned.iter().chain(&self.revoking);
-        topics
-            .flat_map(|(topic, partitions)| partitions.keys().map(move |number| (*topic, *number)))
+        topics.flat_map(|(topic, partitions)| partitions.keys().map(move |index| (*topic, *index)))
     }
 
     /// The assignment epoch of a partition that the member owns.
     pub(crate) fn epoch_of(&self, topic: Uuid, partition: i32) -> Option<i32> {
-        let of = |owned: &OwnedPartitions| owned.get(&topic)?.get(&partition).copied();
-        of(&self.assigned).or_else(|| of(&self.revoking))
+        let find_epoch = |owned: &OwnedPartitions| owned.get(&topic)?.get(&partition).copied();
+        find_epoch(&self.assigned).or_else(|| find_epoch(&self.revoking))
     }
 }
 
 /// Tags every partition with the assignment epoch `epoch`.
 pub(crate) fn owned_since(partitions: &Partitions, epoch: i32) -> OwnedPartitions {
-    let of_topic = |(topic, numbers): (&Uuid, &BTreeSet<i32>)| {
-        (*topic, numbers.iter().map(|number| (*number, epoch)).collect())
+    let with_epoch = |(topic, indexes): (&Uuid, &BTreeSet<i32>)| {
+        (*topic, indexes.iter().map(|index| (*index, epoch)).collect())
     };
-    partitions.iter().map(of_topic).collect()
+    partitions.iter().map(with_epoch).collect()
 }

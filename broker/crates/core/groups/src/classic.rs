@@ -36,7 +36,7 @@ pub(crate) struct Context<'a> {
     pub(crate) config: &'a Config,
     pub(crate) timers: &'a mut Timers,
     pub(crate) events: &'a mut Events,
-    pub(crate) step: &'a mut GroupOutput,
+    pub(crate) output: &'a mut GroupOutput,
     pub(crate) now_ms: i64,
 }
 
@@ -190,13 +190,13 @@ impl Group {
     }
 
     /// Fails all pending JoinGroup and SyncGroup requests with `error`.
-    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut GroupOutput) {
+    pub(crate) fn fail_waiting(&mut self, error: GroupError, output: &mut GroupOutput) {
         for member in self.members.values_mut() {
             if let Some(ticket) = member.joining.take() {
-                step.replies.push((ticket, Reply::Join(join_error(error, &member.id))));
+                output.replies.push((ticket, Reply::Join(join_error(error, &member.id))));
             }
             if let Some(ticket) = member.syncing.take() {
-                step.replies.push((ticket, Reply::Sync(sync_error(error))));
+                output.replies.push((ticket, Reply::Sync(sync_error(error))));
             }
         }
     }
@@ -223,7 +223,9 @@ impl Group {
         if let Some(instance_id) = instance_id {
             match self.static_members.get(instance_id) {
                 None => return Err(GroupError::UnknownMemberId),
-                Some(known) if known != member_id => return Err(GroupError::FencedInstanceId),
+                Some(current_id) if current_id != member_id => {
+                    return Err(GroupError::FencedInstanceId);
+                }
                 Some(_) => {}
             }
         }
@@ -262,10 +264,10 @@ impl Group {
         }
         let error = GroupError::UnknownMemberId;
         if let Some(ticket) = member.joining {
-            context.step.replies.push((ticket, Reply::Join(join_error(error, ""))));
+            context.output.replies.push((ticket, Reply::Join(join_error(error, ""))));
         }
         if let Some(ticket) = member.syncing {
-            context.step.replies.push((ticket, Reply::Sync(sync_error(error))));
+            context.output.replies.push((ticket, Reply::Sync(sync_error(error))));
         }
     }
 

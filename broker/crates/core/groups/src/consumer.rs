@@ -186,8 +186,9 @@ impl Group {
         timers: &mut Timers,
     ) {
         let timeout_ms = member.session_timeout_ms().unwrap_or_else(|| {
-            let of_group = context.cluster.group_config(&self.id, "consumer.session.timeout.ms");
-            of_group.unwrap_or(context.config.consumer.session_timeout_ms)
+            let group_override =
+                context.cluster.group_config(&self.id, "consumer.session.timeout.ms");
+            group_override.unwrap_or(context.config.consumer.session_timeout_ms)
         });
         let deadline = context.now_ms + i64::from(timeout_ms);
         timers.schedule(self.session_timer(&member.id), deadline);

@@ -65,11 +65,11 @@ impl Coordinator {
     }
 
     /// Starts the timers after log replay. Every member gets a full session timeout.
-    pub fn loaded(&mut self, now_ms: i64, step: &mut GroupOutput) {
+    pub fn loaded(&mut self, now_ms: i64, output: &mut GroupOutput) {
         self.offsets.loaded();
         self.schedule_expiry(now_ms);
         for name in self.group_names() {
-            if let Ok((group, mut context)) = self.classic_and_context(&name, now_ms, step) {
+            if let Ok((group, mut context)) = self.classic_and_context(&name, now_ms, output) {
                 group.loaded(&mut context);
             }
             self.start_consumer_timers(&name, now_ms);
@@ -98,11 +98,11 @@ impl Coordinator {
     /// Resigns as coordinator. Pending requests fail with NOT_COORDINATOR.
     #[must_use]
     pub fn unload(mut self) -> GroupOutput {
-        let mut step = GroupOutput::default();
+        let mut output = GroupOutput::default();
         for group in self.groups.values_mut() {
-            group.fail_waiting(GroupError::NotCoordinator, &mut step);
+            group.fail_waiting(GroupError::NotCoordinator, &mut output);
         }
-        step
+        output
     }
 
     /// The time at which [`Self::expire`] must next be called.
@@ -112,35 +112,35 @@ impl Coordinator {
     }
 
     /// Runs the timers that are due.
-    pub fn expire(&mut self, now_ms: i64, step: &mut GroupOutput) {
+    pub fn expire(&mut self, now_ms: i64, output: &mut GroupOutput) {
         while let Some(timer) = self.timers.pop_due(now_ms) {
             match timer {
-                Timer::ExpireOffsets => self.expire_offsets(now_ms, step),
-                Timer::Assign { group } => self.assign_streams_group(&group, now_ms, step),
+                Timer::ExpireOffsets => self.expire_offsets(now_ms, output),
+                Timer::Assign { group } => self.assign_streams_group(&group, now_ms, output),
                 Timer::Rebalance { group, member } | Timer::Session { group, member }
                     if self.is_streams_group(&group) =>
                 {
-                    self.remove_streams_member(&group, &member, now_ms, step);
+                    self.remove_streams_member(&group, &member, now_ms, output);
                 }
                 Timer::Join { group } => {
-                    self.with_classic(&group, now_ms, step, classic::Group::join_expired);
+                    self.with_classic(&group, now_ms, output, classic::Group::join_expired);
                 }
                 Timer::Sync { group } => {
-                    self.with_classic(&group, now_ms, step, classic::Group::sync_expired);
+                    self.with_classic(&group, now_ms, output, classic::Group::sync_expired);
                 }
                 Timer::Rebalance { group, member } => {
-                    self.remove_consumer_members(&group, &[member], now_ms, step);
+                    self.remove_consumer_members(&group, &[member], now_ms, output);
                 }
                 Timer::Session { .. } if is_seeded(Bug::KeepSilentMembers) => {}
                 Timer::Session { group, member } if self.is_consumer_group(&group) => {
-                    self.remove_consumer_members(&group, &[member], now_ms, step);
+                    self.remove_consumer_members(&group, &[member], now_ms, output);
                 }
                 Timer::Session { group, member } if self.is_share_group(&group) => {
                     // The member may have left already.
-                    let _ = self.remove_share_member(&group, &member, now_ms, step);
+                    let _ = self.remove_share_member(&group, &member, now_ms, output);
                 }
                 Timer::Session { group, member } => {
-                    self.with_classic(&group, now_ms, step, |group, context| {
+                    self.with_classic(&group, now_ms, output, |group, context| {
                         group.session_expired(&member, context);
                     });
                 }
@@ -221,7 +221,7 @@ impl Coordinator {
         &'a mut self,
         name: &str,
         now_ms: i64,
-        step: &'a mut GroupOutput,
+        output: &'a mut GroupOutput,
     ) -> Result<(&'a mut classic::Group, Context<'a>), GroupError> {
         let group = self.groups.get_mut(name).and_then(Group::as_classic_mut);
         let group = group.ok_or(GroupError::UnknownMemberId)?;
@@ -229,7 +229,7 @@ impl Coordinator {
             config: &self.config,
             timers: &mut self.timers,
             events: &mut self.events,
-            step,
+            output,
             now_ms,
         };
         Ok((group, context))
@@ -256,10 +256,10 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
         run: impl FnOnce(&mut classic::Group, &mut Context<'_>),
     ) {
-        if let Ok((group, mut context)) = self.classic_and_context(name, now_ms, step) {
+        if let Ok((group, mut context)) = self.classic_and_context(name, now_ms, output) {
             run(group, &mut context);
         }
     }

@@ -23,9 +23,9 @@ fn version(decoder: &mut Decoder) -> Option<i16> {
 pub(crate) fn read_subscription(metadata: &Bytes) -> Option<ConsumerProtocolSubscription> {
     let mut decoder = Decoder::new(metadata.clone());
     let version = version(&mut decoder)?;
-    let mut short = decoder.clone();
-    let whole = ConsumerProtocolSubscription::decode(&mut decoder, version).ok();
-    whole.or_else(|| ConsumerProtocolSubscription::decode(&mut short, 0).ok())
+    let mut fallback = decoder.clone();
+    let full = ConsumerProtocolSubscription::decode(&mut decoder, version).ok();
+    full.or_else(|| ConsumerProtocolSubscription::decode(&mut fallback, 0).ok())
 }
 
 /// The partitions that a member reports as owned, excluding deleted topics.
@@ -35,9 +35,9 @@ pub(crate) fn owned_partitions(
 ) -> Partitions {
     let mut owned = Partitions::new();
     for topic in &subscription.owned_partitions {
-        if let Some(known) = cluster.topic_named(&topic.topic) {
+        if let Some(topic_info) = cluster.topic_named(&topic.topic) {
             let partitions = topic.partitions.iter().copied();
-            owned.entry(known.id).or_default().extend(partitions);
+            owned.entry(topic_info.id).or_default().extend(partitions);
         }
     }
     owned
@@ -56,9 +56,9 @@ pub(crate) fn read_assignment(bytes: &Bytes, cluster: &dyn Cluster) -> Option<Pa
         return None;
     }
     let topics = assignment.assigned_partitions.into_iter().filter_map(|topic| {
-        let known = cluster.topic_named(&topic.topic)?;
+        let topic_info = cluster.topic_named(&topic.topic)?;
         let partitions: BTreeSet<i32> = topic.partitions.into_iter().collect();
-        (!partitions.is_empty()).then_some((known.id, partitions))
+        (!partitions.is_empty()).then_some((topic_info.id, partitions))
     });
     Some(topics.collect())
 }

@@ -41,8 +41,8 @@ impl Fixture {
 
     pub(crate) fn with(config: Config) -> Self {
         let mut coordinator = Coordinator::new(config);
-        let mut step = GroupOutput::default();
-        coordinator.loaded(0, &mut step);
+        let mut output = GroupOutput::default();
+        coordinator.loaded(0, &mut output);
         Self { coordinator, now_ms: 0, log: vec![], replies: BTreeMap::new(), next_ticket: 0 }
     }
 
@@ -52,9 +52,9 @@ impl Fixture {
     }
 
     /// Collects records and replies, asserting that no ticket gets two replies.
-    pub(crate) fn take(&mut self, step: GroupOutput) {
-        self.log.extend(step.records);
-        for (ticket, reply) in step.replies {
+    pub(crate) fn take(&mut self, output: GroupOutput) {
+        self.log.extend(output.records);
+        for (ticket, reply) in output.replies {
             assert!(self.replies.insert(ticket, reply).is_none(), "duplicate reply for {ticket:?}");
         }
     }
@@ -63,9 +63,9 @@ impl Fixture {
         let until = self.now_ms + ms;
         while let Some(deadline) = self.coordinator.next_deadline().filter(|d| *d <= until) {
             self.now_ms = self.now_ms.max(deadline);
-            let mut step = GroupOutput::default();
-            self.coordinator.expire(self.now_ms, &mut step);
-            self.take(step);
+            let mut output = GroupOutput::default();
+            self.coordinator.expire(self.now_ms, &mut output);
+            self.take(output);
         }
         self.now_ms = until;
     }
@@ -75,10 +75,10 @@ impl Fixture {
         let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version };
         let mut random = [0; 16];
         random[..8].copy_from_slice(&ticket.0.to_be_bytes());
-        let mut step = GroupOutput::default();
+        let mut output = GroupOutput::default();
         let now_ms = self.now_ms;
-        self.coordinator.join(request, &client, ticket, Randomness(random), now_ms, &mut step);
-        self.take(step);
+        self.coordinator.join(request, &client, ticket, Randomness(random), now_ms, &mut output);
+        self.take(output);
         ticket
     }
 
@@ -91,14 +91,14 @@ impl Fixture {
 
     pub(crate) fn join_now(&mut self, request: &JoinGroupRequest) -> JoinGroupResponse {
         let ticket = self.send_join(request, 9);
-        self.joined(ticket).expect("an immediate response")
+        self.joined(ticket).expect("JoinGroup should complete immediately")
     }
 
     pub(crate) fn send_sync(&mut self, request: &SyncGroupRequest) -> Ticket {
         let ticket = self.ticket();
-        let mut step = GroupOutput::default();
-        self.coordinator.sync(request, ticket, self.now_ms, &mut step);
-        self.take(step);
+        let mut output = GroupOutput::default();
+        self.coordinator.sync(request, ticket, self.now_ms, &mut output);
+        self.take(output);
         ticket
     }
 
@@ -111,7 +111,7 @@ impl Fixture {
 
     pub(crate) fn sync_now(&mut self, request: &SyncGroupRequest) -> SyncGroupResponse {
         let ticket = self.send_sync(request);
-        self.synced(ticket).expect("an immediate response")
+        self.synced(ticket).expect("SyncGroup should complete immediately")
     }
 
     pub(crate) fn heartbeat(&mut self, member: &str, generation_id: i32) -> ErrorCode {
@@ -135,9 +135,9 @@ impl Fixture {
             members: members.collect(),
             ..LeaveGroupRequest::default()
         };
-        let mut step = GroupOutput::default();
-        let response = self.coordinator.leave(&request, 5, self.now_ms, &mut step);
-        self.take(step);
+        let mut output = GroupOutput::default();
+        let response = self.coordinator.leave(&request, 5, self.now_ms, &mut output);
+        self.take(output);
         response
     }
 
@@ -146,10 +146,10 @@ impl Fixture {
     }
 
     pub(crate) fn commit_in(&mut self, request: &OffsetCommitRequest, version: i16) -> ErrorCode {
-        let mut step = GroupOutput::default();
+        let mut output = GroupOutput::default();
         let client = Client { version, ..Client::default() };
-        let response = self.coordinator.commit_offsets(request, &client, self.now_ms, &mut step);
-        self.take(step);
+        let response = self.coordinator.commit_offsets(request, &client, self.now_ms, &mut output);
+        self.take(output);
         response.topics[0].partitions[0].error_code
     }
 
@@ -166,8 +166,10 @@ impl Fixture {
     pub(crate) fn stable(&mut self, count: usize) -> Vec<String> {
         let started: Vec<_> = (0..count).map(|_| self.start_member()).collect();
         self.wait(10_000);
-        let joined: Vec<_> =
-            started.iter().map(|(_, ticket)| self.joined(*ticket).expect("joined")).collect();
+        let joined: Vec<_> = started
+            .iter()
+            .map(|(_, ticket)| self.joined(*ticket).expect("JoinGroup should complete"))
+            .collect();
         let leader = joined[0].leader.clone();
         let members: Vec<_> = started.into_iter().map(|(member, _)| member).collect();
         let waiting: Vec<_> = members
@@ -178,7 +180,10 @@ impl Fixture {
         let response = self.sync_now(&sync(&leader, joined[0].generation_id, &members));
         assert_eq!(response.error_code, ErrorCode::NONE);
         for ticket in waiting {
-            assert_eq!(self.synced(ticket).expect("synced").error_code, ErrorCode::NONE);
+            assert_eq!(
+                self.synced(ticket).expect("SyncGroup should complete").error_code,
+                ErrorCode::NONE
+            );
         }
         let mut members = members;
         members.sort_by_key(|member| *member != leader);
@@ -193,7 +198,9 @@ impl Fixture {
     pub(crate) fn replayed(&self) -> Coordinator {
         let mut coordinator = Coordinator::new(Config::default());
         for record in &self.log {
-            coordinator.replay(record.key.clone(), record.value.clone()).expect("readable");
+            coordinator
+                .replay(record.key.clone(), record.value.clone())
+                .expect("record should decode");
         }
         coordinator
     }
@@ -232,7 +239,7 @@ pub(crate) fn subscription(topics: &[&str]) -> Bytes {
     };
     let mut encoder = Encoder::new();
     encoder.put(&3_i16.to_be_bytes());
-    subscription.encode(&mut encoder, 3).expect("encodable");
+    subscription.encode(&mut encoder, 3).expect("subscription should encode");
     encoder.into_bytes()
 }
 
@@ -293,11 +300,11 @@ impl Topics {
 
 impl Cluster for Topics {
     fn topic_named(&self, name: &str) -> Option<Topic> {
-        self.find(|known| known == name)
+        self.find(|candidate| candidate == name)
     }
 
     fn topic(&self, topic: Uuid) -> Option<Topic> {
-        self.find(|known| id(known) == topic)
+        self.find(|candidate| id(candidate) == topic)
     }
 
     fn topics_version(&self) -> i64 {
@@ -305,7 +312,7 @@ impl Cluster for Topics {
     }
 
     fn group_config(&self, group: &str, name: &str) -> Option<i32> {
-        (group == "patient" && name == "consumer.session.timeout.ms").then_some(60_000)
+        (group == "custom" && name == "consumer.session.timeout.ms").then_some(60_000)
     }
 }
 

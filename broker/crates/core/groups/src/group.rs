@@ -243,9 +243,9 @@ impl Group {
     }
 
     /// Fails all pending requests. Only classic groups have any.
-    pub(crate) fn fail_waiting(&mut self, error: GroupError, step: &mut GroupOutput) {
+    pub(crate) fn fail_waiting(&mut self, error: GroupError, output: &mut GroupOutput) {
         match self {
-            Self::Classic(group) => group.fail_waiting(error, step),
+            Self::Classic(group) => group.fail_waiting(error, output),
             Self::Consumer(_) | Self::Share(_) | Self::Streams(_) => {}
         }
     }

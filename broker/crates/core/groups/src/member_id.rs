@@ -29,7 +29,7 @@ mod tests {
     use super::Randomness;
 
     #[test]
-    fn a_member_id_ends_in_a_version_4_uuid() {
+    fn member_id_ends_in_uuid_v4() {
         let id = Randomness([0xff; 16]).member_id("app");
         assert_eq!(id, "app-ffffffff-ffff-4fff-bfff-ffffffffffff");
     }

@@ -41,7 +41,13 @@ impl TopicPattern {
     ///
     /// Fails if the pattern is invalid or too large.
     pub fn new(text: &str) -> Result<Self, PatternError> {
-        read(text, PROGRAM_MAX_BYTES / PROGRAM_PER_TEXT, PROGRAM_MAX_BYTES, false, Alphabet::Ascii)
+        compile_pattern(
+            text,
+            PROGRAM_MAX_BYTES / PROGRAM_PER_TEXT,
+            PROGRAM_MAX_BYTES,
+            false,
+            Alphabet::Ascii,
+        )
     }
 
     /// Compiles a pattern that matches arbitrary names bytewise, with a compiled size limit of
@@ -51,7 +57,7 @@ impl TopicPattern {
     ///
     /// Fails if the pattern is invalid or too large.
     pub fn sized(text: &str, program_max: usize) -> Result<Self, PatternError> {
-        read(text, program_max / PROGRAM_PER_TEXT, program_max, false, Alphabet::Any)
+        compile_pattern(text, program_max / PROGRAM_PER_TEXT, program_max, false, Alphabet::Any)
     }
 
     /// Compiles a short, Unicode-aware pattern.
@@ -60,7 +66,7 @@ impl TopicPattern {
     ///
     /// Fails if the pattern is invalid or too large. [`Self::sized`] may still accept it.
     pub fn unicode(text: &str, program_max: usize) -> Result<Self, PatternError> {
-        read(text, UNICODE_TEXT_MAX_BYTES, program_max, true, Alphabet::Any)
+        compile_pattern(text, UNICODE_TEXT_MAX_BYTES, program_max, true, Alphabet::Any)
     }
 
     /// Whether the pattern matches the whole name.
@@ -70,7 +76,7 @@ impl TopicPattern {
     }
 }
 
-fn read(
+fn compile_pattern(
     text: &str,
     text_max: usize,
     program_max: usize,
@@ -86,23 +92,23 @@ fn read(
         builder.unicode(is_unicode).size_limit(program_max);
         builder.build().map_err(|_| PatternError)
     };
-    let whole = |text: &str| {
+    let compile_anchored = |text: &str| {
         // Compile unwrapped first, so that an unbalanced parenthesis cannot close the enclosing
         // group.
         compile(text)?;
         compile(&format!(r"\A(?:{text})\z")).map(TopicPattern)
     };
     let translated = re2j::translate(text, alphabet).ok_or(PatternError);
-    translated.and_then(|text| whole(&text)).or_else(|error| {
+    translated.and_then(|text| compile_anchored(&text)).or_else(|error| {
         // Earlier releases accepted the engine's own syntax, and groups have stored such patterns.
-        if has_foreign_flags(&expanded) { Err(error) } else { whole(&expanded) }
+        if has_non_re2j_flags(&expanded) { Err(error) } else { compile_anchored(&expanded) }
     })
 }
 
 /// Whether the pattern uses a flag that RE2J lacks: `u` would enable Unicode classes in a long
 /// pattern, and `x` could hide a `u` behind whitespace. The class `[(?u)]` is a harmless false
 /// positive.
-fn has_foreign_flags(text: &str) -> bool {
+fn has_non_re2j_flags(text: &str) -> bool {
     // An escaped parenthesis opens no group.
     let text = text.replace(r"\\", "_").replace(r"\(", "_");
     text.split("(?").skip(1).any(|group| {
@@ -141,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_matches_whole_names() {
+    fn matches_whole_names() {
         assert!(matches("orders|payments", "payments"));
         assert!(!matches("orders|payments", "payments-eu"));
         assert!(matches(r"team-\d+\..*", "team-12.clicks"));
@@ -149,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_may_have_a_thousand_groups() {
+    fn supports_many_groups() {
         assert!(matches(&"(a)".repeat(1_000), &"a".repeat(1_000)));
     }
 
@@ -160,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_are_those_of_re2j() {
+    fn accepts_only_re2j_flags() {
         assert!(matches("(?i)orders", "Orders") && matches("(?s:a)(?P<flux>b)", "ab"));
         assert!(matches(r"a(\(?u)", "a(u") && matches(r"(\\?u)x", "ux"));
         for text in [r"(?u)\w", "(?iu:a)", r"\\(?u)a", r"(\Q\E?u)a", "(?x)( ?u)a", "(?i-u)a"] {
@@ -202,28 +208,29 @@ mod tests {
     ];
 
     #[test]
-    fn the_syntax_is_that_of_re2j() {
+    fn matches_re2j_syntax() {
         for (pattern, matching, other) in RE2J {
             assert!(matches(pattern, matching) && !matches(pattern, other), "{pattern}");
         }
     }
 
     #[test]
-    fn the_general_categories_partition_ascii() {
+    fn general_categories_partition_ascii() {
         let categories =
             ["Cc", "Ll", "Lu", "Nd", "Pc", "Pd", "Pe", "Po", "Ps", "Sc", "Sk", "Sm", "Zs"];
         let class = |name: &str| TopicPattern::new(&format!(r"\p{{{name}}}")).unwrap();
         let classes = categories.map(|name| (class(name), class(&name[..1])));
         let (latin, common) = (class("Latin"), class("Common"));
         for name in ('\0'..='\x7F').map(String::from) {
-            let found: Vec<_> = classes.iter().filter(|(class, _)| class.matches(&name)).collect();
-            assert!(matches!(found[..], [(_, parent)] if parent.matches(&name)), "{name:?}");
+            let matching: Vec<_> =
+                classes.iter().filter(|(class, _)| class.matches(&name)).collect();
+            assert!(matches!(matching[..], [(_, parent)] if parent.matches(&name)), "{name:?}");
             assert_ne!(latin.matches(&name), common.matches(&name), "{name:?}");
         }
     }
 
     #[test]
-    fn patterns_that_only_earlier_releases_accept_keep_matching() {
+    fn accepts_legacy_syntax() {
         assert!(matches(r"\u0061", "a") && matches(r"[\Qa.\E]", ".") && matches("a**", "aa"));
     }
 

@@ -31,7 +31,7 @@ impl Placement {
     pub fn agreed(levels: impl IntoIterator<Item = Option<i16>>) -> Self {
         let (mut is_known, mut is_mixed) = (false, false);
         for level in levels {
-            match level.map(Self::of_level) {
+            match level.map(Self::from_level) {
                 Some(Some(Self::Masked)) => return Self::Masked,
                 Some(Some(Self::Absolute)) => is_known = true,
                 Some(None) => {}
@@ -51,7 +51,7 @@ impl Placement {
         }
     }
 
-    fn of_level(level: i16) -> Option<Self> {
+    fn from_level(level: i16) -> Option<Self> {
         [Self::Masked, Self::Absolute].into_iter().find(|placement| placement.level() == level)
     }
 
@@ -75,12 +75,12 @@ impl PlacementEvidence {
     pub fn note(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
         let Some(hash) = group_of(key).map(hash) else { return };
         let fits = |placement: Placement| placement.place(hash, partitions) == partition;
-        let shown = match (fits(Placement::Absolute), fits(Placement::Masked)) {
+        let inferred = match (fits(Placement::Absolute), fits(Placement::Masked)) {
             (true, false) => Placement::Absolute,
             (false, true) => Placement::Masked,
             _ => return,
         };
-        self.merge(Self(Some((written_ms, shown))));
+        self.merge(Self(Some((written_ms, inferred))));
     }
 
     /// Keeps the newer of `self` and `other`.
@@ -91,7 +91,7 @@ impl PlacementEvidence {
         }
     }
 
-    /// Whether no group has shown which placement is in use.
+    /// Whether no scheme has been inferred yet.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
@@ -130,9 +130,9 @@ mod tests {
     #[test]
     fn placement_matches_apache_kafka() {
         // Results of `Utils.abs(name.hashCode()) % 50` in Apache Kafka 4.3.1.
-        let places = [("", 0), ("console-consumer-1", 24), ("simple", 26), ("exactly-once", 20)];
-        for (group, place) in places {
-            assert_eq!(Placement::Absolute.partition_of(group, 50), place, "{group}");
+        let cases = [("", 0), ("console-consumer-1", 24), ("simple", 26), ("exactly-once", 20)];
+        for (group, expected) in cases {
+            assert_eq!(Placement::Absolute.partition_of(group, 50), expected, "{group}");
         }
         assert_eq!(hash("größe-€-😀"), -188_871_584);
         assert_eq!(Placement::Absolute.place(i32::MIN, 50), 0);
@@ -150,9 +150,9 @@ mod tests {
         assert!(evidence.is_empty() && evidence.level() == 0);
         note(&mut evidence, Placement::Masked, 5);
         note(&mut evidence, Placement::Absolute, 4);
-        assert_eq!(Placement::of_level(evidence.level()), Some(Placement::Masked));
+        assert_eq!(Placement::from_level(evidence.level()), Some(Placement::Masked));
         note(&mut evidence, Placement::Absolute, 6);
-        assert_eq!(Placement::of_level(evidence.level()), Some(Placement::Absolute));
+        assert_eq!(Placement::from_level(evidence.level()), Some(Placement::Absolute));
     }
 
     #[test]

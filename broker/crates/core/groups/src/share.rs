@@ -99,14 +99,14 @@ impl Group {
 
     /// Applies the changes of an operation.
     pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
-        let is_settled = changes.records.is_empty();
+        let is_unchanged = changes.records.is_empty();
         if !changes.uninitialized.is_empty() {
             self.initializing_since_ms = Some(context.now_ms);
         }
         for record in changes.records {
             self.apply(record);
         }
-        if is_settled {
+        if is_unchanged {
             self.settled_with = Some(context.cluster.topics_version());
         }
     }
@@ -166,8 +166,8 @@ impl Group {
         context: GroupContext<'_>,
         timers: &mut Timers,
     ) {
-        let of_group = context.cluster.group_config(&self.id, "share.session.timeout.ms");
-        let timeout_ms = of_group.unwrap_or(context.config.share.session_timeout_ms);
+        let group_override = context.cluster.group_config(&self.id, "share.session.timeout.ms");
+        let timeout_ms = group_override.unwrap_or(context.config.share.session_timeout_ms);
         timers.schedule(self.session_timer(member), context.now_ms + i64::from(timeout_ms));
     }
 

@@ -35,9 +35,9 @@ impl ShareStates {
 
     /// Marks partitions as initialized, unless they were deleted in the meantime.
     pub(crate) fn finish(&mut self, partitions: &Partitions) {
-        for (topic, numbers) in partitions {
+        for (topic, indexes) in partitions {
             let Some(requested) = self.initializing.get(topic) else { continue };
-            let finished: BTreeSet<i32> = requested.intersection(numbers).copied().collect();
+            let finished: BTreeSet<i32> = requested.intersection(indexes).copied().collect();
             if !finished.is_empty() {
                 self.initialized.entry(*topic).or_default().extend(finished);
             }
@@ -54,8 +54,8 @@ impl ShareStates {
     /// Marks topics as deleting and returns their partitions that may have state.
     pub(crate) fn begin_deletion(&mut self, is_chosen: impl Fn(&Uuid) -> bool) -> Partitions {
         let mut chosen = Partitions::new();
-        for of_kind in [&mut self.initializing, &mut self.initialized] {
-            for (topic, partitions) in of_kind.extract_if(.., |topic, _| is_chosen(topic)) {
+        for topics in [&mut self.initializing, &mut self.initialized] {
+            for (topic, partitions) in topics.extract_if(.., |topic, _| is_chosen(topic)) {
                 self.deleting.insert(topic);
                 chosen.entry(topic).or_default().extend(partitions);
             }
@@ -70,10 +70,10 @@ impl ShareStates {
     }
 
     /// Removes topics that no longer exist.
-    pub(crate) fn remove_topics(&mut self, is_gone: impl Fn(&Uuid) -> bool) {
-        self.initializing.retain(|topic, _| !is_gone(topic));
-        self.initialized.retain(|topic, _| !is_gone(topic));
-        self.deleting.retain(|topic| !is_gone(topic));
+    pub(crate) fn remove_topics(&mut self, is_deleted: impl Fn(&Uuid) -> bool) {
+        self.initializing.retain(|topic, _| !is_deleted(topic));
+        self.initialized.retain(|topic, _| !is_deleted(topic));
+        self.deleting.retain(|topic| !is_deleted(topic));
         self.prune_names();
     }
 
@@ -89,11 +89,11 @@ impl ShareStates {
 
 /// Removes `others` from `partitions`.
 pub(crate) fn subtract(partitions: &mut Partitions, others: &Partitions) {
-    partitions.retain(|topic, numbers| {
+    partitions.retain(|topic, indexes| {
         if let Some(others) = others.get(topic) {
-            numbers.retain(|number| !others.contains(number));
+            indexes.retain(|number| !others.contains(number));
         }
-        !numbers.is_empty()
+        !indexes.is_empty()
     });
 }
 
@@ -103,8 +103,8 @@ mod tests {
 
     const TOPIC: Uuid = Uuid([7; 16]);
 
-    fn partitions(numbers: &[i32]) -> Partitions {
-        Partitions::from([(TOPIC, numbers.iter().copied().collect())])
+    fn partitions(indexes: &[i32]) -> Partitions {
+        Partitions::from([(TOPIC, indexes.iter().copied().collect())])
     }
 
     #[test]

@@ -80,16 +80,16 @@ impl CurrentTasks {
 
     /// The assignment epoch of an active task that the member owns.
     pub(crate) fn epoch_of(&self, subtopology: &str, partition: i32) -> Option<i32> {
-        let of = |owned: &OwnedTasks| owned.get(subtopology)?.get(&partition).copied();
-        of(&self.assigned.active).or_else(|| of(&self.revoking.active))
+        let find_epoch = |owned: &OwnedTasks| owned.get(subtopology)?.get(&partition).copied();
+        find_epoch(&self.assigned.active).or_else(|| find_epoch(&self.revoking.active))
     }
 }
 
 pub(crate) fn without_epochs(owned: &OwnedTasks) -> Tasks {
-    let of_one = |(id, partitions): (&String, &BTreeMap<i32, i32>)| {
+    let strip_epochs = |(id, partitions): (&String, &BTreeMap<i32, i32>)| {
         (id.clone(), partitions.keys().copied().collect())
     };
-    owned.iter().map(of_one).collect()
+    owned.iter().map(strip_epochs).collect()
 }
 
 pub(crate) fn to_wire(tasks: &Tasks) -> Vec<TaskIds> {

@@ -70,7 +70,7 @@ mod tests {
     use super::{Timer, Timers};
 
     #[test]
-    fn a_moved_deadline_fires_once_and_a_cancelled_one_never() {
+    fn reschedules_and_cancels_timers() {
         let mut timers = Timers::default();
         let join = Timer::Join { group: "a".into() };
         timers.schedule(join.clone(), 10);

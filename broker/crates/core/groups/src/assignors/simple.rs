@@ -23,19 +23,19 @@ impl ShareSubscriptions<'_> {
     /// Computes the target assignment of each member, in member order.
     pub(crate) fn assign(&self) -> Vec<Partitions> {
         let mut assigned = vec![Partitions::new(); self.members.len()];
-        let of_topic = |(topic, numbers): (&Uuid, &BTreeSet<i32>)| -> Vec<(Uuid, i32)> {
+        let topic_partitions = |(topic, numbers): (&Uuid, &BTreeSet<i32>)| -> Vec<(Uuid, i32)> {
             numbers.iter().map(|number| (*topic, *number)).collect()
         };
         if let [topics] = self.sets.as_slice() {
             let subscribed = self.partitions.iter().filter(|(topic, _)| topics.contains(*topic));
-            let partitions: Vec<(Uuid, i32)> = subscribed.flat_map(of_topic).collect();
+            let partitions: Vec<(Uuid, i32)> = subscribed.flat_map(topic_partitions).collect();
             self.spread(&partitions, (0..self.members.len()).collect(), &mut assigned);
             return assigned;
         }
         for (topic, numbers) in &self.partitions {
             let is_subscribed = |member: &usize| self.sets[self.members[*member].0].contains(topic);
             let members = (0..self.members.len()).filter(is_subscribed).collect();
-            self.spread(&of_topic((topic, numbers)), members, &mut assigned);
+            self.spread(&topic_partitions((topic, numbers)), members, &mut assigned);
         }
         assigned
     }
@@ -54,12 +54,14 @@ impl ShareSubscriptions<'_> {
         let members_each = members.len().div_ceil(partitions.len());
         let slots = members_each * partitions.len();
         // Members with the most partitions get the larger shares.
-        members.sort_by_cached_key(|member| Reverse(self.held(*member, partitions).count()));
+        members.sort_by_cached_key(|member| {
+            Reverse(self.previously_assigned(*member, partitions).count())
+        });
         let mut free = vec![members_each; partitions.len()];
-        let mut open = VecDeque::new();
+        let mut unfilled = VecDeque::new();
         for (rank, member) in members.iter().copied().enumerate() {
             let mut missing = slots / members.len() + usize::from(rank < slots % members.len());
-            for index in self.held(member, partitions) {
+            for index in self.previously_assigned(member, partitions) {
                 if missing > 0 && free[index] > 0 {
                     (missing, free[index]) = (missing - 1, free[index] - 1);
                     let (topic, number) = partitions[index];
@@ -67,13 +69,13 @@ impl ShareSubscriptions<'_> {
                 }
             }
             if missing > 0 {
-                open.push_back((member, missing));
+                unfilled.push_back((member, missing));
             }
         }
         for ((topic, number), mut free) in partitions.iter().zip(free) {
             let mut visited = Vec::new();
             while free > 0
-                && let Some((member, mut missing)) = open.pop_front()
+                && let Some((member, mut missing)) = unfilled.pop_front()
             {
                 if assigned[member].entry(*topic).or_default().insert(*number) {
                     (missing, free) = (missing - 1, free - 1);
@@ -82,14 +84,19 @@ impl ShareSubscriptions<'_> {
                     visited.push((member, missing));
                 }
             }
-            open.extend(visited);
+            unfilled.extend(visited);
         }
     }
 
     /// Indexes of the `partitions` previously assigned to `member`.
-    fn held(&self, member: usize, partitions: &[(Uuid, i32)]) -> impl Iterator<Item = usize> {
+    fn previously_assigned(
+        &self,
+        member: usize,
+        partitions: &[(Uuid, i32)],
+    ) -> impl Iterator<Item = usize> {
         let topics = self.members[member].1.iter();
-        let held = topics.flat_map(|(topic, numbers)| numbers.iter().map(move |it| (*topic, *it)));
-        held.filter_map(move |partition| partitions.binary_search(&partition).ok())
+        let previously_assigned =
+            topics.flat_map(|(topic, numbers)| numbers.iter().map(move |it| (*topic, *it)));
+        previously_assigned.filter_map(move |partition| partitions.binary_search(&partition).ok())
     }
 }

@@ -30,13 +30,13 @@ fn sizes(assigned: &[Partitions]) -> Vec<usize> {
 }
 
 /// Counts the partitions that stayed with their member.
-fn kept(before: &[Partitions], after: &[Partitions]) -> usize {
+fn retained(before: &[Partitions], after: &[Partitions]) -> usize {
     let pairs = before.iter().zip(after);
     let topics = pairs.flat_map(|(before, after)| before.iter().map(move |it| (it, after)));
-    let kept = topics.map(|((topic, partitions), after)| {
+    let retained = topics.map(|((topic, partitions), after)| {
         after.get(topic).map_or(0, |after| after.intersection(partitions).count())
     });
-    kept.sum()
+    retained.sum()
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn uniform_moves_partitions_only_to_new_member() {
     let three = [("a", 0, &before[0]), ("b", 0, &before[1]), ("c", 0, &NO_PARTITIONS)];
     let after = Assignor::Uniform.assign(&subscriptions(&[5, 4], &[&[0, 1]], &three));
     assert_eq!(sizes(&after), [3, 3, 3]);
-    assert_eq!(kept(&before, &after), 6);
+    assert_eq!(retained(&before, &after), 6);
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn drops_deleted_partitions_and_topics() {
 }
 
 #[test]
-fn a_thousand_members_share_ten_thousand_partitions() {
+fn scales_to_large_groups() {
     let names: Vec<String> = (0..1_000).map(|number| format!("{number:04}")).collect();
     let members: Vec<_> = names.iter().map(|name| (name.as_str(), 0, &NO_PARTITIONS)).collect();
     let topics: Vec<usize> = (0..100).collect();
@@ -144,7 +144,7 @@ fn simple_is_sticky() {
     let members = [(0, &before[0]), (0, &before[1]), (0, &NO_PARTITIONS)];
     let after = share_subscriptions(&[6], &[&[0]], &members).assign();
     assert_eq!(sizes(&after), [2, 2, 2]);
-    assert_eq!(kept(&before, &after), 4);
+    assert_eq!(retained(&before, &after), 4);
     let members = [(0, &after[0]), (0, &after[1]), (0, &after[2])];
     assert_eq!(share_subscriptions(&[6], &[&[0]], &members).assign(), after);
 }

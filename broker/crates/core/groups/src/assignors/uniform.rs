@@ -20,7 +20,7 @@ const ROUNDS_MAX: usize = 16;
 struct Pool {
     /// The subscribed members.
     members: Vec<usize>,
-    held: BTreeMap<usize, Vec<(Uuid, i32)>>,
+    owned: BTreeMap<usize, Vec<(Uuid, i32)>>,
     free: Vec<(Uuid, i32)>,
 }
 
@@ -40,8 +40,8 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Vec<Partitions> {
         }
     }
     let mut assigned = vec![Partitions::new(); order.len()];
-    for (member, held) in pools.into_iter().flat_map(|pool| pool.held) {
-        for (topic, partition) in held {
+    for (member, owned) in pools.into_iter().flat_map(|pool| pool.owned) {
+        for (topic, partition) in owned {
             assigned[member].entry(topic).or_default().insert(partition);
         }
     }
@@ -61,30 +61,30 @@ fn pools(
             pool_of[*topic] = Some(index);
         }
     }
-    let mut held = vec![BTreeMap::<usize, Vec<(Uuid, i32)>>::new(); topic_groups.len()];
+    let mut owned = vec![BTreeMap::<usize, Vec<(Uuid, i32)>>::new(); topic_groups.len()];
     let mut taken = BTreeSet::new();
     for (member, subscriber) in subscriptions.members.iter().enumerate() {
         for (topic_id, partitions) in subscriber.assigned {
             let Ok(topic) = topics.binary_search_by_key(topic_id, |(id, _)| *id) else { continue };
             let is_subscribed = subscriptions.sets[subscriber.set].binary_search(&topic).is_ok();
             let Some(pool) = pool_of[topic].filter(|_| is_subscribed) else { continue };
-            let exist = partitions.range(0..topics[topic].1);
-            for partition in exist.copied().filter(|number| taken.insert((topic, *number))) {
-                held[pool].entry(member).or_default().push((*topic_id, partition));
+            let existing = partitions.range(0..topics[topic].1);
+            for partition in existing.copied().filter(|number| taken.insert((topic, *number))) {
+                owned[pool].entry(member).or_default().push((*topic_id, partition));
                 loads[member] += 1;
             }
         }
     }
-    let pool = |(topic_group, held): (TopicGroup, _)| {
+    let pool = |(topic_group, owned): (TopicGroup, _)| {
         let partitions = topic_group.topics.iter().flat_map(|topic| {
             let (topic_id, count) = topics[*topic];
             (0..count).map(move |number| (*topic, topic_id, number))
         });
         let free = partitions.filter(|(topic, _, number)| !taken.contains(&(*topic, *number)));
         let free = free.map(|(_, topic_id, number)| (topic_id, number)).collect();
-        Pool { members: topic_group.members, held, free }
+        Pool { members: topic_group.members, owned, free }
     };
-    topic_groups.into_iter().zip(held).map(pool).collect()
+    topic_groups.into_iter().zip(owned).map(pool).collect()
 }
 
 impl Pool {
@@ -97,7 +97,7 @@ impl Pool {
         let mut by_load = self.by_load(loads);
         for partition in std::mem::take(&mut self.free) {
             let Some((load, member)) = by_load.pop_first() else { return };
-            self.held.entry(member).or_default().push(partition);
+            self.owned.entry(member).or_default().push(partition);
             loads[member] = load + 1;
             by_load.insert((load + 1, member));
         }
@@ -106,7 +106,7 @@ impl Pool {
     /// Moves partitions off the most loaded members and returns the number moved.
     fn balance(&mut self, loads: &mut [usize]) -> usize {
         let mut by_load = self.by_load(loads);
-        let holders = self.held.iter().filter(|(_, held)| !held.is_empty());
+        let holders = self.owned.iter().filter(|(_, owned)| !owned.is_empty());
         let mut holders: BTreeSet<(usize, usize)> =
             holders.map(|(member, _)| (loads[*member], *member)).collect();
         let mut moved = 0;
@@ -115,10 +115,10 @@ impl Pool {
                 break;
             }
             let (source, destination) = (most.1, least.1);
-            let held = self.held.entry(source).or_default();
-            let Some(partition) = held.pop() else { break };
-            let source_has_more = !held.is_empty();
-            self.held.entry(destination).or_default().push(partition);
+            let owned = self.owned.entry(source).or_default();
+            let Some(partition) = owned.pop() else { break };
+            let source_has_more = !owned.is_empty();
+            self.owned.entry(destination).or_default().push(partition);
             loads[source] -= 1;
             loads[destination] += 1;
             for (member, before) in [(source, most), (destination, least)] {

@@ -125,7 +125,7 @@ impl Group {
         let deadline = context.now_ms + i64::from(joining.request.session_timeout_ms);
         context.timers.schedule(self.session_timer(member_id), deadline);
         let response = join_error(GroupError::MemberIdRequired, member_id);
-        context.step.replies.push((joining.ticket, Reply::Join(response)));
+        context.output.replies.push((joining.ticket, Reply::Join(response)));
         Ok(())
     }
 
@@ -165,7 +165,7 @@ impl Group {
                 ClassicState::CompletingRebalance => self.joined(member_id),
                 _ => self.joined_as_follower(member_id),
             };
-            context.step.replies.push((joining.ticket, Reply::Join(response)));
+            context.output.replies.push((joining.ticket, Reply::Join(response)));
         }
         Ok(())
     }
@@ -214,7 +214,7 @@ impl Group {
         member.session_timeout_ms = request.session_timeout_ms;
         if let Some(earlier) = std::mem::replace(&mut member.joining, joining) {
             let response = join_error(GroupError::RebalanceInProgress, member_id);
-            context.step.replies.push((earlier, Reply::Join(response)));
+            context.output.replies.push((earlier, Reply::Join(response)));
         }
     }
 }

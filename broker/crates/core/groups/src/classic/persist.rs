@@ -35,7 +35,7 @@ impl Group {
     pub(crate) fn write_created(&self, context: &mut Context<'_>) {
         let current_state_timestamp = context.wall_ms();
         let empty = GroupMetadata { current_state_timestamp, ..GroupMetadata::default() };
-        context.step.records.extend(record::group(&self.id, Some(&empty)));
+        context.output.records.extend(record::group(&self.id, Some(&empty)));
     }
 
     /// Writes the record of a stable or empty group.
@@ -50,7 +50,7 @@ impl Group {
         if size > context.config.record_max_bytes {
             return Err(GroupError::MetadataTooLarge);
         }
-        context.step.records.push(record);
+        context.output.records.push(record);
         Ok(())
     }
 

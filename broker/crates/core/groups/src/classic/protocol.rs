@@ -45,8 +45,11 @@ impl Group {
                 .find(|name| candidates.contains(name));
             *votes.entry(preferred?).or_default() += 1;
         }
-        let most = votes.values().max().copied()?;
-        candidates.into_iter().find(|name| votes.get(name) == Some(&most)).map(ToOwned::to_owned)
+        let max_votes = votes.values().max().copied()?;
+        candidates
+            .into_iter()
+            .find(|name| votes.get(name) == Some(&max_votes))
+            .map(ToOwned::to_owned)
     }
 
     /// The subscribed topics of all members. `None` unless the protocol type is `consumer` and

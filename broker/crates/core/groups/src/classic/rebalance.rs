@@ -154,7 +154,7 @@ impl Group {
             if let Some(member) = self.members.get_mut(id) {
                 member.is_new = false;
                 if let Some(ticket) = member.joining.take() {
-                    context.step.replies.push((ticket, Reply::Join(response)));
+                    context.output.replies.push((ticket, Reply::Join(response)));
                 }
             }
             self.renew_session(id, context.now_ms, context.timers);

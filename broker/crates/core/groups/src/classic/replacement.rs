@@ -42,10 +42,10 @@ impl Group {
         let Some(mut member) = self.members.remove(replaced) else { return };
         let error = GroupError::FencedInstanceId;
         if let Some(ticket) = member.joining.take() {
-            context.step.replies.push((ticket, Reply::Join(join_error(error, replaced))));
+            context.output.replies.push((ticket, Reply::Join(join_error(error, replaced))));
         }
         if let Some(ticket) = member.syncing.take() {
-            context.step.replies.push((ticket, Reply::Sync(sync_error(error))));
+            context.output.replies.push((ticket, Reply::Sync(sync_error(error))));
         }
         if let Some(instance_id) = &member.instance_id {
             self.static_members.insert(instance_id.clone(), member_id.to_owned());
@@ -84,7 +84,7 @@ impl Group {
             member.joining = None;
         }
         self.write(context)?;
-        context.step.replies.push((joining.ticket, Reply::Join(response)));
+        context.output.replies.push((joining.ticket, Reply::Join(response)));
         Ok(())
     }
 }

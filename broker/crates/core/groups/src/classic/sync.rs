@@ -38,7 +38,7 @@ impl Group {
                 self.mark_synced(&request.member_id, context);
                 let member =
                     self.members.get(&request.member_id).ok_or(GroupError::UnknownMemberId)?;
-                context.step.replies.push((ticket, Reply::Sync(self.synced(member))));
+                context.output.replies.push((ticket, Reply::Sync(self.synced(member))));
                 Ok(())
             }
         }
@@ -49,7 +49,7 @@ impl Group {
         for member in self.members.values_mut() {
             member.assignment = Bytes::new();
             if let Some(ticket) = member.syncing.take() {
-                context.step.replies.push((ticket, Reply::Sync(sync_error(error))));
+                context.output.replies.push((ticket, Reply::Sync(sync_error(error))));
                 let timer =
                     super::Timer::Session { group: self.id.clone(), member: member.id.clone() };
                 let deadline = context.now_ms + i64::from(member.session_timeout_ms);
@@ -60,9 +60,9 @@ impl Group {
 
     /// Handles expiry of the sync timer: removes the members that have not synced and rebalances.
     pub(crate) fn sync_expired(&mut self, context: &mut Context<'_>) {
-        let settled =
+        let is_stale_timer =
             !matches!(self.state, ClassicState::CompletingRebalance | ClassicState::Stable);
-        if settled || self.pending_syncs.is_empty() {
+        if is_stale_timer || self.pending_syncs.is_empty() {
             return;
         }
         for member_id in std::mem::take(&mut self.pending_syncs) {
@@ -76,7 +76,7 @@ impl Group {
         let Some(member) = self.members.get_mut(member_id) else { return };
         if let Some(earlier) = member.syncing.replace(ticket) {
             let response = sync_error(GroupError::RebalanceInProgress);
-            context.step.replies.push((earlier, Reply::Sync(response)));
+            context.output.replies.push((earlier, Reply::Sync(response)));
         }
     }
 
@@ -114,7 +114,7 @@ impl Group {
             let Some(member) = self.members.get_mut(&member_id) else { continue };
             if let Some(ticket) = member.syncing.take() {
                 let response = self.synced(&self.members[&member_id]);
-                context.step.replies.push((ticket, Reply::Sync(response)));
+                context.output.replies.push((ticket, Reply::Sync(response)));
             }
             self.renew_session(&member_id, context.now_ms, context.timers);
         }
@@ -122,6 +122,6 @@ impl Group {
 }
 
 /// Whether both values are present and differ. Older request versions omit the value.
-fn differs(requested: Option<&String>, known: Option<&String>) -> bool {
-    requested.is_some_and(|requested| known.is_some_and(|known| requested != known))
+fn differs(requested: Option<&String>, current: Option<&String>) -> bool {
+    requested.is_some_and(|requested| current.is_some_and(|current| requested != current))
 }

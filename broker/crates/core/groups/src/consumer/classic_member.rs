@@ -94,8 +94,8 @@ impl Group {
         let instance_id = request.group_instance_id.as_deref();
         let member = self.classic_member(&request.member_id, instance_id, request.generation_id)?;
         let protocol = member.protocols().first().ok_or(GroupError::UnknownMemberId)?;
-        let differs = |requested: &Option<String>, known: &str| {
-            requested.as_ref().is_some_and(|requested| requested != known)
+        let differs = |requested: &Option<String>, expected: &str| {
+            requested.as_ref().is_some_and(|requested| requested != expected)
         };
         if differs(&request.protocol_type, PROTOCOL_TYPE)
             || differs(&request.protocol_name, &protocol.name)

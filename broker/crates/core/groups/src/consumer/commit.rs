@@ -76,7 +76,7 @@ impl Member {
         mut partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> Result<(), GroupError> {
         let was_assigned = |(topic, partition): (Uuid, i32)| {
-            self.current.epoch_of(topic, partition).is_some_and(|since| epoch >= since)
+            self.current.epoch_of(topic, partition).is_some_and(|assigned_at| epoch >= assigned_at)
         };
         let is_current = epoch == self.current.epoch || is_seeded(Bug::IgnoreEpochsOfCommits);
         if is_current || (epoch < self.current.epoch && partitions.all(was_assigned)) {

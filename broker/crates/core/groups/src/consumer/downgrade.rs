@@ -18,7 +18,7 @@ impl Group {
         let first = self.members.values().next().filter(|_| is_possible)?;
         let is_shared = |name: &str| self.members.values().all(|it| it.metadata(name).is_some());
         let protocol = first.protocols().iter().find(|protocol| is_shared(&protocol.name))?;
-        let of_member = |member| self.to_classic_member(member, &protocol.name, context);
+        let convert_member = |member| self.to_classic_member(member, &protocol.name, context);
         Some(GroupMetadata {
             protocol_type: PROTOCOL_TYPE.to_owned(),
             // Use the generation that members already have, so that their heartbeats get
@@ -27,7 +27,7 @@ impl Group {
             protocol: Some(protocol.name.clone()),
             leader: Some(first.id.clone()),
             current_state_timestamp: context.wall_ms(),
-            members: self.members.values().map(of_member).collect(),
+            members: self.members.values().map(convert_member).collect(),
         })
     }
 

@@ -15,7 +15,7 @@ use crate::error::GroupError;
 use crate::output::Client;
 
 /// The first version in which clients generate their member id (KIP-1082).
-const OWN_MEMBER_ID_SINCE: i16 = 1;
+const CLIENT_MEMBER_ID_SINCE: i16 = 1;
 /// Sentinel member epochs: join, leave, and temporary leave of a static member.
 const JOIN_EPOCH: i32 = 0;
 const LEAVE_EPOCH: i32 = -1;
@@ -37,7 +37,7 @@ pub(crate) fn check_request(
     config: &Config,
 ) -> Result<(), GroupError> {
     let epoch = request.member_epoch;
-    let needs_id = version >= OWN_MEMBER_ID_SINCE || epoch > JOIN_EPOCH || epoch == LEAVE_EPOCH;
+    let needs_id = version >= CLIENT_MEMBER_ID_SINCE || epoch > JOIN_EPOCH || epoch == LEAVE_EPOCH;
     let names = [&request.instance_id, &request.rack_id];
     if request.group_id.is_empty()
         || (needs_id && request.member_id.is_empty())
@@ -79,7 +79,7 @@ impl Group {
         let request = heartbeat.request;
         self.check_capacity(heartbeat.member_id, request.instance_id.as_deref(), context.config)?;
         let owned = request.topic_partitions.as_deref().map(partitions);
-        let change = self.change_of(heartbeat, owned.as_ref())?;
+        let change = self.member_update(heartbeat, owned.as_ref())?;
         let member = self.advance(&change, owned.as_ref(), context, changes)?;
         let is_complete = request.rebalance_timeout_ms != -1
             && (request.subscribed_topic_names.is_some()
@@ -113,12 +113,12 @@ impl Group {
             && client.id == subscription.client_id
             && client.host == subscription.client_host
             && !member.is_classic();
-        let is_settled = request.member_epoch == member.current.epoch
+        let is_reconciled = request.member_epoch == member.current.epoch
             && member.current.has_reached(self.target_epoch)
             && self.target_epoch >= self.epoch
             && self.topics_version == Some(context.cluster.topics_version())
             && !self.has_matching_due(context);
-        (is_unchanged && is_settled).then(|| self.response(member, context))
+        (is_unchanged && is_reconciled).then(|| self.response(member, context))
     }
 
     fn response(
@@ -152,7 +152,7 @@ impl Group {
         Err(GroupError::GroupMaxSizeReached)
     }
 
-    fn change_of(
+    fn member_update(
         &self,
         heartbeat: HeartbeatInput<'_>,
         owned: Option<&Partitions>,
@@ -238,14 +238,14 @@ fn updated(member: &Member, heartbeat: HeartbeatInput<'_>) -> Member {
     subscription.client_id.clone_from(&client.id);
     subscription.client_host.clone_from(&client.host);
     subscription.classic_member_metadata = None;
-    for (known, requested) in [
+    for (field, requested) in [
         (&mut subscription.instance_id, &request.instance_id),
         (&mut subscription.rack_id, &request.rack_id),
         (&mut subscription.subscribed_topic_regex, &request.subscribed_topic_regex),
         (&mut subscription.server_assignor, &request.server_assignor),
     ] {
         if requested.is_some() {
-            known.clone_from(requested);
+            field.clone_from(requested);
         }
     }
     if request.rebalance_timeout_ms != -1 {

@@ -55,7 +55,7 @@ impl Group {
         current.state = MemberState::Stable;
         current.revoking = OwnedPartitions::new();
         // Let the replacement commit offsets from its first epoch.
-        current.assigned.values_mut().flat_map(BTreeMap::values_mut).for_each(|since| *since = 0);
+        current.assigned.values_mut().flat_map(BTreeMap::values_mut).for_each(|epoch| *epoch = 0);
         changes.records.push(ConsumerRecord::Current(member_id.to_owned(), Some(current)));
     }
 

@@ -45,7 +45,7 @@ impl Member {
 
     /// The member's metadata for a classic protocol.
     pub(super) fn metadata(&self, protocol: &str) -> Option<&Bytes> {
-        let protocol = self.protocols().iter().find(|known| known.name == protocol)?;
+        let protocol = self.protocols().iter().find(|entry| entry.name == protocol)?;
         Some(&protocol.metadata)
     }
 }

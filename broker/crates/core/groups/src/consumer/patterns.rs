@@ -78,9 +78,9 @@ impl Group {
         };
         let is_stale = self.is_stale(context);
         let is_due = |pattern: &&str| is_stale || !self.matched.contains_key(*pattern);
-        let known = self.patterns.names().filter(|it| is_due(it) && !is_dropped(it));
+        let existing = self.patterns.names().filter(|it| is_due(it) && !is_dropped(it));
         let new = after.pattern().filter(|_| is_new);
-        known.chain(new).map(ToOwned::to_owned).collect()
+        existing.chain(new).map(ToOwned::to_owned).collect()
     }
 
     /// Whether the next heartbeat must trigger pattern resolution.
@@ -120,15 +120,16 @@ impl Group {
         let mut topics = self.topics.clone();
         let mut has_changed = false;
         for (pattern, names) in matches {
-            let known = self.matched.get(&pattern).map(|known| &known.topics);
+            let existing = self.matched.get(&pattern).map(|existing| &existing.topics);
             // All members may have unsubscribed in the meantime.
-            if self.patterns.of(&pattern) == 0 || known == Some(&names) {
+            if self.patterns.of(&pattern) == 0 || existing == Some(&names) {
                 continue;
             }
-            has_changed |=
-                known.is_some() || !names.is_empty() || self.has_stale_targets(&pattern, context);
+            has_changed |= existing.is_some()
+                || !names.is_empty()
+                || self.has_stale_targets(&pattern, context);
             names.iter().for_each(|topic| topics.add(topic));
-            known.into_iter().flatten().for_each(|topic| topics.remove(topic));
+            existing.into_iter().flatten().for_each(|topic| topics.remove(topic));
             let timestamp = context.wall_ms();
             let matched = MatchedTopics { topics: names, version, timestamp };
             changes.records.push(ConsumerRecord::Pattern(pattern, Some(matched)));

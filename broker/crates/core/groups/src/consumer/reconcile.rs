@@ -101,12 +101,12 @@ fn revoke_unsubscribed(
     subscribed: &BTreeSet<Uuid>,
     owned: Option<&Partitions>,
 ) -> CurrentAssignment {
-    let (assigned, left) = split(&current.assigned, |topic, _| subscribed.contains(topic));
-    if left.is_empty() {
+    let (assigned, unsubscribed) = split(&current.assigned, |topic, _| subscribed.contains(topic));
+    if unsubscribed.is_empty() {
         return current.clone();
     }
     let mut revoking = current.revoking.clone();
-    for (topic, partitions) in left {
+    for (topic, partitions) in unsubscribed {
         revoking.entry(topic).or_default().extend(partitions);
     }
     if !owns_any(owned, &revoking) {
@@ -121,19 +121,19 @@ fn revoke_unsubscribed(
     }
 }
 
-/// Splits `owned` into the partitions that satisfy `keeps` and the rest.
+/// Splits `owned` into the partitions that satisfy `predicate` and the rest.
 fn split(
     owned: &OwnedPartitions,
-    keeps: impl Fn(&Uuid, &i32) -> bool,
+    predicate: impl Fn(&Uuid, &i32) -> bool,
 ) -> (OwnedPartitions, OwnedPartitions) {
-    let (mut kept, mut others) = (OwnedPartitions::new(), OwnedPartitions::new());
+    let (mut matching, mut others) = (OwnedPartitions::new(), OwnedPartitions::new());
     for (topic, partitions) in owned {
-        for (partition, since) in partitions {
-            let side = if keeps(topic, partition) { &mut kept } else { &mut others };
-            side.entry(*topic).or_default().insert(*partition, *since);
+        for (partition, epoch) in partitions {
+            let side = if predicate(topic, partition) { &mut matching } else { &mut others };
+            side.entry(*topic).or_default().insert(*partition, *epoch);
         }
     }
-    (kept, others)
+    (matching, others)
 }
 
 /// Whether the member still owns any of `partitions`. Assumed if it reported nothing.

@@ -42,10 +42,10 @@ impl Group {
         }
         members.insert(&after.id, after);
         let assignor = preferred_assignor(members.values().copied(), context.config);
-        let none = Partitions::new();
+        let empty = Partitions::new();
         let assigned = |member: &Member| {
             let replaced = replaces.as_ref().filter(|_| member.id == after.id);
-            self.targets.get(replaced.unwrap_or(&member.id)).unwrap_or(&none)
+            self.targets.get(replaced.unwrap_or(&member.id)).unwrap_or(&empty)
         };
         let subscriptions = self.subscriptions(&members, assigned, context);
         let mut partitions = Partitions::new();
@@ -61,8 +61,8 @@ impl Group {
             }
         }
         let assignment_timestamp = context.wall_ms();
-        let complete = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
-        changes.records.push(ConsumerRecord::TargetEpoch(Some(complete)));
+        let target_epoch = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
+        changes.records.push(ConsumerRecord::TargetEpoch(Some(target_epoch)));
         MemberTarget { epoch, partitions }
     }
 
@@ -82,13 +82,13 @@ impl Group {
         assigned: impl Fn(&'a Member) -> &'a Partitions,
         context: GroupContext<'_>,
     ) -> Subscriptions<'a> {
-        let mut known = BTreeMap::<(&[String], Option<&str>), usize>::new();
+        let mut set_indexes = BTreeMap::<(&[String], Option<&str>), usize>::new();
         let mut sets: Vec<BTreeSet<Uuid>> = Vec::new();
         let mut topics = BTreeMap::<Uuid, i32>::new();
         let mut subscribers = Vec::with_capacity(members.len());
         for member in members.values().copied() {
             let names = member.subscription.subscribed_topic_names.as_slice();
-            let set = *known.entry((names, member.pattern())).or_insert_with(|| {
+            let set = *set_indexes.entry((names, member.pattern())).or_insert_with(|| {
                 let subscribed = self.subscribed_topics(member, context.cluster);
                 topics.extend(subscribed.iter().map(|topic| (topic.id, topic.partitions)));
                 sets.push(subscribed.iter().map(|topic| topic.id).collect());
@@ -121,6 +121,6 @@ pub(super) fn preferred_assignor<'a>(
         }
     }
     let default = config.consumer.default_assignor();
-    let most = votes.into_iter().max_by_key(|(assignor, votes)| (*votes, *assignor == default));
-    most.map_or(default, |(assignor, _)| assignor)
+    let winner = votes.into_iter().max_by_key(|(assignor, votes)| (*votes, *assignor == default));
+    winner.map_or(default, |(assignor, _)| assignor)
 }

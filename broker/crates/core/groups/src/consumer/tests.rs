@@ -34,27 +34,29 @@ fn send(fixture: &mut Fixture, request: &ConsumerGroupHeartbeatRequest) -> Membe
     if let Some(response) = fixture.coordinator.quiet_heartbeat(request, &client, now_ms) {
         return MemberHeartbeat { response, unmatched: Vec::new() };
     }
-    let (random, mut step) = (Randomness([7; 16]), GroupOutput::default());
-    let result = fixture.coordinator.member_heartbeat(request, &client, random, now_ms, &mut step);
-    fixture.take(step);
+    let (random, mut output) = (Randomness([7; 16]), GroupOutput::default());
+    let result =
+        fixture.coordinator.member_heartbeat(request, &client, random, now_ms, &mut output);
+    fixture.take(output);
     result
 }
 
 fn describe(fixture: &Fixture) -> DescribedGroup {
-    fixture.coordinator.describe_consumer_group(GROUP).expect("a consumer group")
+    fixture.coordinator.describe_consumer_group(GROUP).expect("consumer group should exist")
 }
 
 /// Asserts that replaying the log reproduces the in-memory state.
 fn check_log(fixture: &Fixture) {
     let mut replayed = fixture.replayed();
     replayed.set_cluster(Arc::new(Topics { version: 1, topics: vec![("t", 4), ("u", 2)] }));
-    let replayed = replayed.describe_consumer_group(GROUP).expect("in the log");
-    let known = describe(fixture);
+    let replayed =
+        replayed.describe_consumer_group(GROUP).expect("replay should restore the group");
+    let live = describe(fixture);
     assert_eq!(
         (replayed.group_epoch, &replayed.group_state),
-        (known.group_epoch, &known.group_state)
+        (live.group_epoch, &live.group_state)
     );
-    assert_eq!(replayed.members, known.members);
+    assert_eq!(replayed.members, live.members);
 }
 
 /// A consumer that follows the coordinator's instructions.

@@ -81,13 +81,13 @@ impl Coordinator {
     /// # Errors
     ///
     /// Fails with GROUP_ID_NOT_FOUND or NON_EMPTY_GROUP.
-    pub fn delete_group(&mut self, name: &str, step: &mut GroupOutput) -> Result<(), GroupError> {
+    pub fn delete_group(&mut self, name: &str, output: &mut GroupOutput) -> Result<(), GroupError> {
         let group = self.group(name).ok_or(GroupError::GroupIdNotFound)?;
         group.check_delete()?;
         let tombstones = group.tombstones(name).map_err(|_| GroupError::InvalidRequest)?;
         let removed = self.offsets.remove_where(name, |_, _, _| true);
-        step.records.extend(removed.map_err(|_| GroupError::InvalidRequest)?);
-        step.records.extend(tombstones);
+        output.records.extend(removed.map_err(|_| GroupError::InvalidRequest)?);
+        output.records.extend(tombstones);
         let (group, timers) = self.group_and_timers(name)?;
         group.cancel_timers(timers);
         self.remove_group(name);

@@ -59,12 +59,12 @@ impl Coordinator {
         client: &Client,
         random: Randomness,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> MemberHeartbeat {
         let checked = consumer::check_request(request, client.version, &self.config);
         let result = checked.and_then(|()| match request.member_epoch {
-            0.. => self.join_or_heartbeat(request, client, random, now_ms, step),
-            _ => self.leave_consumer_group(request, now_ms, step),
+            0.. => self.join_or_heartbeat(request, client, random, now_ms, output),
+            _ => self.leave_consumer_group(request, now_ms, output),
         });
         result.unwrap_or_else(|error| MemberHeartbeat {
             response: ConsumerGroupHeartbeatResponse {
@@ -88,12 +88,12 @@ impl Coordinator {
         matches: BTreeMap<String, Vec<String>>,
         version: i64,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let changes = find(&self.groups, name)?.take_matches(matches, version, context);
         let records = self.encode(name, &changes.records);
-        step.records.extend(records.map_err(|_| GroupError::InvalidRegularExpression)?);
+        output.records.extend(records.map_err(|_| GroupError::InvalidRegularExpression)?);
         self.execute(name, changes, None, now_ms);
         Ok(())
     }
@@ -104,7 +104,7 @@ impl Coordinator {
         client: &Client,
         random: Randomness,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<MemberHeartbeat, GroupError> {
         let name = &request.group_id;
         let new_id = random.member_id(&client.id);
@@ -120,9 +120,9 @@ impl Coordinator {
         let (member, response) = group.heartbeat(heartbeat, context, &mut changes)?;
         let records = self.encode(name, &changes.records)?;
         if let Some(conversion) = conversion {
-            self.convert(name, conversion, now_ms, step);
+            self.convert(name, conversion, now_ms, output);
         }
-        step.records.extend(records);
+        output.records.extend(records);
         let unmatched = changes.unmatched.clone();
         self.execute(name, changes, Some(&member), now_ms);
         Ok(MemberHeartbeat { response, unmatched })
@@ -132,7 +132,7 @@ impl Coordinator {
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<MemberHeartbeat, GroupError> {
         let name = &request.group_id;
         let group = find(&self.groups, name)?;
@@ -142,11 +142,11 @@ impl Coordinator {
             let mut changes = GroupUpdate::default();
             group.leave_temporarily(&member, &mut changes);
             let timer = group.rebalance_timer(&member);
-            step.records.extend(self.encode(name, &changes.records)?);
+            output.records.extend(self.encode(name, &changes.records)?);
             self.timers.cancel(&timer);
             self.execute(name, changes, None, now_ms);
         } else {
-            self.remove_consumer_members(name, std::slice::from_ref(&member), now_ms, step);
+            self.remove_consumer_members(name, std::slice::from_ref(&member), now_ms, output);
         }
         let response = ConsumerGroupHeartbeatResponse {
             member_id: Some(member),
@@ -161,7 +161,7 @@ impl Coordinator {
         &mut self,
         joining: &JoinAttempt<'_>,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let JoinAttempt { request, client, ticket, random } = *joining;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
@@ -174,7 +174,7 @@ impl Coordinator {
         if is_new && is_dynamic && client.version >= MEMBER_ID_REQUIRED_SINCE {
             // No pending member is tracked, because any id is accepted on the next join.
             let response = join_error(GroupError::MemberIdRequired, member_id);
-            step.replies.push((ticket, Reply::Join(response)));
+            output.replies.push((ticket, Reply::Join(response)));
             return Ok(());
         }
         let mut changes = GroupUpdate::default();
@@ -182,12 +182,12 @@ impl Coordinator {
         // Patterns are resolved only with the ACLs of a consumer-protocol member.
         changes.unmatched.clear();
         let timer = group.rebalance_timer(&member.id);
-        step.records.extend(self.encode(&request.group_id, &changes.records)?);
+        output.records.extend(self.encode(&request.group_id, &changes.records)?);
         self.execute(&request.group_id, changes, Some(&member), now_ms);
         let timeout_ms = i64::from(member.subscription.rebalance_timeout_ms);
         self.timers.schedule(timer, now_ms + timeout_ms);
-        step.replies.push((ticket, Reply::Join(response)));
-        self.downgrade(&request.group_id, now_ms, step);
+        output.replies.push((ticket, Reply::Join(response)));
+        self.downgrade(&request.group_id, now_ms, output);
         Ok(())
     }
 
@@ -197,7 +197,7 @@ impl Coordinator {
         request: &SyncGroupRequest,
         ticket: Ticket,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id)?;
@@ -210,7 +210,7 @@ impl Coordinator {
             Ok(response) => {
                 self.timers.cancel(&timer);
                 group.renew_session(member, context, &mut self.timers);
-                step.replies.push((ticket, Reply::Sync(response)));
+                output.replies.push((ticket, Reply::Sync(response)));
                 Ok(())
             }
             Err(error) => {
@@ -247,7 +247,7 @@ impl Coordinator {
         name: &str,
         leaving: &[MemberIdentity],
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Vec<Result<(), GroupError>> {
         let Ok(group) = find(&self.groups, name) else {
             return vec![Err(GroupError::UnknownMemberId); leaving.len()];
@@ -259,7 +259,7 @@ impl Coordinator {
             Ok(())
         };
         let outcomes = leaving.iter().map(leave).collect();
-        self.remove_consumer_members(name, &members, now_ms, step);
+        self.remove_consumer_members(name, &members, now_ms, output);
         outcomes
     }
 
@@ -269,7 +269,7 @@ impl Coordinator {
         name: &str,
         members: &[String],
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
@@ -279,9 +279,9 @@ impl Coordinator {
         }
         let records = self.encode(name, &changes.records);
         debug_assert!(records.is_ok(), "tombstones and an epoch fit in records");
-        step.records.extend(records.unwrap_or_default());
+        output.records.extend(records.unwrap_or_default());
         self.execute(name, changes, None, now_ms);
-        self.downgrade(name, now_ms, step);
+        self.downgrade(name, now_ms, output);
     }
 
     pub(super) fn is_consumer_group(&self, name: &str) -> bool {
@@ -304,13 +304,13 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let tombstones = self.groups.get(name).map(|group| group.tombstones(name)).transpose();
         let tombstones = tombstones.map_err(|_| GroupError::InvalidGroupId)?;
-        step.records.extend(tombstones.into_iter().flatten());
+        output.records.extend(tombstones.into_iter().flatten());
         self.groups.insert(name.to_owned(), Group::Classic(classic::Group::new(name)));
-        let (group, mut context) = self.classic_and_context(name, now_ms, step)?;
+        let (group, mut context) = self.classic_and_context(name, now_ms, output)?;
         group.write_created(&mut context);
         Ok(())
     }
@@ -335,19 +335,25 @@ impl Coordinator {
     }
 
     /// Installs the consumer group. Classic members with pending requests must rejoin.
-    fn convert(&mut self, name: &str, conversion: Conversion, now_ms: i64, step: &mut GroupOutput) {
+    fn convert(
+        &mut self,
+        name: &str,
+        conversion: Conversion,
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) {
         if let Some(mut classic) = self.groups.remove(name) {
             classic.cancel_timers(&mut self.timers);
-            classic.fail_waiting(GroupError::RebalanceInProgress, step);
+            classic.fail_waiting(GroupError::RebalanceInProgress, output);
         }
         let Conversion { group, records } = conversion;
-        step.records.extend(records);
+        output.records.extend(records);
         self.groups.insert(name.to_owned(), Group::Consumer(group));
         self.start_consumer_timers(name, now_ms);
     }
 
     /// Converts a consumer group to a classic group if all members use the classic protocol.
-    fn downgrade(&mut self, name: &str, now_ms: i64, step: &mut GroupOutput) {
+    fn downgrade(&mut self, name: &str, now_ms: i64, output: &mut GroupOutput) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
         let Some(metadata) = group.to_classic(context) else { return };
@@ -360,11 +366,11 @@ impl Coordinator {
         }
         let needs_rebalance = group.needs_rebalance();
         group.cancel_timers(&mut self.timers);
-        step.records.extend(tombstones);
-        step.records.push(group_record);
+        output.records.extend(tombstones);
+        output.records.push(group_record);
         let classic = classic::Group::from_metadata(name, &metadata);
         self.groups.insert(name.to_owned(), Group::Classic(classic));
-        if let Ok((classic, mut context)) = self.classic_and_context(name, now_ms, step) {
+        if let Ok((classic, mut context)) = self.classic_and_context(name, now_ms, output) {
             classic.converted(needs_rebalance, &mut context);
         }
     }
@@ -382,12 +388,12 @@ impl Coordinator {
             let is_rebalance = matches!(record, ConsumerRecord::Group(Some(_)));
             self.events.consumer_rebalances += u64::from(is_rebalance);
         }
-        let current = |member: &Member| group.member(&member.id).map(|known| &known.current);
-        let has_moved = member.is_some_and(|member| current(member) != Some(&member.current));
+        let current = |member: &Member| group.member(&member.id).map(|stored| &stored.current);
+        let has_changed = member.is_some_and(|member| current(member) != Some(&member.current));
         group.execute(changes, context);
         if let Some(member) = member {
             group.renew_session(member, context, &mut self.timers);
-            if has_moved {
+            if has_changed {
                 group.update_rebalance_timer(member, context, &mut self.timers);
             }
         }

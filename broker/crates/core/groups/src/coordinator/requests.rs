@@ -28,18 +28,19 @@ impl Coordinator {
         ticket: Ticket,
         random: Randomness,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         let joining = JoinAttempt { request, client, ticket, random };
         let outcome = self.check_join(request).and_then(|()| {
             if self.has_consumer_members(&request.group_id) {
-                return self.join_consumer_group(&joining, now_ms, step);
+                return self.join_consumer_group(&joining, now_ms, output);
             }
             if self.has_streams_members(&request.group_id) {
                 return Err(GroupError::InconsistentGroupProtocol);
             }
-            let created = self.prepare_group(request, now_ms, step)?;
-            let (group, mut context) = self.classic_and_context(&request.group_id, now_ms, step)?;
+            let created = self.prepare_group(request, now_ms, output)?;
+            let (group, mut context) =
+                self.classic_and_context(&request.group_id, now_ms, output)?;
             let joined = group.join(&joining, &mut context);
             match (created, &joined) {
                 (true, Ok(())) => group.write_created(&mut context),
@@ -50,7 +51,7 @@ impl Coordinator {
         });
         if let Err(error) = outcome {
             let response = join_error(error, &request.member_id);
-            step.replies.push((ticket, Reply::Join(response)));
+            output.replies.push((ticket, Reply::Join(response)));
         }
     }
 
@@ -61,29 +62,30 @@ impl Coordinator {
         request: &SyncGroupRequest,
         ticket: Ticket,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         let outcome = non_empty(&request.group_id).and_then(|()| {
             if self.is_consumer_group(&request.group_id) {
-                return self.sync_consumer_group(request, ticket, now_ms, step);
+                return self.sync_consumer_group(request, ticket, now_ms, output);
             }
-            let (group, mut context) = self.classic_and_context(&request.group_id, now_ms, step)?;
+            let (group, mut context) =
+                self.classic_and_context(&request.group_id, now_ms, output)?;
             group.sync(request, ticket, &mut context)
         });
         if let Err(error) = outcome {
-            step.replies.push((ticket, Reply::Sync(sync_error(error))));
+            output.replies.push((ticket, Reply::Sync(sync_error(error))));
         }
     }
 
     /// Handles Heartbeat.
     pub fn heartbeat(&mut self, request: &HeartbeatRequest, now_ms: i64) -> HeartbeatResponse {
-        let mut step = GroupOutput::default();
+        let mut output = GroupOutput::default();
         let outcome = non_empty(&request.group_id).and_then(|()| {
             if self.is_consumer_group(&request.group_id) {
                 return self.classic_member_heartbeat(request, now_ms);
             }
             let (group, mut context) =
-                self.classic_and_context(&request.group_id, now_ms, &mut step)?;
+                self.classic_and_context(&request.group_id, now_ms, &mut output)?;
             group.heartbeat(request, &mut context)
         });
         HeartbeatResponse {
@@ -98,7 +100,7 @@ impl Coordinator {
         request: &LeaveGroupRequest,
         version: i16,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> LeaveGroupResponse {
         let mut response = LeaveGroupResponse::default();
         if let Err(error) = non_empty(&request.group_id) {
@@ -114,9 +116,9 @@ impl Coordinator {
             &single
         };
         let outcomes = if self.is_consumer_group(&request.group_id) {
-            self.remove_from_consumer_group(&request.group_id, leaving, now_ms, step)
+            self.remove_from_consumer_group(&request.group_id, leaving, now_ms, output)
         } else {
-            match self.classic_and_context(&request.group_id, now_ms, step) {
+            match self.classic_and_context(&request.group_id, now_ms, output) {
                 Ok((group, mut context)) => group.leave(leaving, &mut context),
                 Err(error) => vec![Err(error); leaving.len()],
             }
@@ -154,20 +156,20 @@ impl Coordinator {
         &mut self,
         request: &JoinGroupRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<bool, GroupError> {
-        let known = self.groups.get(&request.group_id);
-        if known.is_some_and(|group| group.as_classic().is_some()) {
+        let existing = self.groups.get(&request.group_id);
+        if existing.is_some_and(|group| group.as_classic().is_some()) {
             return Ok(false);
         }
-        if known.is_some_and(|group| group.as_share().is_some()) {
+        if existing.is_some_and(|group| group.as_share().is_some()) {
             return Err(GroupError::InconsistentGroupProtocol);
         }
         if !request.member_id.is_empty() {
             return Err(GroupError::UnknownMemberId);
         }
-        if known.is_some() {
-            self.replace_by_classic(&request.group_id, now_ms, step)?;
+        if existing.is_some() {
+            self.replace_by_classic(&request.group_id, now_ms, output)?;
             return Ok(false);
         }
         self.check_capacity(&request.group_id)?;

@@ -19,7 +19,7 @@ use crate::record::{self, Record, ShareRecord};
 use crate::share::{self, GroupUpdate};
 
 /// Sentinel start offset: the partition leader applies `share.auto.offset.reset`.
-const UNDECIDED: i64 = -1;
+const UNINITIALIZED_OFFSET: i64 = -1;
 
 /// The result of a ShareGroupHeartbeat.
 #[derive(Debug, Default)]
@@ -61,11 +61,11 @@ impl Coordinator {
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> ShareHeartbeat {
         let result = share::check_request(request).and_then(|()| match request.member_epoch {
-            0.. => self.share_join_or_heartbeat(request, client, now_ms, step),
-            _ => self.leave_share_group(request, now_ms, step),
+            0.. => self.share_join_or_heartbeat(request, client, now_ms, output),
+            _ => self.leave_share_group(request, now_ms, output),
         });
         result.unwrap_or_else(|error| ShareHeartbeat {
             response: ShareGroupHeartbeatResponse {
@@ -89,12 +89,12 @@ impl Coordinator {
         initialized: &Partitions,
         rejected: &Partitions,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish(initialized);
         states.abandon(rejected);
-        self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)
+        self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)
     }
 
     pub(super) fn is_share_group(&self, name: &str) -> bool {
@@ -113,14 +113,14 @@ impl Coordinator {
         name: &str,
         member: &str,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
         let changes = group.remove_member(member, context)?;
         let timer = group.session_timer(member);
         self.timers.cancel(&timer);
-        self.execute_share(name, changes, now_ms, step)
+        self.execute_share(name, changes, now_ms, output)
     }
 
     fn share_join_or_heartbeat(
@@ -128,7 +128,7 @@ impl Coordinator {
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<ShareHeartbeat, GroupError> {
         let name = &request.group_id;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
@@ -140,8 +140,9 @@ impl Coordinator {
             find(&self.groups, name)?.heartbeat(request, client, context, &mut changes)?
         };
         let uninitialized = changes.uninitialized.iter();
-        let start_offsets = uninitialized.map(|(topic, it)| (*topic, undecided(it))).collect();
-        self.execute_share(name, changes, now_ms, step)?;
+        let start_offsets =
+            uninitialized.map(|(topic, it)| (*topic, uninitialized_offsets(it))).collect();
+        self.execute_share(name, changes, now_ms, output)?;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
         group.renew_session(&request.member_id, context, &mut self.timers);
@@ -153,9 +154,9 @@ impl Coordinator {
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<ShareHeartbeat, GroupError> {
-        self.remove_share_member(&request.group_id, &request.member_id, now_ms, step)?;
+        self.remove_share_member(&request.group_id, &request.member_id, now_ms, output)?;
         let response = ShareGroupHeartbeatResponse {
             member_id: Some(request.member_id.clone()),
             member_epoch: request.member_epoch,
@@ -170,11 +171,11 @@ impl Coordinator {
         name: &str,
         changes: GroupUpdate,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let encode = |record: &ShareRecord| self.check_record_size(record::share(name, record));
         let records: Result<Vec<Record>, _> = changes.records.iter().map(encode).collect();
-        step.records.extend(records?);
+        output.records.extend(records?);
         let is_rebalance =
             changes.records.iter().any(|record| matches!(record, ShareRecord::Group(Some(_))));
         self.events.share_rebalances += u64::from(is_rebalance);
@@ -195,6 +196,6 @@ fn find<'a>(
     groups.get(name).and_then(Group::as_share).ok_or(GroupError::GroupIdNotFound)
 }
 
-fn undecided(partitions: &BTreeSet<i32>) -> BTreeMap<i32, i64> {
-    partitions.iter().map(|number| (*number, UNDECIDED)).collect()
+fn uninitialized_offsets(partitions: &BTreeSet<i32>) -> BTreeMap<i32, i64> {
+    partitions.iter().map(|number| (*number, UNINITIALIZED_OFFSET)).collect()
 }

@@ -160,8 +160,13 @@ impl Simulation {
         let member = &mut self.members[index];
         member.stable = true;
         let text = String::from_utf8(assignment.to_vec()).unwrap();
-        let (generation, owner) = text.split_once(':').expect("an assignment of the leader");
-        assert_eq!(generation, member.generation.to_string(), "generations are mixed");
+        let (generation, owner) =
+            text.split_once(':').expect("assignment should be `generation:member`");
+        assert_eq!(
+            generation,
+            member.generation.to_string(),
+            "assignment is from another generation"
+        );
         match &member.instance {
             Some(instance) => assert!(owner.starts_with(instance.as_str())),
             None => assert_eq!(owner, member.id),
@@ -190,13 +195,13 @@ impl Simulation {
     fn restart(&mut self) {
         let next = self.fixture.replayed();
         let before = std::mem::replace(&mut self.fixture.coordinator, next);
-        let step = before.unload();
-        assert!(step.records.is_empty());
-        self.fixture.take(step);
-        let mut step = crate::GroupOutput::default();
+        let output = before.unload();
+        assert!(output.records.is_empty());
+        self.fixture.take(output);
+        let mut output = crate::GroupOutput::default();
         let now_ms = self.fixture.now_ms;
-        self.fixture.coordinator.loaded(now_ms, &mut step);
-        self.fixture.take(step);
+        self.fixture.coordinator.loaded(now_ms, &mut output);
+        self.fixture.take(output);
     }
 
     fn check_log(&self) {
@@ -222,7 +227,7 @@ impl Simulation {
     }
 
     /// Runs without faults and asserts that all clients converge on one generation.
-    fn settle(&mut self) {
+    fn run_until_stable(&mut self) {
         let end = self.fixture.now_ms + CONVERGENCE_MS;
         while self.fixture.now_ms < end {
             for index in 0..CLIENTS {
@@ -250,7 +255,7 @@ proptest! {
             simulation.apply(event);
             simulation.check_log();
         }
-        simulation.settle();
+        simulation.run_until_stable();
         simulation.check_log();
     }
 }

@@ -60,11 +60,11 @@ impl Coordinator {
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> StreamsHeartbeat {
         let result = check_request(request).and_then(|()| match request.member_epoch {
-            LEAVE_EPOCH => self.leave_streams_group(request, now_ms, step),
-            _ => self.streams_join_or_heartbeat(request, client, now_ms, step),
+            LEAVE_EPOCH => self.leave_streams_group(request, now_ms, output),
+            _ => self.streams_join_or_heartbeat(request, client, now_ms, output),
         });
         result.unwrap_or_else(|error| StreamsHeartbeat {
             response: StreamsGroupHeartbeatResponse {
@@ -90,7 +90,7 @@ impl Coordinator {
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<StreamsHeartbeat, GroupError> {
         let name = &request.group_id;
         let created = self.new_streams_group(name, request.member_epoch == 0)?;
@@ -108,9 +108,9 @@ impl Coordinator {
         let (member, response) = group.heartbeat(heartbeat, context, &mut changes)?;
         let records = self.encode_streams(name, &changes.records)?;
         if let Some(created) = created {
-            self.insert_streams_group(name, created, step)?;
+            self.insert_streams_group(name, created, output)?;
         }
-        step.records.extend(records);
+        output.records.extend(records);
         if let Some(delay_ms) = delay_ms {
             self.timers.schedule_once(timer, now_ms + i64::from(delay_ms));
         }
@@ -122,7 +122,7 @@ impl Coordinator {
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<StreamsHeartbeat, GroupError> {
         let (name, member) = (&request.group_id, &request.member_id);
         let group = find(&self.groups, name)?;
@@ -131,7 +131,7 @@ impl Coordinator {
         if request.shutdown_application {
             changes.request_shutdown(member);
         }
-        self.write_streams(name, changes, now_ms, step);
+        self.write_streams(name, changes, now_ms, output);
         let response = StreamsGroupHeartbeatResponse {
             member_id: member.clone(),
             member_epoch: request.member_epoch,
@@ -146,19 +146,24 @@ impl Coordinator {
         name: &str,
         member: &str,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         let Ok(group) = find(&self.groups, name) else { return };
         let changes = group.remove_member(member);
-        self.write_streams(name, changes, now_ms, step);
+        self.write_streams(name, changes, now_ms, output);
     }
 
     /// Computes the first assignment after the initial rebalance delay.
-    pub(super) fn assign_streams_group(&mut self, name: &str, now_ms: i64, step: &mut GroupOutput) {
+    pub(super) fn assign_streams_group(
+        &mut self,
+        name: &str,
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let Ok(group) = find(&self.groups, name) else { return };
         let changes = group.assign_first(context);
-        self.write_streams(name, changes, now_ms, step);
+        self.write_streams(name, changes, now_ms, output);
     }
 
     pub(super) fn is_streams_group(&self, name: &str) -> bool {
@@ -201,12 +206,12 @@ impl Coordinator {
         &mut self,
         name: &str,
         group: streams::Group,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if let Some(former) = self.groups.get(name) {
             let tombstones = former.tombstones(name).map_err(|_| GroupError::InvalidGroupId)?;
             former.cancel_timers(&mut self.timers);
-            step.records.extend(tombstones);
+            output.records.extend(tombstones);
         }
         self.groups.insert(name.to_owned(), Group::Streams(group));
         Ok(())
@@ -218,12 +223,12 @@ impl Coordinator {
         name: &str,
         changes: GroupUpdate,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         // If a member's tasks do not fit in a record, leave the group unchanged. Later heartbeats
         // retry and return the error.
         let Ok(records) = self.encode_streams(name, &changes.records) else { return };
-        step.records.extend(records);
+        output.records.extend(records);
         self.execute_streams(name, changes, None, now_ms);
     }
 
@@ -246,12 +251,12 @@ impl Coordinator {
             let is_rebalance = matches!(record, StreamsRecord::Group(Some(_)));
             self.events.streams_rebalances += u64::from(is_rebalance);
         }
-        let current = |member: &Member| group.member(&member.id).map(|known| &known.current);
-        let has_moved = member.is_some_and(|member| current(member) != Some(&member.current));
+        let current = |member: &Member| group.member(&member.id).map(|stored| &stored.current);
+        let has_changed = member.is_some_and(|member| current(member) != Some(&member.current));
         group.execute(changes);
         if let Some(member) = member {
             group.renew_session(&member.id, context, &mut self.timers);
-            if has_moved {
+            if has_changed {
                 group.update_rebalance_timer(member, context, &mut self.timers);
             }
         }

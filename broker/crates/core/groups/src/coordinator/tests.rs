@@ -50,7 +50,7 @@ fn groups_offsets_and_rebalances_are_counted() {
 }
 
 #[test]
-fn an_unknown_group_is_dead_or_an_error_in_newer_versions() {
+fn describes_unknown_group_by_version() {
     let fixture = Fixture::new();
     let old = fixture.coordinator.describe_group("ghost", 5);
     assert_eq!((old.group_state.as_str(), old.error_code), ("Dead", ErrorCode::NONE));
@@ -60,18 +60,18 @@ fn an_unknown_group_is_dead_or_an_error_in_newer_versions() {
 }
 
 #[test]
-fn a_group_is_deleted_only_when_empty_and_with_its_offsets() {
+fn deletes_only_empty_group_with_offsets() {
     let mut fixture = Fixture::new();
-    let mut step = GroupOutput::default();
-    let gone = fixture.coordinator.delete_group(GROUP, &mut step);
+    let mut output = GroupOutput::default();
+    let gone = fixture.coordinator.delete_group(GROUP, &mut output);
     assert_eq!(gone, Err(GroupError::GroupIdNotFound));
     let members = fixture.stable(1);
     fixture.commit(&members[0], 1, 5);
-    let alive = fixture.coordinator.delete_group(GROUP, &mut step);
+    let alive = fixture.coordinator.delete_group(GROUP, &mut output);
     assert_eq!(alive, Err(GroupError::NonEmptyGroup));
     fixture.leave(&[(&members[0], None)]);
-    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
-    fixture.take(step);
+    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
+    fixture.take(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.coordinator.offsets_len()), (0, 0));
     let replayed = fixture.replayed();
     assert_eq!((replayed.groups_len(), replayed.offsets_len()), (0, 0));
@@ -82,9 +82,9 @@ fn restart_keeps_live_members_and_expires_others() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     fixture.coordinator = fixture.replayed();
-    let mut step = GroupOutput::default();
-    fixture.coordinator.loaded(fixture.now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    fixture.coordinator.loaded(fixture.now_ms, &mut output);
+    fixture.take(output);
     assert_eq!(fixture.state(), "Stable");
     fixture.wait(i64::from(SESSION_MS) - 1);
     assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::NONE);

@@ -69,8 +69,8 @@ impl PendingOffsets {
     /// Topics and partitions for which a transaction may still commit an offset of the group.
     pub(crate) fn of_group(&self, group: &str) -> impl Iterator<Item = (String, i32)> {
         let first = (group.to_owned(), String::new(), i32::MIN);
-        let of_group = self.by_key.range(first..).take_while(move |((of, ..), _)| of == group);
-        of_group.map(|((_, topic, partition), _)| (topic.clone(), *partition))
+        let entries = self.by_key.range(first..).take_while(move |((id, ..), _)| id == group);
+        entries.map(|((_, topic, partition), _)| (topic.clone(), *partition))
     }
 
     /// The pending offsets of a group, with their topics and partitions.
@@ -79,8 +79,8 @@ impl PendingOffsets {
         group: &str,
     ) -> impl Iterator<Item = (&String, i32, &CommittedOffset)> {
         let first = (group.to_owned(), String::new(), i32::MIN);
-        let of_group = self.by_key.range(first..).take_while(move |((of, ..), _)| of == group);
-        of_group.flat_map(|((_, topic, partition), offsets)| {
+        let entries = self.by_key.range(first..).take_while(move |((id, ..), _)| id == group);
+        entries.flat_map(|((_, topic, partition), offsets)| {
             offsets.iter().map(move |(_, offset)| (topic, *partition, offset))
         })
     }

@@ -99,7 +99,7 @@ impl<'a> Translator<'a> {
                 let name = name.strip_prefix('^').unwrap_or(name);
                 let members = ascii_members(name)?;
                 if self.alphabet == Alphabet::Any {
-                    // The engine rejects it if it was built without the table.
+                    // The `regex` crate rejects this class if built without its Unicode table.
                     let open = if is_negated { r"\P{" } else { r"\p{" };
                     self.output.extend([open, name, "}"]);
                     return Some(());
@@ -187,7 +187,7 @@ impl<'a> Translator<'a> {
         if self.skip(r"\") { self.escaped_char() } else { self.take() }
     }
 
-    /// Without Unicode, the engine takes only bytes as members of a class.
+    /// Emits a class member. Without Unicode, the `regex` crate accepts only single bytes.
     fn member(&mut self, member: char) {
         if self.alphabet == Alphabet::Ascii && !member.is_ascii() {
             self.output.push_str(NOT_ASCII);

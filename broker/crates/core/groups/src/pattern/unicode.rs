@@ -1,7 +1,7 @@
 //! The Unicode classes of RE2J, restricted to ASCII. That is exact for topic names, and keeps the
 //! Unicode tables out of the broker.
 
-/// The members of a class without ASCII characters: a byte that no topic name has.
+/// Placeholder for a class without ASCII characters. The byte never occurs in a topic name.
 pub(super) const NOT_ASCII: &str = r"\x80";
 
 /// The general categories and scripts that have no ASCII character.
@@ -17,7 +17,7 @@ const WITHOUT_ASCII: &str = "Cf Co Cs Lm Lo Lt M Mc Me Mn Nl No Pf Pi So Zl Zp \
     Syloti_Nagri Syriac Tagalog Tagbanwa Tai_Le Tai_Tham Tai_Viet Tamil Telugu Thaana Thai \
     Tibetan Tifinagh Ugaritic Unknown Vai Yi";
 
-/// The ASCII members of a class, to be put between brackets; none if RE2J has no such class.
+/// Returns the ASCII members of a class without brackets, or `None` if RE2J lacks the class.
 pub(super) fn ascii_members(name: &str) -> Option<&'static str> {
     Some(match name {
         "Any" => r"\x00-\x7F",
@@ -38,7 +38,7 @@ pub(super) fn ascii_members(name: &str) -> Option<&'static str> {
         "Sk" => r"\^`",
         "Sm" => r"+<=>|\~",
         "Z" | "Zs" => " ",
-        _ if WITHOUT_ASCII.split(' ').any(|known| known == name) => NOT_ASCII,
+        _ if WITHOUT_ASCII.split(' ').any(|class| class == name) => NOT_ASCII,
         _ => return None,
     })
 }

@@ -25,7 +25,7 @@ fn committed() -> CommittedOffset {
 }
 
 #[test]
-fn an_offset_is_written_as_kafka_4_3_writes_it() {
+fn offset_matches_kafka_bytes() {
     let record = offset("g", "t", 7, Some(&committed())).unwrap();
     assert_eq!(hex(&record.key), "0001000167000174 00000007".replace(' ', ""));
     let value = "0004 0000000000000102 00000003 026d 00000000000003e8 00";
@@ -33,14 +33,14 @@ fn an_offset_is_written_as_kafka_4_3_writes_it() {
 }
 
 #[test]
-fn a_topic_id_is_a_tagged_field() {
+fn encodes_topic_id_as_tagged_field() {
     let with_id = CommittedOffset { topic_id: Uuid([0xab; 16]), ..committed() };
     let value = offset("g", "t", 7, Some(&with_id)).unwrap().value.unwrap();
     assert!(hex(&value).ends_with(&format!("010010{}", "ab".repeat(16))));
 }
 
 #[test]
-fn an_offset_with_a_retention_is_version_1() {
+fn encodes_offset_with_expiry_as_v1() {
     let expiring = CommittedOffset { expires_ms: Some(2_000), ..committed() };
     let value = offset("g", "t", 7, Some(&expiring)).unwrap().value.unwrap();
     let expected = "0001 0000000000000102 00016d 00000000000003e8 00000000000007d0";
@@ -48,7 +48,7 @@ fn an_offset_with_a_retention_is_version_1() {
 }
 
 #[test]
-fn a_group_is_written_as_version_3() {
+fn encodes_group_metadata_as_v3() {
     let metadata = GroupMetadata {
         protocol_type: "consumer".into(),
         generation: 2,
@@ -91,7 +91,7 @@ fn offset_record_round_trips() {
 }
 
 #[test]
-fn offsets_of_kafka_0_8_are_read() {
+fn decodes_legacy_offset_commit() {
     let key = Bytes::from_static(&[0, 0, 0, 1, b'g', 0, 1, b't', 0, 0, 0, 7]);
     let mut value = vec![0, 0];
     value.extend(9_i64.to_be_bytes());
@@ -99,13 +99,13 @@ fn offsets_of_kafka_0_8_are_read() {
     value.extend(1_000_i64.to_be_bytes());
     let Decoded::Offset { committed: Some(read), .. } = decode(key, Some(value.into())).unwrap()
     else {
-        panic!("an offset");
+        panic!("expected an offset commit record");
     };
     assert_eq!((read.offset, read.leader_epoch, read.committed_ms), (9, -1, 1_000));
 }
 
 #[test]
-fn unknown_types_and_versions_are_distinguished_from_garbage() {
+fn distinguishes_unknown_from_malformed_records() {
     let newer_group = Bytes::from_static(&[0, 24, 0, 1, b'g']);
     let read = decode(newer_group, Some(Bytes::from_static(&[0, 0, 1, 2]))).unwrap();
     assert_eq!(read, Decoded::Unknown { record_type: 24, version: Some(0) });

@@ -26,13 +26,13 @@ const MEMBER_ID_MAX: usize = 36;
 
 /// Validates the fields that do not depend on group state.
 pub(crate) fn check_request(request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
-    let names_topics = request.subscribed_topic_names.as_ref().is_some_and(|it| !it.is_empty());
+    let has_topics = request.subscribed_topic_names.as_ref().is_some_and(|it| !it.is_empty());
     if request.group_id.is_empty()
         || request.member_id.is_empty()
         || request.member_id.chars().count() > MEMBER_ID_MAX
         || request.rack_id.as_ref().is_some_and(String::is_empty)
         || request.member_epoch < LEAVE_EPOCH
-        || (request.member_epoch == JOIN_EPOCH && !names_topics)
+        || (request.member_epoch == JOIN_EPOCH && !has_topics)
     {
         return Err(GroupError::InvalidRequest);
     }
@@ -49,7 +49,7 @@ impl Group {
         changes: &mut GroupUpdate,
     ) -> Result<ShareGroupHeartbeatResponse, GroupError> {
         let joins = request.member_epoch == JOIN_EPOCH;
-        let before = self.member_of(request, context)?;
+        let before = self.find_or_create(request, context)?;
         let mut member = updated(&before, request, client);
         let is_known = self.members.contains_key(&member.id);
         if !is_known || member.subscription != before.subscription {
@@ -99,12 +99,12 @@ impl Group {
             && request.subscribed_topic_names.is_none()
             && client.id == member.subscription.client_id
             && client.host == member.subscription.client_host;
-        let is_settled = request.member_epoch == member.current.epoch
+        let is_reconciled = request.member_epoch == member.current.epoch
             && member.current.epoch == self.target_epoch
             && self.target_epoch >= self.epoch
             && self.states.initializing.is_empty()
             && self.settled_with == Some(context.cluster.topics_version());
-        (is_unchanged && is_settled).then(|| self.response(member, context))
+        (is_unchanged && is_reconciled).then(|| self.response(member, context))
     }
 
     fn response(&self, member: &Member, context: GroupContext<'_>) -> ShareGroupHeartbeatResponse {
@@ -121,7 +121,7 @@ impl Group {
 
     /// Looks up the sender of a heartbeat, creating the member if it is joining. The previous epoch
     /// is also accepted, because the last response may have been lost.
-    fn member_of(
+    fn find_or_create(
         &self,
         request: &ShareGroupHeartbeatRequest,
         context: GroupContext<'_>,
@@ -178,8 +178,8 @@ impl Group {
         }
         let mut states = self.states.clone();
         for (topic, partitions) in &uninitialized {
-            let known = context.cluster.topic(*topic);
-            states.begin(*topic, known.as_ref().map_or("", |topic| &*topic.name), partitions);
+            let metadata = context.cluster.topic(*topic);
+            states.begin(*topic, metadata.as_ref().map_or("", |topic| &*topic.name), partitions);
         }
         changes.records.push(ShareRecord::States(Some(states)));
         changes.uninitialized = uninitialized;

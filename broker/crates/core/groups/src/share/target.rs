@@ -49,8 +49,8 @@ impl Group {
             }
         }
         let assignment_timestamp = context.wall_ms();
-        let complete = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
-        changes.records.push(ShareRecord::TargetEpoch(Some(complete)));
+        let target_epoch = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
+        changes.records.push(ShareRecord::TargetEpoch(Some(target_epoch)));
         MemberTarget { epoch, partitions }
     }
 
@@ -61,11 +61,11 @@ impl Group {
         context: GroupContext<'_>,
     ) -> ShareSubscriptions<'_> {
         static NONE: Partitions = Partitions::new();
-        let mut known = BTreeMap::<&[String], usize>::new();
+        let mut set_indexes = BTreeMap::<&[String], usize>::new();
         let mut sets: Vec<BTreeSet<Uuid>> = Vec::new();
         let mut subscribers = Vec::with_capacity(members.len());
         for (id, member) in members {
-            let set = *known.entry(member.topics()).or_insert_with(|| {
+            let set = *set_indexes.entry(member.topics()).or_insert_with(|| {
                 let names = member.topics().iter();
                 let topics = names.filter_map(|name| context.cluster.topic_named(name));
                 sets.push(topics.map(|topic| topic.id).collect());

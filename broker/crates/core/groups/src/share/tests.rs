@@ -35,9 +35,9 @@ fn send(fixture: &mut Fixture, request: &ShareGroupHeartbeatRequest) -> ShareHea
     if let Some(response) = fixture.coordinator.quiet_share_heartbeat(request, &client, now_ms) {
         return ShareHeartbeat { response, ..ShareHeartbeat::default() };
     }
-    let mut step = GroupOutput::default();
-    let result = fixture.coordinator.share_heartbeat(request, &client, now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    let result = fixture.coordinator.share_heartbeat(request, &client, now_ms, &mut output);
+    fixture.take(output);
     result
 }
 
@@ -60,16 +60,16 @@ fn initialize(fixture: &mut Fixture, requested: &InitialStates, is_granted: bool
     let none = Partitions::new();
     let (initialized, rejected) =
         if is_granted { (&requested, &none) } else { (&none, &requested) };
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
-    let taken = fixture.coordinator.complete_share_initialization(
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
+    let result = fixture.coordinator.complete_share_initialization(
         GROUP,
         initialized,
         rejected,
         now_ms,
-        &mut step,
+        &mut output,
     );
-    assert_eq!(taken, Ok(()));
-    fixture.take(step);
+    assert_eq!(result, Ok(()));
+    fixture.take(output);
 }
 
 /// A group with a member `a`, which has both partitions; returns its epoch.
@@ -77,26 +77,26 @@ fn with_one_member(fixture: &mut Fixture) -> i32 {
     let joined = join_group(fixture, "a");
     initialize(fixture, &joined.uninitialized, true);
     let response = heartbeat(fixture, "a", joined.response.member_epoch);
-    assert_eq!(numbers(response.assignment.as_ref()), [0, 1]);
+    assert_eq!(partition_ids(response.assignment.as_ref()), [0, 1]);
     response.member_epoch
 }
 
 /// Start offsets for partitions of `t`.
-fn start_offsets(of_partitions: &[(i32, i64)]) -> BTreeMap<Uuid, BTreeMap<i32, i64>> {
-    BTreeMap::from([(id("t"), of_partitions.iter().copied().collect())])
+fn start_offsets(offsets: &[(i32, i64)]) -> BTreeMap<Uuid, BTreeMap<i32, i64>> {
+    BTreeMap::from([(id("t"), offsets.iter().copied().collect())])
 }
 
-fn numbers(assignment: Option<&Assignment>) -> Vec<i32> {
+fn partition_ids(assignment: Option<&Assignment>) -> Vec<i32> {
     let topics = assignment.into_iter().flat_map(|assignment| &assignment.topic_partitions);
     topics.flat_map(|topic| topic.partitions.iter().copied()).collect()
 }
 
 fn describe(fixture: &Fixture) -> DescribedGroup {
-    fixture.coordinator.describe_share_group(GROUP).expect("a share group")
+    fixture.coordinator.describe_share_group(GROUP).expect("share group should exist")
 }
 
 #[test]
-fn a_member_gets_partitions_when_they_have_state() {
+fn assigns_partitions_after_initialization() {
     let mut fixture = start();
     let joined = join_group(&mut fixture, "a");
     assert_eq!(joined.response.error_code, ErrorCode::NONE);
@@ -111,10 +111,10 @@ fn a_member_gets_partitions_when_they_have_state() {
     assert_eq!(response.assignment, Some(Assignment { topic_partitions: vec![all] }));
     let records = fixture.log.len();
     for _ in 0..3 {
-        let again = heartbeat(&mut fixture, "a", response.member_epoch);
-        assert_eq!((again.member_epoch, again.assignment), (response.member_epoch, None));
+        let repeated = heartbeat(&mut fixture, "a", response.member_epoch);
+        assert_eq!((repeated.member_epoch, repeated.assignment), (response.member_epoch, None));
     }
-    assert_eq!(fixture.log.len(), records, "nothing has changed");
+    assert_eq!(fixture.log.len(), records, "unchanged heartbeats should write no records");
 }
 
 #[test]
@@ -123,8 +123,8 @@ fn shares_and_reassigns_partitions() {
     let epoch = with_one_member(&mut fixture);
     for member in ["b", "c"] {
         let joined = join_group(&mut fixture, member);
-        assert!(!numbers(joined.response.assignment.as_ref()).is_empty(), "{member}");
-        assert!(joined.uninitialized.start_offsets.is_empty(), "all have state");
+        assert!(!partition_ids(joined.response.assignment.as_ref()).is_empty(), "{member}");
+        assert!(joined.uninitialized.start_offsets.is_empty(), "should be initialized");
     }
     let full = join_group(&mut fixture, "d").response.error_code;
     assert_eq!(full, ErrorCode::GROUP_MAX_SIZE_REACHED);
@@ -148,7 +148,7 @@ fn shares_and_reassigns_partitions() {
 }
 
 #[test]
-fn each_new_epoch_counts_as_a_rebalance() {
+fn counts_epoch_bumps_as_rebalances() {
     let mut fixture = start();
     with_one_member(&mut fixture);
     let stats = fixture.coordinator.stats();
@@ -165,8 +165,11 @@ fn accepts_only_current_or_previous_epoch() {
     assert_eq!(heartbeat(&mut fixture, "a", epoch - 1).member_epoch, epoch);
     assert_eq!(heartbeat(&mut fixture, "a", epoch + 1).error_code, ErrorCode::FENCED_MEMBER_EPOCH);
     assert_eq!(heartbeat(&mut fixture, "a", epoch - 2).error_code, ErrorCode::FENCED_MEMBER_EPOCH);
-    let again = join_group(&mut fixture, "a").response;
-    assert_eq!((again.member_epoch, numbers(again.assignment.as_ref())), (epoch, vec![0, 1]));
+    let repeated = join_group(&mut fixture, "a").response;
+    assert_eq!(
+        (repeated.member_epoch, partition_ids(repeated.assignment.as_ref())),
+        (epoch, vec![0, 1])
+    );
 }
 
 #[test]
@@ -174,7 +177,7 @@ fn rejects_incomplete_requests() {
     let mut fixture = start();
     let topics = Some(vec!["t".to_owned()]);
     let complete = ShareGroupHeartbeatRequest { subscribed_topic_names: topics, ..request("a", 0) };
-    for wrong in [
+    for invalid in [
         ShareGroupHeartbeatRequest { group_id: String::new(), ..complete.clone() },
         ShareGroupHeartbeatRequest { member_id: String::new(), ..complete.clone() },
         ShareGroupHeartbeatRequest { member_id: "a".repeat(37), ..complete.clone() },
@@ -182,7 +185,7 @@ fn rejects_incomplete_requests() {
         ShareGroupHeartbeatRequest { subscribed_topic_names: None, ..complete.clone() },
         ShareGroupHeartbeatRequest { member_epoch: -2, ..complete },
     ] {
-        assert_eq!(send(&mut fixture, &wrong).response.error_code, ErrorCode::INVALID_REQUEST);
+        assert_eq!(send(&mut fixture, &invalid).response.error_code, ErrorCode::INVALID_REQUEST);
     }
     assert_eq!(heartbeat(&mut fixture, "a", 1).error_code, ErrorCode::GROUP_ID_NOT_FOUND);
     assert_eq!(fixture.coordinator.groups_len(), 0);
@@ -205,7 +208,7 @@ fn retries_initialization_after_rejection_or_timeout() {
 }
 
 #[test]
-fn partitions_that_are_added_get_state_too() {
+fn initializes_added_partitions() {
     let mut fixture = start();
     let epoch = with_one_member(&mut fixture);
     set_topics(&mut fixture, 2, &[("t", 3)]);
@@ -213,7 +216,7 @@ fn partitions_that_are_added_get_state_too() {
     assert_eq!(extended.uninitialized.start_offsets, start_offsets(&[(2, -1)]));
     initialize(&mut fixture, &extended.uninitialized, true);
     let response = heartbeat(&mut fixture, "a", extended.response.member_epoch);
-    assert_eq!(numbers(response.assignment.as_ref()), [0, 1, 2]);
+    assert_eq!(partition_ids(response.assignment.as_ref()), [0, 1, 2]);
 }
 
 #[test]
@@ -223,9 +226,9 @@ fn state_survives_failover() {
     let before = describe(&fixture);
     fixture.coordinator = fixture.replayed();
     set_topics(&mut fixture, 1, &[("t", 2)]);
-    let mut step = GroupOutput::default();
-    fixture.coordinator.loaded(fixture.now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    fixture.coordinator.loaded(fixture.now_ms, &mut output);
+    fixture.take(output);
     assert_eq!(describe(&fixture), before);
     let response = heartbeat(&mut fixture, "a", epoch);
     assert_eq!((response.member_epoch, response.assignment), (epoch, None));

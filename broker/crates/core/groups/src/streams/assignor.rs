@@ -26,13 +26,13 @@ pub(super) struct Candidate<'a> {
 
 /// The previous owners of each task, as member indexes.
 #[derive(Default)]
-struct Previous<'a> {
+struct PreviousOwners<'a> {
     active: BTreeMap<Task<'a>, usize>,
     standby: BTreeMap<Task<'a>, Vec<usize>>,
 }
 
 struct Assignment<'a> {
-    previous: Previous<'a>,
+    previous: PreviousOwners<'a>,
     loads: Loads<'a>,
     /// The per-member quota for tasks of all roles.
     total: Quota,
@@ -49,8 +49,8 @@ pub(super) fn assign<'a>(
     if members.is_empty() {
         return Vec::new();
     }
-    let tasks = |is_wanted: fn(&SubtopologyTasks) -> bool| -> Vec<Task<'a>> {
-        let subtopologies = subtopologies.iter().filter(|(_, tasks)| is_wanted(tasks));
+    let tasks = |predicate: fn(&SubtopologyTasks) -> bool| -> Vec<Task<'a>> {
+        let subtopologies = subtopologies.iter().filter(|(_, tasks)| predicate(tasks));
         subtopologies
             .flat_map(|(id, tasks)| (0..tasks.count).map(move |n| (id.as_str(), n)))
             .collect()
@@ -59,7 +59,7 @@ pub(super) fn assign<'a>(
     // There cannot be more replicas than processes.
     let standbys = usize::try_from(standbys).unwrap_or(0).min(members.len());
     let mut assignment = Assignment {
-        previous: Previous::of(members),
+        previous: PreviousOwners::new(members),
         loads: Loads::new(members.iter().map(|member| member.process)),
         total: Quota::new(active.len() + stateful.len() * standbys, members.len()),
         targets: vec![Roles::default(); members.len()],
@@ -71,8 +71,8 @@ pub(super) fn assign<'a>(
     assignment.targets
 }
 
-impl<'a> Previous<'a> {
-    fn of(members: &[Candidate<'a>]) -> Self {
+impl<'a> PreviousOwners<'a> {
+    fn new(members: &[Candidate<'a>]) -> Self {
         let mut previous = Self::default();
         for (member, candidate) in members.iter().enumerate() {
             previous.active.extend(each(&candidate.previous.active).map(|task| (task, member)));
@@ -91,12 +91,12 @@ impl<'a> Assignment<'a> {
         tasks.sort_unstable_by_key(|(subtopology, partition)| (*partition, *subtopology));
         tasks.retain(|task| {
             let member = self.previous.active.get(task).copied();
-            !self.keep(member, *task, &mut quota)
+            !self.keep_active(member, *task, &mut quota)
         });
         tasks.retain(|task| {
             let members = self.previous.standby.get(task).into_iter().flatten().copied();
             let member = self.loads.least_loaded(members);
-            !self.keep(member, *task, &mut quota)
+            !self.keep_active(member, *task, &mut quota)
         });
         tasks.sort_unstable();
         for task in tasks {
@@ -107,7 +107,7 @@ impl<'a> Assignment<'a> {
     }
 
     /// Assigns an active task to a previous owner that is below quota. Returns whether it did.
-    fn keep(&mut self, member: Option<usize>, task: Task<'a>, quota: &mut Quota) -> bool {
+    fn keep_active(&mut self, member: Option<usize>, task: Task<'a>, quota: &mut Quota) -> bool {
         let member = member.filter(|member| quota.has_capacity(self.loads.of(*member)));
         if let Some(member) = member {
             self.assign_active(member, task, quota);
@@ -130,13 +130,13 @@ impl<'a> Assignment<'a> {
 
     fn place_standbys(&mut self, mut tasks: Vec<Task<'a>>, standbys: usize) {
         tasks.sort_unstable_by_key(|(subtopology, partition)| (*partition, *subtopology));
-        let mut others = Vec::new();
+        let mut unassigned = Vec::new();
         for task in tasks.into_iter().rev() {
-            let known = (0..standbys).take_while(|_| self.keep_standby(task)).count();
-            others.extend(std::iter::repeat_n(task, standbys - known));
+            let retained = (0..standbys).take_while(|_| self.keep_standby(task)).count();
+            unassigned.extend(std::iter::repeat_n(task, standbys - retained));
         }
-        others.sort_unstable();
-        for task in others.into_iter().rev() {
+        unassigned.sort_unstable();
+        for task in unassigned.into_iter().rev() {
             // If every process already has the task, the task gets fewer standbys.
             if let Some(member) = self.loads.least_loaded_without(task) {
                 self.assign_standby(member, task);

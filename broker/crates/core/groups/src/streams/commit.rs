@@ -74,8 +74,8 @@ impl Group {
     ) -> Result<(), GroupError> {
         let was_assigned = |(topic, partition): (&str, i32)| {
             let subtopology = self.subtopology_of(topic);
-            let since = subtopology.and_then(|id| member.current.epoch_of(id, partition));
-            since.is_some_and(|since| epoch >= since)
+            let assigned_at = subtopology.and_then(|id| member.current.epoch_of(id, partition));
+            assigned_at.is_some_and(|assigned_at| epoch >= assigned_at)
         };
         let is_current = epoch == member.current.epoch;
         if is_current || (epoch < member.current.epoch && partitions.all(was_assigned)) {

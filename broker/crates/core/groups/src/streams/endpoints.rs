@@ -68,15 +68,15 @@ fn partitions(
     topology: &StreamsTopology,
     cluster: &dyn Cluster,
 ) -> Vec<TopicPartition> {
-    let mut found = Vec::new();
+    let mut inputs = Vec::new();
     for subtopology in &topology.subtopologies {
         let Some(tasks) = tasks.get(&subtopology.subtopology_id) else { continue };
         for topic in topics::sources(subtopology).filter_map(|name| cluster.topic_named(name)) {
             let partitions: Vec<i32> = tasks.range(..topic.partitions).copied().collect();
             if !partitions.is_empty() {
-                found.push(TopicPartition { topic: topic.name.to_string(), partitions });
+                inputs.push(TopicPartition { topic: topic.name.to_string(), partitions });
             }
         }
     }
-    found
+    inputs
 }

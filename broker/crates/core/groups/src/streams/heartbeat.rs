@@ -111,12 +111,12 @@ impl Group {
             in_order(StreamsTopology { epoch, subtopologies })
         });
         match (&self.topology, sent) {
-            (Some(known), Some(sent)) if known.epoch <= sent.epoch && **known != sent => {
+            (Some(current), Some(sent)) if current.epoch <= sent.epoch && **current != sent => {
                 let reason = "the topology of a group cannot be changed: use another \
                      application.id, or delete the group when it is empty";
                 Err(GroupError::InvalidStreamsHeartbeat(reason))
             }
-            (Some(known), _) => Ok(Arc::clone(known)),
+            (Some(current), _) => Ok(Arc::clone(current)),
             (None, Some(sent)) => {
                 changes.records.push(StreamsRecord::Topology(Some(sent.clone())));
                 Ok(Arc::new(sent))
@@ -199,10 +199,11 @@ impl Group {
         delay: Option<Delay>,
         changes: &GroupUpdate,
     ) -> Vec<Status> {
-        let (own, common) = (member.description.topology_epoch, topology.epoch);
-        let stale = (own < common).then(|| {
+        let (member_epoch, group_epoch) = (member.description.topology_epoch, topology.epoch);
+        let stale = (member_epoch < group_epoch).then(|| {
             Code::StaleTopology.with(format!(
-                "The member's topology epoch {own} is behind the group's topology epoch {common}."
+                "The member's topology epoch {member_epoch} is behind the group's topology epoch \
+                 {group_epoch}."
             ))
         });
         // A client that receives this status stops processing, even the tasks that it keeps.
@@ -249,11 +250,11 @@ fn check_tasks(owned: Option<&Roles<Tasks>>, topics: &Topics) -> Result<(), Grou
         return Ok(());
     }
     let mut owned = owned.into_iter().flat_map(Roles::each).flatten();
-    let exist = owned.all(|(subtopology, partitions)| {
+    let all_exist = owned.all(|(subtopology, partitions)| {
         let count = topics.tasks.get(subtopology).map_or(0, |tasks| tasks.count);
         partitions.iter().all(|partition| (0..count).contains(partition))
     });
-    if exist {
+    if all_exist {
         return Ok(());
     }
     Err(GroupError::InvalidStreamsHeartbeat(

@@ -15,7 +15,7 @@ use crate::tasks::{CurrentTasks, OwnedTasks, Roles, Tasks};
 
 /// Tasks owned by other members.
 #[derive(Default)]
-struct Taken<'a> {
+struct TakenTasks<'a> {
     /// Active tasks in any process.
     active: BTreeSet<(&'a str, i32)>,
     /// Tasks of any role in the same process.
@@ -85,8 +85,8 @@ impl Group {
     }
 
     /// The tasks of the other members, including those pending revocation.
-    fn owned_by_others(&self, member: &Member) -> Taken<'_> {
-        let mut taken = Taken::default();
+    fn owned_by_others(&self, member: &Member) -> TakenTasks<'_> {
+        let mut taken = TakenTasks::default();
         for other in self.members.values().filter(|other| other.id != member.id) {
             let is_same_process = other.description.process_id == member.description.process_id;
             for owned in [&other.current.assigned, &other.current.revoking] {
@@ -108,19 +108,19 @@ fn tasks_of(owned: &OwnedTasks) -> impl Iterator<Item = (&str, i32)> {
 
 /// Splits `owned` into the tasks in `target` and the rest.
 fn split(owned: &OwnedTasks, target: &Tasks) -> (OwnedTasks, OwnedTasks) {
-    let (mut kept, mut others) = (OwnedTasks::new(), OwnedTasks::new());
+    let (mut assigned, mut revoking) = (OwnedTasks::new(), OwnedTasks::new());
     for (subtopology, partitions) in owned {
         let target = target.get(subtopology);
-        let stays = |partition: &i32| target.is_some_and(|target| target.contains(partition));
-        let (heartbeat_request, leaving): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
-            partitions.iter().partition(|(partition, _)| stays(partition));
-        for (side, partitions) in [(&mut kept, heartbeat_request), (&mut others, leaving)] {
+        let is_target = |partition: &i32| target.is_some_and(|target| target.contains(partition));
+        let (retained, revoked): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) =
+            partitions.iter().partition(|(partition, _)| is_target(partition));
+        for (side, partitions) in [(&mut assigned, retained), (&mut revoking, revoked)] {
             if !partitions.is_empty() {
                 side.insert(subtopology.clone(), partitions);
             }
         }
     }
-    (kept, others)
+    (assigned, revoking)
 }
 
 /// The target tasks that are not assigned yet.
@@ -139,13 +139,13 @@ fn missing<'t>(assigned: &OwnedTasks, target: &'t Tasks) -> Vec<(&'t str, i32)> 
 fn assign_free(
     assigned: &mut OwnedTasks,
     missing: &[(&str, i32)],
-    since: i32,
+    epoch: i32,
     is_free: impl Fn(&(&str, i32)) -> bool,
 ) -> bool {
     let mut has_all = true;
     for task in missing {
         if is_free(task) {
-            assigned.entry(task.0.to_owned()).or_default().insert(task.1, since);
+            assigned.entry(task.0.to_owned()).or_default().insert(task.1, epoch);
         } else {
             has_all = false;
         }

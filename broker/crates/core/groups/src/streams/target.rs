@@ -82,12 +82,12 @@ impl Group {
         let mut members: Vec<&Member> =
             self.members.values().filter(is_other).chain(changed).collect();
         members.sort_unstable_by(|a, b| a.id.cmp(&b.id));
-        let none = Roles::default();
+        let empty = Roles::default();
         let candidates: Vec<Candidate<'_>> = members
             .iter()
             .map(|member| Candidate {
                 process: &member.description.process_id,
-                previous: self.targets.get(&member.id).unwrap_or(&none),
+                previous: self.targets.get(&member.id).unwrap_or(&empty),
             })
             .collect();
         let targets = if topics.is_ready() {
@@ -95,18 +95,18 @@ impl Group {
         } else {
             vec![Roles::default(); candidates.len()]
         };
-        let mut own = Roles::default();
+        let mut member_target = Roles::default();
         for (member, target) in members.into_iter().zip(targets) {
             if changed.is_some_and(|changed| changed.id == member.id) {
-                own.clone_from(&target);
+                member_target.clone_from(&target);
             }
             if self.targets.get(&member.id) != Some(&target) {
                 changes.records.push(StreamsRecord::Target(member.id.clone(), Some(target)));
             }
         }
         let assignment_timestamp = context.wall_ms();
-        let complete = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
-        changes.records.push(StreamsRecord::TargetEpoch(Some(complete)));
-        MemberTarget { epoch, tasks: own }
+        let target_epoch = TargetEpoch { assignment_epoch: epoch, assignment_timestamp };
+        changes.records.push(StreamsRecord::TargetEpoch(Some(target_epoch)));
+        MemberTarget { epoch, tasks: member_target }
     }
 }

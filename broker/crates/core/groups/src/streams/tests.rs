@@ -75,9 +75,9 @@ fn send(fixture: &mut Fixture, request: &StreamsGroupHeartbeatRequest) -> Stream
     if let Some(result) = fixture.coordinator.quiet_streams_heartbeat(request, &client, now_ms) {
         return result;
     }
-    let mut step = GroupOutput::default();
-    let result = fixture.coordinator.streams_heartbeat(request, &client, now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    let result = fixture.coordinator.streams_heartbeat(request, &client, now_ms, &mut output);
+    fixture.take(output);
     result
 }
 
@@ -91,16 +91,16 @@ fn status(result: &StreamsHeartbeat) -> Vec<i8> {
 }
 
 fn describe(fixture: &Fixture) -> DescribedGroup {
-    fixture.coordinator.describe_streams_group(GROUP).expect("a streams group")
+    fixture.coordinator.describe_streams_group(GROUP).expect("streams group should exist")
 }
 
 /// Simulates a failover to a coordinator with the default configs.
 fn fail_over(fixture: &mut Fixture) {
     fixture.coordinator = fixture.replayed();
     set_topics(fixture, 9, &[("words", 4), (CHANGELOG, 4)]);
-    let mut step = GroupOutput::default();
-    fixture.coordinator.loaded(fixture.now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    fixture.coordinator.loaded(fixture.now_ms, &mut output);
+    fixture.take(output);
 }
 
 /// A thread of the application that follows the coordinator's instructions.
@@ -136,7 +136,7 @@ impl Thread {
         self.epoch = response.member_epoch;
         if let Some(active) = &response.active_tasks {
             self.active.clone_from(active);
-            self.standby = response.standby_tasks.clone().expect("sent together");
+            self.standby = response.standby_tasks.clone().expect("standby tasks should be set");
         }
     }
 

@@ -87,7 +87,7 @@ impl Topics {
         cluster: &dyn Cluster,
     ) -> Result<Self, GroupError> {
         let mut topics = Self::default();
-        match topics.decide(topology, cluster) {
+        match topics.derive_tasks(topology, cluster) {
             Ok(()) => {}
             Err(ResolveError::Topics(status)) => {
                 topics = Self { problem: Some(status), ..Self::default() };
@@ -96,7 +96,7 @@ impl Topics {
         }
         topics.version = cluster.topics_version();
         let mut names = Counts::default();
-        topology.subtopologies.iter().flat_map(used).for_each(|topic| names.add(topic));
+        topology.subtopologies.iter().flat_map(required_topics).for_each(|topic| names.add(topic));
         topics.hash = topics_hash(&names, cluster);
         Ok(topics)
     }
@@ -111,7 +111,7 @@ impl Topics {
         self.partitions.get(&topic.name).copied().unwrap_or(topic.partitions)
     }
 
-    fn decide(
+    fn derive_tasks(
         &mut self,
         topology: &StreamsTopology,
         cluster: &dyn Cluster,
@@ -187,7 +187,7 @@ fn internal(subtopology: &Subtopology) -> impl Iterator<Item = &TopicInfo> {
 }
 
 /// The source and changelog topics of a subtopology.
-fn used(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
+fn required_topics(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
     let changelogs = subtopology.state_changelog_topics.iter().map(|topic| topic.name.as_str());
     sources(subtopology).chain(changelogs)
 }

@@ -58,24 +58,25 @@ fn new_members_extend_initial_delay() {
     fixture.wait(2_000);
     let (_, second) = fixture.start_member();
     fixture.wait(1_000);
-    assert!(fixture.joined(first).is_none(), "extended for the second member");
+    assert!(fixture.joined(first).is_none(), "second member should extend the delay");
     fixture.wait(3_000);
     assert_eq!(fixture.joined(first).unwrap().generation_id, 1);
     assert_eq!(fixture.joined(second).unwrap().generation_id, 1);
 }
 
 #[test]
-fn the_first_rebalance_does_not_wait_beyond_the_rebalance_timeout() {
+fn caps_initial_delay_at_rebalance_timeout() {
     let mut fixture = Fixture::new();
-    let quick = |member: &str| JoinGroupRequest { rebalance_timeout_ms: 7_000, ..join(member) };
+    let short_timeout_join =
+        |member: &str| JoinGroupRequest { rebalance_timeout_ms: 7_000, ..join(member) };
     let mut tickets = Vec::new();
     for _ in 0..4 {
-        let member = fixture.join_now(&quick("")).member_id;
-        tickets.push(fixture.send_join(&quick(&member), 9));
+        let member = fixture.join_now(&short_timeout_join("")).member_id;
+        tickets.push(fixture.send_join(&short_timeout_join(&member), 9));
         fixture.wait(2_000);
     }
     for ticket in tickets {
-        assert!(fixture.joined(ticket).is_some(), "3 s, 3 s more, then the last second");
+        assert!(fixture.joined(ticket).is_some(), "join should complete after 3 + 3 + 1 s");
     }
 }
 
@@ -125,7 +126,7 @@ fn unchanged_follower_gets_current_generation() {
 }
 
 #[test]
-fn the_leader_or_a_changed_subscription_starts_a_rebalance() {
+fn rebalances_on_leader_rejoin_or_subscription_change() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     fixture.send_join(&join_with(&members[1], &[("range", &["t", "u"])]), 9);
@@ -147,7 +148,7 @@ fn retried_join_gets_same_response() {
 }
 
 #[test]
-fn the_protocol_that_most_members_prefer_wins() {
+fn selects_protocol_by_majority() {
     let mut fixture = Fixture::new();
     let preferences: [&[(&str, &[&str])]; 3] = [
         &[("a", &["t"]), ("b", &["t"])],

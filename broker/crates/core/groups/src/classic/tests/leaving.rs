@@ -5,7 +5,7 @@ use crate::GroupOutput;
 use crate::fixture::{Fixture, GROUP, join};
 
 #[test]
-fn leaving_starts_a_rebalance_at_once() {
+fn leave_triggers_immediate_rebalance() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     let response = fixture.leave(&[(&members[0], None)]);
@@ -46,7 +46,7 @@ fn batch_leave_returns_result_per_member() {
 }
 
 #[test]
-fn old_versions_name_one_member() {
+fn handles_single_member_leave_in_old_versions() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(1);
     let mut leave = |member: &str| {
@@ -64,7 +64,7 @@ fn old_versions_name_one_member() {
 }
 
 #[test]
-fn members_of_an_unknown_group_are_unknown() {
+fn rejects_leave_from_unknown_group() {
     let mut fixture = Fixture::new();
     let response = fixture.leave(&[("ghost", None)]);
     assert_eq!(response.error_code, ErrorCode::NONE);

@@ -5,7 +5,7 @@ use barnabas_wire::api::join_group::JoinGroupRequest;
 use crate::fixture::{Fixture, GROUP, SESSION_MS, join, join_static, join_with, sync};
 
 /// Creates a stable group of static members `a` and `b`. The leader is returned first.
-fn stable(fixture: &mut Fixture) -> Vec<(String, String)> {
+fn stable_group(fixture: &mut Fixture) -> Vec<(String, String)> {
     let tickets =
         ["a", "b"].map(|instance| (instance, fixture.send_join(&join_static("", instance), 9)));
     fixture.wait(10_000);
@@ -24,7 +24,7 @@ fn stable(fixture: &mut Fixture) -> Vec<(String, String)> {
 }
 
 #[test]
-fn a_static_member_needs_no_second_join() {
+fn static_member_joins_without_member_id() {
     let mut fixture = Fixture::new();
     let ticket = fixture.send_join(&join_static("", "a"), 9);
     fixture.wait(3_000);
@@ -35,9 +35,9 @@ fn a_static_member_needs_no_second_join() {
 }
 
 #[test]
-fn a_restarted_static_member_gets_its_assignment_without_a_rebalance() {
+fn static_member_rejoins_without_rebalance() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let (instance, old) = &members[1];
     let rejoined = fixture.join_now(&join_static("", instance));
     assert_eq!((rejoined.error_code, rejoined.generation_id), (ErrorCode::NONE, 1));
@@ -50,9 +50,9 @@ fn a_restarted_static_member_gets_its_assignment_without_a_rebalance() {
 }
 
 #[test]
-fn the_old_incarnation_is_fenced() {
+fn fences_replaced_static_member() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let (instance, old) = &members[1];
     fixture.join_now(&join_static("", instance));
     let request = HeartbeatRequest {
@@ -63,14 +63,14 @@ fn the_old_incarnation_is_fenced() {
     };
     let response = fixture.coordinator.heartbeat(&request, fixture.now_ms);
     assert_eq!(response.error_code, ErrorCode::FENCED_INSTANCE_ID);
-    let again = fixture.join_now(&join_static(old, instance));
-    assert_eq!(again.error_code, ErrorCode::FENCED_INSTANCE_ID);
+    let rejoined = fixture.join_now(&join_static(old, instance));
+    assert_eq!(rejoined.error_code, ErrorCode::FENCED_INSTANCE_ID);
 }
 
 #[test]
-fn a_restarted_leader_keeps_the_assignment() {
+fn rejoining_static_leader_skips_assignment() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let rejoined = fixture.join_now(&join_static("", &members[0].0));
     assert!(rejoined.skip_assignment, "the leader must skip the assignment");
     assert_eq!(rejoined.leader, rejoined.member_id);
@@ -81,7 +81,7 @@ fn a_restarted_leader_keeps_the_assignment() {
 #[test]
 fn rejoining_old_leader_gets_previous_leader_id() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let ticket = fixture.send_join(&join_static("", &members[0].0), 8);
     let rejoined = fixture.joined(ticket).unwrap();
     assert!(!rejoined.skip_assignment && rejoined.members.is_empty());
@@ -90,7 +90,7 @@ fn rejoining_old_leader_gets_previous_leader_id() {
 }
 
 #[test]
-fn a_restart_that_changes_the_protocol_rebalances() {
+fn rebalances_when_rejoin_changes_protocol() {
     let mut fixture = Fixture::new();
     let both: &[(&str, &[&str])] = &[("range", &["t"]), ("sticky", &["t"])];
     let first = |member: &str| {
@@ -122,9 +122,9 @@ fn duplicate_instance_id_fences_pending_join() {
 }
 
 #[test]
-fn a_static_member_stays_through_a_rebalance_until_its_session_ends() {
+fn keeps_static_member_until_session_expires() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let ticket = fixture.send_join(&join_static(&members[0].1, &members[0].0), 9);
     fixture.wait(i64::from(SESSION_MS) - 1);
     assert!(fixture.joined(ticket).is_none());
@@ -134,9 +134,9 @@ fn a_static_member_stays_through_a_rebalance_until_its_session_ends() {
 }
 
 #[test]
-fn an_administrator_removes_a_static_member_by_its_instance_id() {
+fn removes_static_member_by_instance_id() {
     let mut fixture = Fixture::new();
-    let members = stable(&mut fixture);
+    let members = stable_group(&mut fixture);
     let response = fixture.leave(&[("", Some(&members[1].0)), ("", Some("nobody"))]);
     assert_eq!(response.members[0].error_code, ErrorCode::NONE);
     assert_eq!(response.members[1].error_code, ErrorCode::UNKNOWN_MEMBER_ID);
@@ -158,7 +158,7 @@ fn static_and_dynamic_members_share_a_group() {
 }
 
 #[test]
-fn a_member_without_a_rebalance_timeout_does_not_spin() {
+fn zero_rebalance_timeout_does_not_spin() {
     let mut fixture = Fixture::new();
     let zero_timeout = JoinGroupRequest { rebalance_timeout_ms: 0, ..join_static("", "b") };
     let joins = [join_static("", "a"), zero_timeout].map(|request| fixture.send_join(&request, 9));

@@ -10,9 +10,9 @@ fn assignment_is_distributed_and_persisted() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(3);
     for member in &members {
-        let again = fixture.sync_now(&sync(member, 1, &[]));
-        assert_eq!(again.assignment, Bytes::from(format!("1:{member}")));
-        assert_eq!(again.protocol_name.as_deref(), Some("range"));
+        let response = fixture.sync_now(&sync(member, 1, &[]));
+        assert_eq!(response.assignment, Bytes::from(format!("1:{member}")));
+        assert_eq!(response.protocol_name.as_deref(), Some("range"));
     }
     let described = fixture.coordinator.describe_group(GROUP, 5);
     assert_eq!(described.group_state, "Stable");
@@ -31,8 +31,8 @@ fn rejects_invalid_syncs() {
         SyncGroupRequest { protocol_name: Some("other".into()), ..sync(&members[0], 1, &[]) };
     assert_eq!(fixture.sync_now(&other).error_code, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     fixture.start_member();
-    let during = fixture.sync_now(&sync(&members[0], 1, &[]));
-    assert_eq!(during.error_code, ErrorCode::REBALANCE_IN_PROGRESS);
+    let during_rebalance = fixture.sync_now(&sync(&members[0], 1, &[]));
+    assert_eq!(during_rebalance.error_code, ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn accepts_heartbeats_before_first_sync() {
 }
 
 #[test]
-fn a_silent_member_is_removed_after_its_session_timeout() {
+fn removes_member_after_session_timeout() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(2);
     fixture.wait(i64::from(SESSION_MS) - 1);
@@ -85,7 +85,7 @@ fn a_silent_member_is_removed_after_its_session_timeout() {
 }
 
 #[test]
-fn a_group_that_all_members_abandoned_is_empty() {
+fn group_is_empty_after_all_sessions_expire() {
     let mut fixture = Fixture::new();
     fixture.stable(2);
     fixture.wait(i64::from(SESSION_MS));
@@ -95,7 +95,7 @@ fn a_group_that_all_members_abandoned_is_empty() {
 }
 
 #[test]
-fn a_group_too_large_for_its_record_does_not_become_stable() {
+fn rejects_sync_when_metadata_is_too_large() {
     let mut fixture = Fixture::with(Config { record_max_bytes: 50, ..Config::default() });
     let (member, _) = fixture.start_member();
     fixture.wait(3_000);
@@ -111,9 +111,9 @@ fn unload_fails_pending_requests() {
     fixture.send_join(&join(&members[0]), 9);
     fixture.send_join(&join(&members[1]), 9);
     fixture.send_sync(&sync(&members[1], 2, &[]));
-    let step = fixture.coordinator.unload();
-    let [(_, crate::Reply::Sync(response))] = step.replies.as_slice() else {
-        panic!("expected one SyncGroup reply: {:?}", step.replies);
+    let output = fixture.coordinator.unload();
+    let [(_, crate::Reply::Sync(response))] = output.replies.as_slice() else {
+        panic!("expected one SyncGroup reply: {:?}", output.replies);
     };
     assert_eq!(response.error_code, ErrorCode::NOT_COORDINATOR);
 }

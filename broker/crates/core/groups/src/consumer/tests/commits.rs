@@ -48,17 +48,17 @@ fn fetch_requires_current_epoch_from_members() {
 }
 
 #[test]
-fn an_empty_group_is_deleted_with_its_offsets() {
+fn deletes_empty_group_with_offsets() {
     let mut fixture = start();
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
     commit_in(&mut fixture, "a", a.epoch, 9);
-    let mut step = GroupOutput::default();
-    let early = fixture.coordinator.delete_group(GROUP, &mut step);
+    let mut output = GroupOutput::default();
+    let early = fixture.coordinator.delete_group(GROUP, &mut output);
     assert_eq!(early, Err(GroupError::NonEmptyGroup));
     a.leave(&mut fixture, -1);
-    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
-    fixture.take(step);
+    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
+    fixture.take(output);
     let replayed = fixture.replayed();
     assert_eq!((replayed.groups_len(), replayed.offsets_len()), (0, 0));
 }

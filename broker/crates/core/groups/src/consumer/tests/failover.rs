@@ -9,9 +9,9 @@ use crate::fixture::Fixture;
 fn move_coordinator(fixture: &mut Fixture) {
     fixture.coordinator = fixture.replayed();
     set_topics(fixture, 1, &[("t", 4)]);
-    let mut step = GroupOutput::default();
-    fixture.coordinator.loaded(fixture.now_ms, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    fixture.coordinator.loaded(fixture.now_ms, &mut output);
+    fixture.take(output);
 }
 
 #[test]

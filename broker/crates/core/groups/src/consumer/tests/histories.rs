@@ -74,9 +74,9 @@ impl Simulation {
             Event::Restart => {
                 self.fixture.coordinator = self.fixture.replayed();
                 self.publish();
-                let mut step = GroupOutput::default();
-                self.fixture.coordinator.loaded(self.fixture.now_ms, &mut step);
-                self.fixture.take(step);
+                let mut output = GroupOutput::default();
+                self.fixture.coordinator.loaded(self.fixture.now_ms, &mut output);
+                self.fixture.take(output);
             }
         }
         self.fixture.wait(100);

@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, GROUP};
 use crate::{Config, ConsumerConfig};
 
 #[test]
-fn the_first_member_gets_all_partitions_at_once() {
+fn assigns_all_partitions_to_first_member() {
     let mut fixture = start();
     let mut a = Consumer::new("a");
     let response = a.join(&mut fixture);
@@ -28,7 +28,7 @@ fn the_first_member_gets_all_partitions_at_once() {
 }
 
 #[test]
-fn a_heartbeat_that_changes_nothing_writes_nothing() {
+fn unchanged_heartbeat_writes_no_records() {
     let mut fixture = start();
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
@@ -95,11 +95,11 @@ fn accepts_previous_epoch_after_lost_response() {
     a.join(&mut fixture);
     b.join(&mut fixture);
     a.heartbeat(&mut fixture);
-    let again = a.short();
+    let retry = a.short();
     a.heartbeat(&mut fixture);
-    let before = again.member_epoch;
+    let before = retry.member_epoch;
     assert!(a.epoch > before, "the revocation should be complete");
-    assert_eq!(send(&mut fixture, &again).response.error_code, ErrorCode::NONE);
+    assert_eq!(send(&mut fixture, &retry).response.error_code, ErrorCode::NONE);
 }
 
 #[test]

@@ -49,13 +49,13 @@ fn upgrades_and_downgrades_with_mixed_members() {
     assert_eq!(a.leave(&mut fixture, -1), ErrorCode::NONE);
     assert_eq!(fixture.state(), "PreparingRebalance");
     assert_eq!(fixture.heartbeat(&member, generation), ErrorCode::REBALANCE_IN_PROGRESS);
-    assert_eq!(fixture.commit(&member, generation, 5), ErrorCode::NONE, "before it joins again");
+    assert_eq!(fixture.commit(&member, generation, 5), ErrorCode::NONE, "should accept the commit");
     assert!(fixture.coordinator.describe_consumer_group(GROUP).is_err());
     assert_eq!(fixture.replayed().describe_group(GROUP, 5).members.len(), 1);
 }
 
 #[test]
-fn a_static_member_keeps_its_partitions_when_it_changes_the_protocol() {
+fn static_member_keeps_partitions_across_migration() {
     let mut fixture = start();
     let ticket = fixture.send_join(&join_static("", "one"), 9);
     fixture.wait(10_000);
@@ -73,7 +73,7 @@ fn a_static_member_keeps_its_partitions_when_it_changes_the_protocol() {
 }
 
 #[test]
-fn a_member_that_waits_for_partitions_joins_again_when_the_group_becomes_classic() {
+fn downgrade_rebalances_unreconciled_members() {
     let mut fixture = start();
     let mut a = Consumer::new_static("a", "one");
     a.join(&mut fixture);
@@ -88,7 +88,7 @@ fn a_member_that_waits_for_partitions_joins_again_when_the_group_becomes_classic
 }
 
 #[test]
-fn the_last_classic_member_leaves_a_consumer_group() {
+fn reassigns_partitions_of_last_classic_member() {
     let mut fixture = start();
     let member = classic(&mut fixture);
     let mut a = Consumer::new("a");
@@ -99,7 +99,7 @@ fn the_last_classic_member_leaves_a_consumer_group() {
 }
 
 #[test]
-fn a_classic_member_that_does_not_join_again_is_removed() {
+fn removes_classic_member_after_rejoin_timeout() {
     let mut fixture = start();
     let member = classic(&mut fixture);
     let mut a = Consumer::new("a");
@@ -114,7 +114,7 @@ fn a_classic_member_that_does_not_join_again_is_removed() {
 }
 
 #[test]
-fn a_group_changes_its_protocol_only_if_the_policy_permits_it() {
+fn enforces_migration_policy() {
     let migration = Migration { upgrades: false, downgrades: false };
     let consumer = ConsumerConfig { migration, ..ConsumerConfig::default() };
     let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
@@ -150,7 +150,7 @@ fn classic_members_rebalance_when_downgrade_is_disabled() {
 }
 
 #[test]
-fn an_empty_consumer_group_becomes_a_classic_one() {
+fn converts_empty_consumer_group_to_classic() {
     let mut fixture = start();
     let mut a = Consumer::new("a");
     a.join(&mut fixture);

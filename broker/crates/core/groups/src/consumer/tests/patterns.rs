@@ -19,14 +19,14 @@ fn match_with(fixture: &mut Fixture, patterns: &[String], topics: &[&str], versi
         (text.clone(), names.map(|name| (*name).to_owned()).collect())
     };
     let matches: BTreeMap<String, Vec<String>> = patterns.iter().map(matching).collect();
-    let mut step = GroupOutput::default();
+    let mut output = GroupOutput::default();
     let now_ms = fixture.now_ms;
-    fixture.coordinator.apply_matches(GROUP, matches, version, now_ms, &mut step).unwrap();
-    fixture.take(step);
+    fixture.coordinator.apply_matches(GROUP, matches, version, now_ms, &mut output).unwrap();
+    fixture.take(output);
 }
 
 #[test]
-fn a_member_gets_the_topics_that_match_its_pattern() {
+fn assigns_topics_matching_pattern() {
     let mut fixture = start();
     set_topics(&mut fixture, 1, &[("t", 4), ("u", 2)]);
     let mut a = with_pattern("a", "u.*");
@@ -41,7 +41,7 @@ fn a_member_gets_the_topics_that_match_its_pattern() {
 }
 
 #[test]
-fn the_first_topics_of_a_pattern_are_assigned_at_once() {
+fn assigns_first_pattern_matches_immediately() {
     let mut fixture = Fixture::new();
     fixture.wait(10_000);
     set_topics(&mut fixture, 1, &[("u", 2)]);
@@ -70,10 +70,10 @@ fn new_topics_trigger_pattern_resolution() {
     fixture.wait(10_000);
     assert!(send(&mut fixture, &a.short()).unmatched.is_empty());
     set_topics(&mut fixture, 2, &[("t", 4), ("u", 2)]);
-    let again = send(&mut fixture, &a.short()).unmatched;
-    assert_eq!(again, ["u.*"]);
+    let patterns = send(&mut fixture, &a.short()).unmatched;
+    assert_eq!(patterns, ["u.*"]);
     assert!(send(&mut fixture, &a.short()).unmatched.is_empty(), "only one resolution at a time");
-    match_with(&mut fixture, &again, &["t", "u"], 2);
+    match_with(&mut fixture, &patterns, &["t", "u"], 2);
     settle(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions(), [0, 1]);
 }

@@ -19,7 +19,7 @@ fn reassigns_partitions_of_leaving_member() {
 }
 
 #[test]
-fn a_silent_member_is_removed_after_its_session() {
+fn removes_member_after_session_timeout() {
     let mut fixture = start();
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
     a.join(&mut fixture);
@@ -39,11 +39,11 @@ fn a_silent_member_is_removed_after_its_session() {
 fn group_config_overrides_session_timeout() {
     let mut fixture = start();
     let mut request = Consumer::new("a").complete();
-    request.group_id = "patient".into();
+    request.group_id = "custom".into();
     send(&mut fixture, &request);
     fixture.wait(59_999);
     let members = |fixture: &crate::fixture::Fixture| {
-        fixture.coordinator.describe_consumer_group("patient").unwrap().members.len()
+        fixture.coordinator.describe_consumer_group("custom").unwrap().members.len()
     };
     assert_eq!(members(&fixture), 1);
     fixture.wait(1);
@@ -69,7 +69,7 @@ fn removes_member_that_does_not_revoke_in_time() {
 }
 
 #[test]
-fn new_partitions_and_topics_are_assigned_with_the_next_heartbeat() {
+fn assigns_new_partitions_on_next_heartbeat() {
     let mut fixture = start();
     let mut a = Consumer::new("a");
     a.topics.push("u".into());

@@ -23,7 +23,7 @@ fn rejoining_static_member_keeps_partitions() {
 }
 
 #[test]
-fn an_instance_id_belongs_to_one_member_until_it_leaves() {
+fn rejects_unreleased_instance_id() {
     let mut fixture = start();
     let mut a = Consumer::new_static("a", "one");
     a.join(&mut fixture);
@@ -53,8 +53,8 @@ fn departed_static_member_expires_after_session_timeout() {
 fn static_leave_cancels_rebalance_timeout() {
     let mut fixture = start();
     let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new("b"));
-    let quick = ConsumerGroupHeartbeatRequest { rebalance_timeout_ms: 10_000, ..a.complete() };
-    a.take(&send(&mut fixture, &quick).response);
+    let request = ConsumerGroupHeartbeatRequest { rebalance_timeout_ms: 10_000, ..a.complete() };
+    a.take(&send(&mut fixture, &request).response);
     b.join(&mut fixture);
     a.heartbeat(&mut fixture);
     assert_eq!(a.leave(&mut fixture, -2), ErrorCode::NONE);
@@ -65,16 +65,16 @@ fn static_leave_cancels_rebalance_timeout() {
 }
 
 #[test]
-fn a_member_that_is_named_twice_leaves_once() {
+fn deduplicates_members_in_leave_request() {
     let mut fixture = start();
     let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new("b"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    let left = fixture.leave(&[("a", None), ("", Some("one"))]);
-    assert!(left.members.iter().all(|member| member.error_code == ErrorCode::NONE));
+    let response = fixture.leave(&[("a", None), ("", Some("one"))]);
+    assert!(response.members.iter().all(|member| member.error_code == ErrorCode::NONE));
     settle(&mut fixture, &mut [&mut b]);
     let epoch = b.epoch;
     set_topics(&mut fixture, 2, &[("t", 4), ("other", 1)]);
     b.heartbeat(&mut fixture);
-    assert_eq!(b.epoch, epoch, "the topics of the group are the same");
+    assert_eq!(b.epoch, epoch, "an unsubscribed topic must not bump the epoch");
 }

@@ -22,7 +22,7 @@ impl Coordinator {
         request: &OffsetCommitRequest,
         client: &Client,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> OffsetCommitResponse {
         let checked = self.check_commit(request, client, now_ms);
         let retention_ms = request.retention_time_ms;
@@ -44,7 +44,7 @@ impl Coordinator {
                         topic_id: topic.topic_id,
                     };
                     let outcome = checked.and_then(|()| {
-                        self.commit(&request.group_id, &topic.name, partition, committed, step)
+                        self.commit(&request.group_id, &topic.name, partition, committed, output)
                     });
                     OffsetCommitResponsePartition {
                         partition_index: partition.partition_index,
@@ -62,7 +62,7 @@ impl Coordinator {
         topic: &str,
         partition: &OffsetCommitRequestPartition,
         committed: CommittedOffset,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if committed.metadata.len() > self.config().offset_metadata_max_bytes {
             return Err(GroupError::OffsetMetadataTooLarge);
@@ -70,7 +70,7 @@ impl Coordinator {
         let index = partition.partition_index;
         let record = record::offset(group, topic, index, Some(&committed))
             .map_err(|_| GroupError::OffsetMetadataTooLarge)?;
-        step.records.push(record);
+        output.records.push(record);
         self.offsets_mut().put(group, topic, index, committed);
         self.events_mut().offset_commits += 1;
         Ok(())

@@ -20,7 +20,7 @@ impl Coordinator {
     pub fn delete_offsets(
         &mut self,
         request: &OffsetDeleteRequest,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> OffsetDeleteResponse {
         let mut response = OffsetDeleteResponse::default();
         let group = self.group(&request.group_id).ok_or(GroupError::GroupIdNotFound);
@@ -33,7 +33,7 @@ impl Coordinator {
                 OffsetDeleteResponseTopic { name: topic.name.clone(), partitions: Vec::new() };
             for partition in &topic.partitions {
                 let index = partition.partition_index;
-                let outcome = self.delete_offset(&request.group_id, &topic.name, index, step);
+                let outcome = self.delete_offset(&request.group_id, &topic.name, index, output);
                 topic_response.partitions.push(OffsetDeleteResponsePartition {
                     partition_index: index,
                     error_code: outcome.map_or_else(GroupError::code, |()| ErrorCode::NONE),
@@ -45,7 +45,7 @@ impl Coordinator {
     }
 
     /// Deletes the offsets of deleted topics, but not of recreated topics with the same name.
-    pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, step: &mut GroupOutput) {
+    pub fn topics_deleted(&mut self, topics: &BTreeMap<Uuid, String>, output: &mut GroupOutput) {
         let is_deleted = |name: &str, _: i32, committed: &CommittedOffset| {
             if committed.topic_id == Uuid::ZERO {
                 return topics.values().any(|deleted| deleted == name);
@@ -54,7 +54,7 @@ impl Coordinator {
         };
         for group in self.offsets().groups_with_any() {
             let tombstones = self.offsets_mut().remove_where(&group, is_deleted);
-            step.records.extend(tombstones.unwrap_or_default());
+            output.records.extend(tombstones.unwrap_or_default());
         }
     }
 
@@ -63,14 +63,14 @@ impl Coordinator {
         group: &str,
         topic: &str,
         partition: i32,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         if self.group(group).is_some_and(|group| group.is_subscribed_to(topic)) {
             return Err(GroupError::GroupSubscribedToTopic);
         }
         if self.offsets_mut().remove(group, topic, partition) {
             let tombstone = record::offset(group, topic, partition, None);
-            step.records.push(tombstone.map_err(|_| GroupError::InvalidRequest)?);
+            output.records.push(tombstone.map_err(|_| GroupError::InvalidRequest)?);
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use crate::output::GroupOutput;
 
 impl Coordinator {
     /// Deletes expired offsets, then empty groups without offsets, and schedules the next check.
-    pub(crate) fn expire_offsets(&mut self, now_ms: i64, step: &mut GroupOutput) {
+    pub(crate) fn expire_offsets(&mut self, now_ms: i64, output: &mut GroupOutput) {
         self.schedule_expiry(now_ms);
         let retention_ms = self.config().offsets_retention_ms;
         let wall_ms = now_ms + self.config().wall_ahead_ms;
@@ -24,9 +24,9 @@ impl Coordinator {
                     && expiry.has_expired(committed, retention_ms, wall_ms)
             });
             let is_dead = group.is_unused() && !offsets.has_any(&name) && pending.is_empty();
-            step.records.extend(expired.unwrap_or_default());
+            output.records.extend(expired.unwrap_or_default());
             if is_dead {
-                step.records.extend(group.tombstones(&name).unwrap_or_default());
+                output.records.extend(group.tombstones(&name).unwrap_or_default());
                 self.remove_group(&name);
             }
         }

@@ -24,7 +24,7 @@ const NO_EPOCH: i32 = -1;
 #[derive(Debug)]
 pub struct GroupOffsets<'a> {
     group: &'a str,
-    now: &'a Offsets,
+    latest: &'a Offsets,
     /// Earlier values of the offsets that have changed since, by topic and partition.
     before: BTreeMap<(&'a str, i32), Option<&'a CommittedOffset>>,
 }
@@ -47,7 +47,7 @@ impl Coordinator {
     /// The latest offsets of a group, including changes above the high watermark.
     #[must_use]
     pub fn offsets_now<'a>(&'a self, group: &'a str) -> GroupOffsets<'a> {
-        GroupOffsets { group, now: self.offsets(), before: BTreeMap::new() }
+        GroupOffsets { group, latest: self.offsets(), before: BTreeMap::new() }
     }
 
     /// The offsets of a group as of `high_watermark`, or `None` if that state is unknown.
@@ -58,7 +58,7 @@ impl Coordinator {
         high_watermark: i64,
     ) -> Option<GroupOffsets<'a>> {
         let before = self.offsets().before(group, high_watermark)?;
-        Some(GroupOffsets { group, now: self.offsets(), before })
+        Some(GroupOffsets { group, latest: self.offsets(), before })
     }
 }
 
@@ -67,10 +67,10 @@ impl GroupOffsets<'_> {
     /// name. If they also have an id, offsets committed under another id are ignored.
     #[must_use]
     pub fn of(&self, topics: &[OffsetFetchRequestTopics]) -> Vec<OffsetFetchResponseTopics> {
-        let of_topic = |topic: &OffsetFetchRequestTopics| {
+        let topic_response = |topic: &OffsetFetchRequestTopics| {
             let partitions = topic.partition_indexes.iter().map(|partition| {
                 let committed = self.get(&topic.name, *partition);
-                let is_same = |known: &&CommittedOffset| same_topic(known.topic_id, topic.topic_id);
+                let is_same = |entry: &&CommittedOffset| same_topic(entry.topic_id, topic.topic_id);
                 partition_response(*partition, committed.filter(is_same))
             });
             OffsetFetchResponseTopics {
@@ -79,7 +79,7 @@ impl GroupOffsets<'_> {
                 partitions: partitions.collect(),
             }
         };
-        topics.iter().map(of_topic).collect()
+        topics.iter().map(topic_response).collect()
     }
 
     /// Returns all offsets, except those of an earlier topic with the same name. `id_of` returns
@@ -87,8 +87,8 @@ impl GroupOffsets<'_> {
     #[must_use]
     pub fn all(&self, id_of: impl Fn(&str) -> Uuid) -> Vec<OffsetFetchResponseTopics> {
         let mut topics: BTreeMap<&str, BTreeMap<i32, &CommittedOffset>> = BTreeMap::new();
-        for (topic, partitions) in self.now.topics(self.group) {
-            topics.insert(topic, partitions.iter().map(|(index, known)| (*index, known)).collect());
+        for (topic, partitions) in self.latest.topics(self.group) {
+            topics.insert(topic, partitions.iter().map(|(index, entry)| (*index, entry)).collect());
         }
         for ((topic, partition), before) in &self.before {
             let partitions = topics.entry(topic).or_default();
@@ -97,34 +97,34 @@ impl GroupOffsets<'_> {
                 None => partitions.remove(partition),
             };
         }
-        let of_topic = |(name, partitions): (&str, BTreeMap<i32, &CommittedOffset>)| {
+        let topic_response = |(name, partitions): (&str, BTreeMap<i32, &CommittedOffset>)| {
             let topic_id = id_of(name);
             let partitions: Vec<_> = partitions
                 .into_iter()
                 .filter(|(_, committed)| same_topic(committed.topic_id, topic_id))
                 .map(|(partition, committed)| partition_response(partition, Some(committed)))
                 .collect();
-            let is_any = !partitions.is_empty();
-            is_any.then(|| OffsetFetchResponseTopics {
+            let has_offsets = !partitions.is_empty();
+            has_offsets.then(|| OffsetFetchResponseTopics {
                 name: name.to_owned(),
                 topic_id,
                 partitions,
             })
         };
-        topics.into_iter().filter_map(of_topic).collect()
+        topics.into_iter().filter_map(topic_response).collect()
     }
 
     fn get(&self, topic: &str, partition: i32) -> Option<&CommittedOffset> {
         match self.before.get(&(topic, partition)) {
             Some(before) => *before,
-            None => self.now.get(self.group, topic, partition),
+            None => self.latest.get(self.group, topic, partition),
         }
     }
 
     /// Sets UNSTABLE_OFFSET_COMMIT for partitions with a pending transactional commit
     /// (`require_stable`), so that the client retries.
     pub fn withhold_unstable(&self, topics: &mut [OffsetFetchResponseTopics]) {
-        let pending = self.now.pending(self.group).into_iter();
+        let pending = self.latest.pending(self.group).into_iter();
         for (name, partition) in pending.filter(|_| !is_seeded(Bug::ShowUnstableOffsets)) {
             for topic in topics.iter_mut().filter(|topic| topic.name == name) {
                 let matching =

@@ -27,7 +27,7 @@ fn offset_by_id(coordinator: &Coordinator, topic: &str, topic_id: Uuid) -> i64 {
 }
 
 #[test]
-fn a_consumer_without_a_group_commits_and_fetches() {
+fn commits_and_fetches_without_membership() {
     let mut fixture = Fixture::new();
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
     assert_eq!(fixture.commit("", -1, 42), ErrorCode::NONE);
@@ -39,7 +39,7 @@ fn a_consumer_without_a_group_commits_and_fetches() {
 }
 
 #[test]
-fn only_members_commit_while_there_are_members() {
+fn rejects_non_member_commit_to_active_group() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(1);
     assert_eq!(fixture.commit("", -1, 1), ErrorCode::UNKNOWN_MEMBER_ID);
@@ -49,7 +49,7 @@ fn only_members_commit_while_there_are_members() {
 }
 
 #[test]
-fn a_generation_of_an_unknown_group_is_illegal() {
+fn rejects_generation_for_unknown_group() {
     let mut fixture = Fixture::new();
     assert_eq!(fixture.commit("ghost", 1, 1), ErrorCode::ILLEGAL_GENERATION);
     let request = commit("ghost", 1, 1);
@@ -57,7 +57,7 @@ fn a_generation_of_an_unknown_group_is_illegal() {
 }
 
 #[test]
-fn no_commit_while_the_leader_assigns() {
+fn rejects_commit_while_completing_rebalance() {
     let mut fixture = Fixture::new();
     let (member, _) = fixture.start_member();
     fixture.wait(3_000);
@@ -103,7 +103,7 @@ fn ignores_offsets_of_recreated_topic() {
 }
 
 #[test]
-fn offsets_without_members_expire_a_week_after_the_commit() {
+fn expires_standalone_offsets_from_commit_time() {
     let mut fixture = Fixture::new();
     fixture.commit("", -1, 5);
     fixture.wait(7 * DAY_MS - CHECK_MS);
@@ -116,7 +116,7 @@ fn offsets_without_members_expire_a_week_after_the_commit() {
 }
 
 #[test]
-fn offsets_of_an_abandoned_group_expire_a_week_after_it_became_empty() {
+fn expires_offsets_after_group_becomes_empty() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(1);
     fixture.commit(&members[0], 1, 5);
@@ -132,7 +132,7 @@ fn offsets_of_an_abandoned_group_expire_a_week_after_it_became_empty() {
 }
 
 #[test]
-fn a_live_group_loses_only_topics_that_it_does_not_consume() {
+fn expires_only_unsubscribed_topics_of_active_group() {
     let mut fixture = Fixture::new();
     let members = fixture.stable(1);
     fixture.commit(&members[0], 1, 5);
@@ -148,7 +148,7 @@ fn a_live_group_loses_only_topics_that_it_does_not_consume() {
 }
 
 #[test]
-fn an_explicit_retention_is_kept_and_survives_a_restart() {
+fn explicit_retention_survives_restart() {
     let mut fixture = Fixture::new();
     let request = OffsetCommitRequest { retention_time_ms: DAY_MS, ..commit("", -1, 5) };
     fixture.commit_in(&request, 4);
@@ -167,9 +167,9 @@ fn delete(fixture: &mut Fixture, topic: &str) -> (ErrorCode, Option<ErrorCode>) 
             partitions: vec![OffsetDeleteRequestPartition { partition_index: 0 }],
         }],
     };
-    let mut step = GroupOutput::default();
-    let response = fixture.coordinator.delete_offsets(&request, &mut step);
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    let response = fixture.coordinator.delete_offsets(&request, &mut output);
+    fixture.take(output);
     let partition = response.topics.first().map(|topic| topic.partitions[0].error_code);
     (response.error_code, partition)
 }
@@ -206,21 +206,21 @@ fn rejects_offset_delete_for_active_non_consumer_group() {
 fn topic_deletion_removes_offsets() {
     let mut fixture = Fixture::new();
     fixture.commit("", -1, 5);
-    let mut step = GroupOutput::default();
+    let mut output = GroupOutput::default();
     let deleted = |id: u8| BTreeMap::from([(Uuid([id; 16]), "t".to_owned())]);
-    fixture.coordinator.topics_deleted(&deleted(1), &mut step);
-    fixture.take(step);
+    fixture.coordinator.topics_deleted(&deleted(1), &mut output);
+    fixture.take(output);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
     assert_eq!(offset_of(&fixture.replayed(), "t"), -1);
     // The topic is recreated and gets a commit before the coordinator sees the deletion.
     let mut request = commit("", -1, 7);
     request.topics[0].topic_id = Uuid([2; 16]);
     assert_eq!(fixture.commit_in(&request, 9), ErrorCode::NONE);
-    for (id, left) in [(1, 7), (2, -1)] {
-        let mut step = GroupOutput::default();
-        fixture.coordinator.topics_deleted(&deleted(id), &mut step);
-        fixture.take(step);
-        assert_eq!(offset_of(&fixture.coordinator, "t"), left);
+    for (id, expected) in [(1, 7), (2, -1)] {
+        let mut output = GroupOutput::default();
+        fixture.coordinator.topics_deleted(&deleted(id), &mut output);
+        fixture.take(output);
+        assert_eq!(offset_of(&fixture.coordinator, "t"), expected);
     }
 }
 
@@ -232,9 +232,9 @@ fn wall_clock_jump_does_not_shorten_retention() {
     fixture.commit("", -1, 5);
     let mut restarted = fixture.replayed();
     restarted.loaded(7 * DAY_MS, &mut GroupOutput::default());
-    for (day, left) in [(13, 5), (15, -1)] {
+    for (day, expected) in [(13, 5), (15, -1)] {
         restarted.expire(day * DAY_MS, &mut GroupOutput::default());
-        assert_eq!(offset_of(&restarted, "t"), left, "on day {day}");
+        assert_eq!(offset_of(&restarted, "t"), expected, "on day {day}");
     }
 }
 

@@ -25,7 +25,7 @@ impl Coordinator {
         request: &TxnOffsetCommitRequest,
         id_of: impl Fn(&str) -> Uuid,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> TxnOffsetCommitResponse {
         let checked = self.check_transactional_commit(request, &id_of);
         let committed_ms = now_ms + self.config().wall_ahead_ms;
@@ -34,9 +34,9 @@ impl Coordinator {
             let partitions = topic.partitions.iter().map(|partition| {
                 let committed = committed(partition, committed_ms, topic_id);
                 let key = (topic.name.as_str(), partition.partition_index);
-                let record = checked.and_then(|()| self.record_of(request, key, &committed));
+                let record = checked.and_then(|()| self.offset_record(request, key, &committed));
                 let error_code = record.map_or_else(GroupError::code, |record| {
-                    step.records.push(record);
+                    output.records.push(record);
                     ErrorCode::NONE
                 });
                 let partition_index = partition.partition_index;
@@ -48,7 +48,7 @@ impl Coordinator {
         TxnOffsetCommitResponse { topics: topics.collect(), ..TxnOffsetCommitResponse::default() }
     }
 
-    fn record_of(
+    fn offset_record(
         &self,
         request: &TxnOffsetCommitRequest,
         (topic, partition): (&str, i32),

@@ -39,7 +39,7 @@ impl Coordinator {
         &mut self,
         request: &AlterShareGroupOffsetsRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(Vec<AlterShareGroupOffsetsResponseTopic>, InitialStates), GroupError> {
         let name = &request.group_id;
         let new;
@@ -56,9 +56,9 @@ impl Coordinator {
         let mut requested = Partitions::new();
         let mut responses = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
-            let known = self.cluster.topic_named(&topic.topic_name);
+            let metadata = self.cluster.topic_named(&topic.topic_name);
             let is_known = |index: i32| {
-                known.as_ref().is_some_and(|known| (0..known.partitions).contains(&index))
+                metadata.as_ref().is_some_and(|metadata| (0..metadata.partitions).contains(&index))
             };
             let altered = topic.partitions.iter().filter(|it| is_known(it.partition_index));
             let altered: BTreeMap<i32, i64> =
@@ -69,20 +69,20 @@ impl Coordinator {
             });
             responses.push(AlterShareGroupOffsetsResponseTopic {
                 topic_name: topic.topic_name.clone(),
-                topic_id: known.as_ref().map_or(Uuid::ZERO, |known| known.id),
+                topic_id: metadata.as_ref().map_or(Uuid::ZERO, |metadata| metadata.id),
                 partitions: partitions.collect(),
             });
-            if let Some(known) = known.filter(|_| !altered.is_empty()) {
-                let numbers: BTreeSet<i32> = altered.keys().copied().collect();
-                states.begin(known.id, &known.name, &numbers);
-                requested.entry(known.id).or_default().extend(numbers);
-                initial.start_offsets.entry(known.id).or_default().extend(altered);
+            if let Some(metadata) = metadata.filter(|_| !altered.is_empty()) {
+                let indexes: BTreeSet<i32> = altered.keys().copied().collect();
+                states.begin(metadata.id, &metadata.name, &indexes);
+                requested.entry(metadata.id).or_default().extend(indexes);
+                initial.start_offsets.entry(metadata.id).or_default().extend(altered);
             }
         }
         if !requested.is_empty() {
             let changes =
                 GroupUpdate { uninitialized: requested, ..GroupUpdate::of_states(states) };
-            self.execute_share(name, changes, now_ms, step)?;
+            self.execute_share(name, changes, now_ms, output)?;
         }
         Ok((responses, initial))
     }
@@ -97,7 +97,7 @@ impl Coordinator {
         &mut self,
         name: &str,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<Partitions, GroupError> {
         let Ok(group) = find(&self.groups, name) else { return Ok(Partitions::new()) };
         check_empty(group)?;
@@ -106,7 +106,7 @@ impl Coordinator {
         let mut partitions = states.begin_deletion(|_| true);
         add_unfinished(&mut partitions, &states.deleting, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)?;
+            self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)?;
         }
         Ok(partitions)
     }
@@ -121,7 +121,7 @@ impl Coordinator {
         &mut self,
         request: &DeleteShareGroupOffsetsRequest,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(Vec<DeleteShareGroupOffsetsResponseTopic>, Partitions), GroupError> {
         let name = &request.group_id;
         let group = find(&self.groups, name)?;
@@ -129,10 +129,10 @@ impl Coordinator {
         let mut states = group.states().clone();
         let (mut chosen, mut rejections) = (BTreeSet::new(), Vec::new());
         for topic in &request.topics {
-            let known = self.cluster.topic_named(&topic.topic_name);
-            let message = match known {
-                Some(known) if states.names.contains_key(&known.id) => {
-                    chosen.insert(known.id);
+            let metadata = self.cluster.topic_named(&topic.topic_name);
+            let message = match metadata {
+                Some(metadata) if states.names.contains_key(&metadata.id) => {
+                    chosen.insert(metadata.id);
                     continue;
                 }
                 Some(_) => "There is no offset information to delete.",
@@ -148,7 +148,7 @@ impl Coordinator {
         let mut partitions = states.begin_deletion(|topic| chosen.contains(topic));
         add_unfinished(&mut partitions, &chosen, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)?;
+            self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)?;
         }
         Ok((rejections, partitions))
     }
@@ -163,11 +163,11 @@ impl Coordinator {
         name: &str,
         topics: &BTreeSet<Uuid>,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish_deletion(topics);
-        self.execute_share(name, GroupUpdate::of_states(states), now_ms, step)
+        self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)
     }
 
     /// Removes deleted topics from all share groups. The share coordinator deletes their state
@@ -176,7 +176,7 @@ impl Coordinator {
         &mut self,
         topics: &BTreeMap<Uuid, String>,
         now_ms: i64,
-        step: &mut GroupOutput,
+        output: &mut GroupOutput,
     ) {
         let has_state = |group: &Group| {
             let names = group.as_share().map(|group| &group.states().names);
@@ -189,7 +189,7 @@ impl Coordinator {
             let mut states = group.states().clone();
             states.remove_topics(|topic| topics.contains_key(topic));
             // Cannot fail: the record is smaller than its predecessor.
-            let _ = self.execute_share(&name, GroupUpdate::of_states(states), now_ms, step);
+            let _ = self.execute_share(&name, GroupUpdate::of_states(states), now_ms, output);
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::record::Record;
 fn record(offset: i64) -> Record {
     let mut fixture = Fixture::new();
     fixture.commit("", -1, offset);
-    fixture.log.pop().expect("a commit is a record")
+    fixture.log.pop().expect("commit should write a record")
 }
 
 fn transactional(coordinator: &mut Coordinator, producer_id: i64, offset: i64) {
@@ -24,16 +24,16 @@ fn plain(coordinator: &mut Coordinator, offset: i64) {
 }
 
 /// Fetches the offset and error code with `require_stable`.
-fn stable(coordinator: &Coordinator) -> (i64, ErrorCode) {
+fn fetch_stable(coordinator: &Coordinator) -> (i64, ErrorCode) {
     let requested = OffsetFetchRequestTopics {
         name: "t".into(),
         topic_id: Uuid::ZERO,
         partition_indexes: vec![0],
     };
     let offsets = coordinator.offsets_now(GROUP);
-    let mut found = offsets.of(&[requested]);
-    offsets.withhold_unstable(&mut found);
-    (found[0].partitions[0].committed_offset, found[0].partitions[0].error_code)
+    let mut fetched = offsets.of(&[requested]);
+    offsets.withhold_unstable(&mut fetched);
+    (fetched[0].partitions[0].committed_offset, fetched[0].partitions[0].error_code)
 }
 
 const UNSTABLE: (i64, ErrorCode) = (-1, ErrorCode::UNSTABLE_OFFSET_COMMIT);
@@ -45,11 +45,15 @@ fn pending_offsets_take_effect_on_commit() {
         plain(&mut coordinator, 5);
         transactional(&mut coordinator, 1, 8);
         transactional(&mut coordinator, 1, 9);
-        assert_eq!(stable(&coordinator), UNSTABLE);
+        assert_eq!(fetch_stable(&coordinator), UNSTABLE);
         coordinator.end_transaction(2, true);
-        assert_eq!(stable(&coordinator), UNSTABLE, "another producer's transaction has ended");
+        assert_eq!(
+            fetch_stable(&coordinator),
+            UNSTABLE,
+            "another producer's transaction has ended"
+        );
         coordinator.end_transaction(1, is_committed);
-        assert_eq!(stable(&coordinator), (expected, ErrorCode::NONE));
+        assert_eq!(fetch_stable(&coordinator), (expected, ErrorCode::NONE));
         assert_eq!(coordinator.offsets_len(), 1);
     }
 }
@@ -60,14 +64,14 @@ fn latest_commit_in_log_wins() {
     transactional(&mut coordinator, 1, 10);
     plain(&mut coordinator, 20);
     coordinator.end_transaction(1, true);
-    assert_eq!(stable(&coordinator), (20, ErrorCode::NONE), "the plain commit is later");
+    assert_eq!(fetch_stable(&coordinator), (20, ErrorCode::NONE), "the plain commit is later");
 
     transactional(&mut coordinator, 1, 30);
     transactional(&mut coordinator, 2, 40);
     transactional(&mut coordinator, 3, 50);
     coordinator.end_transaction(2, true);
     coordinator.end_transaction(1, true);
-    assert_eq!(stable(&coordinator), UNSTABLE, "the third is open");
+    assert_eq!(fetch_stable(&coordinator), UNSTABLE, "third transaction should still be open");
     coordinator.end_transaction(3, false);
-    assert_eq!(stable(&coordinator), (40, ErrorCode::NONE));
+    assert_eq!(fetch_stable(&coordinator), (40, ErrorCode::NONE));
 }

@@ -31,7 +31,7 @@ pub struct TopicPartitions {
 impl From<CurrentAssignmentValue> for CurrentAssignment {
     fn from(value: CurrentAssignmentValue) -> Self {
         // A static member that has left temporarily has a negative epoch.
-        let since = value.member_epoch.max(0);
+        let default_epoch = value.member_epoch.max(0);
         Self {
             epoch: value.member_epoch,
             previous_epoch: value.previous_member_epoch,
@@ -41,8 +41,8 @@ impl From<CurrentAssignmentValue> for CurrentAssignment {
                 2 => MemberState::UnreleasedPartitions,
                 other => MemberState::Unknown(other),
             },
-            assigned: owned(value.assigned_partitions, since),
-            revoking: owned(value.partitions_pending_revocation, since),
+            assigned: owned(value.assigned_partitions, default_epoch),
+            revoking: owned(value.partitions_pending_revocation, default_epoch),
         }
     }
 }
@@ -64,15 +64,15 @@ impl From<&CurrentAssignment> for CurrentAssignmentValue {
     }
 }
 
-fn owned(topics: Vec<TopicPartitions>, since: i32) -> OwnedPartitions {
-    let of_topic = |topic: TopicPartitions| {
+fn owned(topics: Vec<TopicPartitions>, default_epoch: i32) -> OwnedPartitions {
+    let convert_topic = |topic: TopicPartitions| {
         let count = topic.partitions.len();
         let epochs = topic.assignment_epochs.filter(|epochs| epochs.len() == count);
-        let epochs = epochs.unwrap_or_else(|| vec![since; count]);
+        let epochs = epochs.unwrap_or_else(|| vec![default_epoch; count]);
         let partitions: BTreeMap<i32, i32> = topic.partitions.into_iter().zip(epochs).collect();
         (!partitions.is_empty()).then_some((topic.topic_id, partitions))
     };
-    topics.into_iter().filter_map(of_topic).collect()
+    topics.into_iter().filter_map(convert_topic).collect()
 }
 
 fn topic_partitions(owned: &OwnedPartitions) -> Vec<TopicPartitions> {

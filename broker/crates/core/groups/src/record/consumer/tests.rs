@@ -19,14 +19,14 @@ fn check(record: &ConsumerRecord, key: &str, value: &str) {
     let read = decode(written.key.clone(), written.value).unwrap();
     assert_eq!(read, Decoded::Consumer { group: "g".to_owned(), record: record.clone() });
     let Decoded::Consumer { record, .. } = decode(written.key, None).unwrap() else {
-        panic!("a record of a consumer group");
+        panic!("expected a consumer group record");
     };
     assert!(record.is_tombstone());
     assert_eq!(consumer("g", &record).unwrap(), Record { key: bytes(key), value: None });
 }
 
 #[test]
-fn a_group_and_its_target_match_kafka_bytes() {
+fn group_records_match_kafka_bytes() {
     let epoch = GroupEpoch { epoch: 5, metadata_hash: 258 };
     let value = "0000 00000005 010008 0000000000000102";
     check(&ConsumerRecord::Group(Some(epoch)), "0003 0001 67", value);
@@ -41,7 +41,7 @@ fn a_group_and_its_target_match_kafka_bytes() {
 }
 
 #[test]
-fn a_member_matches_kafka_bytes() {
+fn member_matches_kafka_bytes() {
     let protocol = ClassicProtocol { name: "p".to_owned(), metadata: Bytes::from_static(&[1]) };
     let subscription = MemberSubscription {
         instance_id: Some("i".to_owned()),
@@ -93,12 +93,12 @@ fn assignments_match_kafka_bytes() {
 }
 
 #[test]
-fn a_partition_without_an_epoch_has_that_of_its_member() {
+fn assignment_epoch_defaults_to_member_epoch() {
     let value =
         "0000 00000005 00000004 00 02 07070707070707070707070707070707 02 00000001 00 01 00";
     let read = decode(bytes("0008 0001 67 0001 6d"), Some(bytes(value))).unwrap();
     let Decoded::Consumer { record: ConsumerRecord::Current(_, Some(current)), .. } = read else {
-        panic!("a current assignment");
+        panic!("expected a current assignment record");
     };
     assert_eq!(current.assigned[&TOPIC], BTreeMap::from([(1, 5)]));
 }

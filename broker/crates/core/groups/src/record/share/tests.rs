@@ -18,14 +18,14 @@ fn check(record: &ShareRecord, key: &str, value: &str) {
     let read = decode(written.key.clone(), written.value).unwrap();
     assert_eq!(read, Decoded::Share { group: "g".to_owned(), record: record.clone() });
     let Decoded::Share { record, .. } = decode(written.key, None).unwrap() else {
-        panic!("a record of a share group");
+        panic!("expected a share group record");
     };
     assert!(record.is_tombstone());
     assert_eq!(share("g", &record).unwrap(), Record { key: bytes(key), value: None });
 }
 
 #[test]
-fn a_group_and_its_members_match_kafka_bytes() {
+fn group_and_member_match_kafka_bytes() {
     let subscription = ShareSubscription {
         rack_id: Some("r".to_owned()),
         client_id: "c".to_owned(),

@@ -36,7 +36,7 @@ pub struct OwnedTaskIds {
 
 impl From<CurrentTasksValue> for CurrentTasks {
     fn from(value: CurrentTasksValue) -> Self {
-        let since = value.member_epoch;
+        let default_epoch = value.member_epoch;
         Self {
             epoch: value.member_epoch,
             previous_epoch: value.previous_member_epoch,
@@ -47,12 +47,12 @@ impl From<CurrentTasksValue> for CurrentTasks {
                 other => MemberState::Unknown(other),
             },
             assigned: Roles {
-                active: owned(value.active_tasks, since),
+                active: owned(value.active_tasks, default_epoch),
                 standby: owned(value.standby_tasks, 0),
                 warmup: owned(value.warmup_tasks, 0),
             },
             revoking: Roles {
-                active: owned(value.active_tasks_pending_revocation, since),
+                active: owned(value.active_tasks_pending_revocation, default_epoch),
                 standby: owned(value.standby_tasks_pending_revocation, 0),
                 warmup: owned(value.warmup_tasks_pending_revocation, 0),
             },
@@ -82,15 +82,15 @@ impl From<&CurrentTasks> for CurrentTasksValue {
     }
 }
 
-fn owned(tasks: Vec<OwnedTaskIds>, since: i32) -> OwnedTasks {
-    let of_subtopology = |tasks: OwnedTaskIds| {
+fn owned(tasks: Vec<OwnedTaskIds>, default_epoch: i32) -> OwnedTasks {
+    let convert_subtopology = |tasks: OwnedTaskIds| {
         let count = tasks.partitions.len();
         let epochs = tasks.assignment_epochs.filter(|epochs| epochs.len() == count);
-        let epochs = epochs.unwrap_or_else(|| vec![since; count]);
+        let epochs = epochs.unwrap_or_else(|| vec![default_epoch; count]);
         let partitions: BTreeMap<i32, i32> = tasks.partitions.into_iter().zip(epochs).collect();
         (!partitions.is_empty()).then_some((tasks.subtopology_id, partitions))
     };
-    tasks.into_iter().filter_map(of_subtopology).collect()
+    tasks.into_iter().filter_map(convert_subtopology).collect()
 }
 
 fn task_ids(owned: &OwnedTasks, has_epochs: bool) -> Vec<OwnedTaskIds> {

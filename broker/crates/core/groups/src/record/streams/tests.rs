@@ -18,14 +18,14 @@ fn check(record: &StreamsRecord, key: &str, value: &str) {
     let read = decode(written.key.clone(), written.value).unwrap();
     assert_eq!(read, Decoded::Streams { group: "g".to_owned(), record: record.clone() });
     let Decoded::Streams { record, .. } = decode(written.key, None).unwrap() else {
-        panic!("a record of a streams group");
+        panic!("expected a streams group record");
     };
     assert!(record.is_tombstone());
     assert_eq!(streams("g", &record).unwrap(), Record { key: bytes(key), value: None });
 }
 
 #[test]
-fn a_group_and_its_target_match_kafka_bytes() {
+fn group_records_match_kafka_bytes() {
     let config = AssignmentConfig { key: "k".to_owned(), value: "v".to_owned() };
     let epoch = StreamsEpoch {
         epoch: 5,
@@ -41,7 +41,7 @@ fn a_group_and_its_target_match_kafka_bytes() {
 }
 
 #[test]
-fn a_topology_matches_kafka_bytes() {
+fn topology_matches_kafka_bytes() {
     let config = KeyValue { key: "k".to_owned(), value: "v".to_owned() };
     let changelog = TopicInfo {
         name: "c".to_owned(),
@@ -74,7 +74,7 @@ fn a_topology_matches_kafka_bytes() {
 }
 
 #[test]
-fn a_member_matches_kafka_bytes() {
+fn member_matches_kafka_bytes() {
     let member = StreamsMember {
         instance_id: None,
         rack_id: Some("a".to_owned()),
@@ -105,8 +105,9 @@ fn tasks_match_kafka_bytes() {
         "001500016700016d",
         "0000020230030000000100000002000202300200000003000100",
     );
-    let owned =
-        |partition, since| BTreeMap::from([("0".to_owned(), BTreeMap::from([(partition, since)]))]);
+    let owned = |partition, assigned_at| {
+        BTreeMap::from([("0".to_owned(), BTreeMap::from([(partition, assigned_at)]))])
+    };
     let current = CurrentTasks {
         epoch: 5,
         previous_epoch: 4,

@@ -30,10 +30,10 @@ fn alter(
         partitions: partitions.collect(),
     };
     let request = AlterShareGroupOffsetsRequest { group_id: GROUP.into(), topics: vec![topic] };
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let (responses, initial) =
-        fixture.coordinator.alter_share_offsets(&request, now_ms, &mut step)?;
-    fixture.take(step);
+        fixture.coordinator.alter_share_offsets(&request, now_ms, &mut output)?;
+    fixture.take(output);
     Ok((responses[0].partitions.iter().map(|it| it.error_code).collect(), initial))
 }
 
@@ -43,19 +43,19 @@ fn delete(fixture: &mut Fixture, topics: &[&str]) -> Result<(usize, Partitions),
         .map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: (*name).to_owned() });
     let request =
         DeleteShareGroupOffsetsRequest { group_id: GROUP.into(), topics: topics.collect() };
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let (rejections, partitions) =
-        fixture.coordinator.begin_share_offset_deletion(&request, now_ms, &mut step)?;
-    fixture.take(step);
+        fixture.coordinator.begin_share_offset_deletion(&request, now_ms, &mut output)?;
+    fixture.take(output);
     Ok((rejections.len(), partitions))
 }
 
-fn both() -> Partitions {
+fn all_partitions() -> Partitions {
     Partitions::from([(id("t"), BTreeSet::from([0, 1]))])
 }
 
 #[test]
-fn a_group_can_have_offsets_before_it_has_members() {
+fn alters_offsets_before_first_join() {
     let mut fixture = start();
     let (errors, initial) = alter(&mut fixture, &[(0, 7), (2, 7), (-1, 7)]).unwrap();
     let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -69,17 +69,21 @@ fn a_group_can_have_offsets_before_it_has_members() {
 }
 
 #[test]
-fn offsets_are_deleted_without_members_only() {
+fn deletes_offsets_only_when_empty() {
     let mut fixture = start();
     assert_eq!(delete(&mut fixture, &["t"]), Err(GroupError::GroupIdNotFound));
     with_one_member(&mut fixture);
     assert_eq!(delete(&mut fixture, &["t"]), Err(GroupError::NonEmptyGroup));
     heartbeat(&mut fixture, "a", -1);
-    assert_eq!(delete(&mut fixture, &["t", "ghost"]), Ok((1, both())));
+    assert_eq!(delete(&mut fixture, &["t", "ghost"]), Ok((1, all_partitions())));
     assert_eq!(fixture.coordinator.share_partitions(GROUP), Partitions::new());
-    assert_eq!(delete(&mut fixture, &["t"]), Ok((0, both())), "the first attempt may have failed");
-    let (now_ms, mut step, topics) = (fixture.now_ms, GroupOutput::default(), [id("t")].into());
-    let ended = fixture.coordinator.end_share_offset_deletion(GROUP, &topics, now_ms, &mut step);
+    assert_eq!(
+        delete(&mut fixture, &["t"]),
+        Ok((0, all_partitions())),
+        "the first attempt may have failed"
+    );
+    let (now_ms, mut output, topics) = (fixture.now_ms, GroupOutput::default(), [id("t")].into());
+    let ended = fixture.coordinator.end_share_offset_deletion(GROUP, &topics, now_ms, &mut output);
     assert_eq!(ended, Ok(()));
     assert_eq!(delete(&mut fixture, &["t"]), Ok((1, Partitions::new())));
 }
@@ -90,22 +94,22 @@ fn listing_respects_limits() {
     with_one_member(&mut fixture);
     let listed =
         |groups_max, partitions_max| fixture.coordinator.share_groups(groups_max, partitions_max);
-    assert_eq!(listed(1, 2), [(GROUP.to_owned(), both())]);
+    assert_eq!(listed(1, 2), [(GROUP.to_owned(), all_partitions())]);
     assert!(listed(1, 1).is_empty() && listed(0, 2).is_empty());
 }
 
 #[test]
-fn a_group_is_deleted_after_its_state() {
+fn deletes_state_before_group() {
     let mut fixture = start();
     with_one_member(&mut fixture);
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
-    let begun = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut step);
-    assert_eq!(begun, Err(GroupError::NonEmptyGroup));
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
+    let result = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut output);
+    assert_eq!(result, Err(GroupError::NonEmptyGroup));
     heartbeat(&mut fixture, "a", -1);
-    let begun = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut step);
-    assert_eq!(begun, Ok(both()));
-    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
-    fixture.take(step);
+    let result = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut output);
+    assert_eq!(result, Ok(all_partitions()));
+    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
+    fixture.take(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));
     let none = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut GroupOutput::default());
     assert_eq!(none, Ok(Partitions::new()), "groups of other kinds have no state");
@@ -115,10 +119,10 @@ fn a_group_is_deleted_after_its_state() {
 fn removes_deleted_topics() {
     let mut fixture = start();
     with_one_member(&mut fixture);
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let topics = [(id("t"), "t".to_owned())].into();
-    fixture.coordinator.share_topics_deleted(&topics, now_ms, &mut step);
-    assert_eq!(step.records.len(), 1);
-    fixture.take(step);
+    fixture.coordinator.share_topics_deleted(&topics, now_ms, &mut output);
+    assert_eq!(output.records.len(), 1);
+    fixture.take(output);
     assert_eq!(fixture.coordinator.share_partitions(GROUP), Partitions::new());
 }

@@ -57,11 +57,11 @@ impl Eq for Share {}
 impl<'a> Loads<'a> {
     /// Creates empty loads from the process id of each member.
     pub(super) fn new(processes: impl Iterator<Item = &'a str>) -> Self {
-        let mut known = BTreeMap::<&str, usize>::new();
+        let mut process_indexes = BTreeMap::<&str, usize>::new();
         let mut loads =
             Self { members: Vec::new(), processes: Vec::new(), by_load: BTreeSet::new() };
         for (member, name) in processes.enumerate() {
-            let process = *known.entry(name).or_insert_with(|| {
+            let process = *process_indexes.entry(name).or_insert_with(|| {
                 loads.processes.push(Process::default());
                 loads.processes.len() - 1
             });

@@ -26,7 +26,7 @@ fn run(
     assign(&members, subtopologies, standbys)
 }
 
-fn nothing(members: usize) -> Vec<Roles<Tasks>> {
+fn unassigned(members: usize) -> Vec<Roles<Tasks>> {
     vec![Roles::default(); members]
 }
 
@@ -39,9 +39,9 @@ fn tasks(partitions: &[i32]) -> Tasks {
 }
 
 #[test]
-fn members_keep_their_tasks_when_another_joins() {
+fn keeps_tasks_when_member_joins() {
     let subtopologies = subtopologies(&[("0", 6, true)]);
-    let before = run(&["a", "b"], &nothing(2), &subtopologies, 0);
+    let before = run(&["a", "b"], &unassigned(2), &subtopologies, 0);
     assert_eq!(before.iter().map(|it| count(&it.active)).collect::<Vec<_>>(), [3, 3]);
     let previous = [before[0].clone(), before[1].clone(), Roles::default()];
     let after = run(&["a", "b", "c"], &previous, &subtopologies, 0);
@@ -66,17 +66,17 @@ fn promotes_standby_owner() {
 #[test]
 fn standbys_are_stateful_and_on_other_processes() {
     let subtopologies = subtopologies(&[("0", 2, true), ("1", 2, false)]);
-    let shared = run(&["a", "a"], &nothing(2), &subtopologies, 1);
+    let shared = run(&["a", "a"], &unassigned(2), &subtopologies, 1);
     assert!(shared.iter().all(|it| it.standby.is_empty()));
-    let apart = run(&["a", "b"], &nothing(2), &subtopologies, 2);
-    let copies: Vec<&Tasks> = apart.iter().map(|it| &it.standby).collect();
+    let separate = run(&["a", "b"], &unassigned(2), &subtopologies, 2);
+    let copies: Vec<&Tasks> = separate.iter().map(|it| &it.standby).collect();
     assert!(copies.iter().all(|copies| !copies.contains_key("1")));
     assert_eq!(copies.iter().map(|copies| count(copies)).sum::<usize>(), 2);
 }
 
 proptest! {
     #[test]
-    fn every_task_is_active_once_and_no_process_has_it_twice(
+    fn assigns_tasks_without_duplicates(
         processes in prop::collection::vec(0..4_usize, 1..8),
         counts in prop::collection::vec((1..9, any::<bool>()), 1..4),
         standbys in 0..3,
@@ -91,7 +91,7 @@ proptest! {
         let subtopologies = subtopologies(&counts);
         // First without the last members, then with all.
         let first = joined.min(processes.len());
-        let mut before = run(&processes[..first], &nothing(first), &subtopologies, standbys);
+        let mut before = run(&processes[..first], &unassigned(first), &subtopologies, standbys);
         before.resize(processes.len(), Roles::default());
         let after = run(&processes, &before, &subtopologies, standbys);
         let mut active = BTreeSet::new();

@@ -37,12 +37,12 @@ fn reports_missing_and_mispartitioned_topics() {
 }
 
 /// Joins two topics; the second is a repartition topic, which another subtopology fills.
-fn joined(partitions: i32) -> Topology {
-    let named = |name: &str| TopicInfo { name: name.into(), partitions, ..TopicInfo::default() };
+fn join_topology(partitions: i32) -> Topology {
+    let topic = |name: &str| TopicInfo { name: name.into(), partitions, ..TopicInfo::default() };
     let reader = Subtopology {
         subtopology_id: "1".into(),
         source_topics: vec!["words".into()],
-        repartition_source_topics: vec![named("app-by-key-repartition")],
+        repartition_source_topics: vec![topic("app-by-key-repartition")],
         copartition_groups: vec![barnabas_wire::api::streams_group_heartbeat::CopartitionGroup {
             source_topics: vec![0],
             source_topic_regex: Vec::new(),
@@ -63,17 +63,17 @@ fn joined(partitions: i32) -> Topology {
 fn repartition_topic_is_copartitioned() {
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
-    let request = StreamsGroupHeartbeatRequest { topology: Some(joined(0)), ..joining("a") };
+    let request = StreamsGroupHeartbeatRequest { topology: Some(join_topology(0)), ..joining("a") };
     let result = send(&mut fixture, &request);
     assert_eq!(result.missing_topics[0].num_partitions, 4);
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
-    let request = StreamsGroupHeartbeatRequest { topology: Some(joined(5)), ..joining("a") };
+    let request = StreamsGroupHeartbeatRequest { topology: Some(join_topology(5)), ..joining("a") };
     assert_eq!(status(&send(&mut fixture, &request)), [2]);
 }
 
 #[test]
-fn a_repartition_topic_is_as_large_as_the_largest_source_of_its_writer() {
+fn derives_repartition_count_from_largest_source() {
     // (subtopology id, source topic, repartition sources, repartition sink)
     let parts: [(&str, &str, &[&str], &str); 4] = [
         ("0", "words", &[], "few"),
@@ -81,18 +81,18 @@ fn a_repartition_topic_is_as_large_as_the_largest_source_of_its_writer() {
         ("2", "lines", &[], "many"),
         ("3", "", &["result"], ""),
     ];
-    let named = |names: &[&str]| {
+    let topic_names = |names: &[&str]| {
         let topics = names.iter().filter(|name| !name.is_empty());
         topics.map(|name| (*name).to_owned()).collect::<Vec<String>>()
     };
-    let subtopologies = parts.map(|(id, outside, inside, sink)| Subtopology {
+    let subtopologies = parts.map(|(id, source, repartitions, sink)| Subtopology {
         subtopology_id: id.into(),
-        source_topics: named(&[outside]),
-        repartition_source_topics: named(inside)
+        source_topics: topic_names(&[source]),
+        repartition_source_topics: topic_names(repartitions)
             .into_iter()
             .map(|name| TopicInfo { name, ..TopicInfo::default() })
             .collect(),
-        repartition_sink_topics: named(&[sink]),
+        repartition_sink_topics: topic_names(&[sink]),
         ..Subtopology::default()
     });
     let mut fixture = start();
@@ -106,7 +106,7 @@ fn a_repartition_topic_is_as_large_as_the_largest_source_of_its_writer() {
 #[test]
 fn rejects_repartition_topic_without_writer() {
     let mut fixture = start();
-    let mut topology = joined(0);
+    let mut topology = join_topology(0);
     topology.subtopologies[0].repartition_sink_topics.clear();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let request = StreamsGroupHeartbeatRequest { topology: Some(topology), ..joining("a") };
@@ -133,12 +133,12 @@ fn reports_stale_topology() {
     assert!(status(&send(&mut fixture, &request)).is_empty());
     let late = send(&mut fixture, &joining("b"));
     assert_eq!((late.response.error_code, status(&late)), (ErrorCode::NONE, vec![0]));
-    let again = send(&mut fixture, &heartbeat_request("b", late.response.member_epoch));
-    assert_eq!(status(&again), [0], "until it is replaced");
+    let next = send(&mut fixture, &heartbeat_request("b", late.response.member_epoch));
+    assert_eq!(status(&next), [0], "status should persist");
 }
 
 #[test]
-fn one_member_can_stop_the_application() {
+fn propagates_shutdown_request() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     settle(&mut fixture, &mut threads);

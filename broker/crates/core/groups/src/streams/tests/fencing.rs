@@ -45,7 +45,7 @@ fn rejects_invalid_and_unsupported_requests() {
 }
 
 #[test]
-fn a_member_that_keeps_its_tasks_too_long_is_removed() {
+fn removes_member_after_revocation_timeout() {
     let mut fixture = start();
     let mut first = Thread::join(&mut fixture, "a");
     let second = Thread::join(&mut fixture, "b");
@@ -64,7 +64,7 @@ fn a_member_that_keeps_its_tasks_too_long_is_removed() {
 }
 
 #[test]
-fn protocols_do_not_mix_while_there_are_members() {
+fn rejects_other_protocols_while_non_empty() {
     let mut fixture = start();
     let members = fixture.stable(1);
     assert_eq!(error(&mut fixture, &joining("a")), ErrorCode::GROUP_ID_NOT_FOUND);
@@ -74,8 +74,8 @@ fn protocols_do_not_mix_while_there_are_members() {
     assert_eq!(error(&mut fixture, &heartbeat_request("a", -1)), ErrorCode::NONE);
     let replayed = fixture.replayed();
     assert_eq!(replayed.describe_streams_group(GROUP).unwrap().group_state, "Empty");
-    let mut step = GroupOutput::default();
-    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut step), Ok(()));
-    fixture.take(step);
+    let mut output = GroupOutput::default();
+    assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
+    fixture.take(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));
 }

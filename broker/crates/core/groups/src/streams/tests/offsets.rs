@@ -22,9 +22,9 @@ fn commit(fixture: &mut Fixture, member: &str, epoch: i32, partition_index: i32)
         ..OffsetCommitRequest::default()
     };
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 9 };
-    let (now_ms, mut step) = (fixture.now_ms, GroupOutput::default());
-    let response = fixture.coordinator.commit_offsets(&request, &client, now_ms, &mut step);
-    fixture.take(step);
+    let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
+    let response = fixture.coordinator.commit_offsets(&request, &client, now_ms, &mut output);
+    fixture.take(output);
     response.topics[0].partitions[0].error_code
 }
 
@@ -32,12 +32,12 @@ fn commit(fixture: &mut Fixture, member: &str, epoch: i32, partition_index: i32)
 fn commit_accepts_assignment_epoch() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    let joined = threads[0].epoch;
+    let join_epoch = threads[0].epoch;
     settle(&mut fixture, &mut threads);
-    let (kept, got) = (threads[0].partitions()[0], threads[1].partitions()[0]);
-    assert_eq!(commit(&mut fixture, "a", joined, kept), ErrorCode::NONE);
-    assert_eq!(commit(&mut fixture, "a", threads[0].epoch, kept), ErrorCode::NONE);
-    assert_eq!(commit(&mut fixture, "a", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit(&mut fixture, "b", joined, got), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(commit(&mut fixture, "", -1, kept), ErrorCode::UNKNOWN_MEMBER_ID);
+    let (retained, moved) = (threads[0].partitions()[0], threads[1].partitions()[0]);
+    assert_eq!(commit(&mut fixture, "a", join_epoch, retained), ErrorCode::NONE);
+    assert_eq!(commit(&mut fixture, "a", threads[0].epoch, retained), ErrorCode::NONE);
+    assert_eq!(commit(&mut fixture, "a", join_epoch, moved), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit(&mut fixture, "b", join_epoch, moved), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(commit(&mut fixture, "", -1, retained), ErrorCode::UNKNOWN_MEMBER_ID);
 }

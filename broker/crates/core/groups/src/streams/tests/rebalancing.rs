@@ -88,9 +88,10 @@ fn sends_endpoint_mapping_once() {
     let request =
         StreamsGroupHeartbeatRequest { user_endpoint: Some(endpoint.clone()), ..joining("a") };
     let response = send(&mut fixture, &request).response;
-    let known = response.partitions_by_user_endpoint.expect("new to the member");
-    assert_eq!(known[0].user_endpoint, endpoint);
-    assert_eq!(known[0].active_partitions[0].partitions, [0, 1, 2, 3]);
+    let endpoints =
+        response.partitions_by_user_endpoint.expect("first response should include endpoints");
+    assert_eq!(endpoints[0].user_endpoint, endpoint);
+    assert_eq!(endpoints[0].active_partitions[0].partitions, [0, 1, 2, 3]);
     let next = StreamsGroupHeartbeatRequest {
         endpoint_information_epoch: response.endpoint_information_epoch,
         ..heartbeat_request("a", response.member_epoch)
@@ -99,7 +100,7 @@ fn sends_endpoint_mapping_once() {
 }
 
 #[test]
-fn the_threads_of_a_process_have_one_endpoint() {
+fn merges_tasks_by_endpoint() {
     let mut fixture = start();
     for member in ["a", "b"] {
         let user_endpoint = Some(Endpoint { host: "h".into(), port: 8080 });
@@ -111,9 +112,12 @@ fn the_threads_of_a_process_have_one_endpoint() {
         endpoint_information_epoch: -1,
         ..heartbeat_request("a", threads[0].epoch)
     };
-    let known = send(&mut fixture, &request).response.partitions_by_user_endpoint.expect("all");
-    assert_eq!(known.len(), 1);
-    assert_eq!(known[0].active_partitions[0].partitions, [0, 1, 2, 3]);
+    let endpoints = send(&mut fixture, &request)
+        .response
+        .partitions_by_user_endpoint
+        .expect("stale epoch should return all endpoints");
+    assert_eq!(endpoints.len(), 1);
+    assert_eq!(endpoints[0].active_partitions[0].partitions, [0, 1, 2, 3]);
 }
 
 #[test]
@@ -121,18 +125,18 @@ fn state_survives_failover() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     settle(&mut fixture, &mut threads);
-    let known = describe(&fixture);
+    let before = describe(&fixture);
     fail_over(&mut fixture);
-    assert_eq!(describe(&fixture), known);
+    assert_eq!(describe(&fixture), before);
     let records = fixture.log.len();
     threads[0].heartbeat(&mut fixture);
-    assert_eq!(fixture.log.len(), records, "nothing has changed");
+    assert_eq!(fixture.log.len(), records, "unchanged heartbeat should write no records");
     fixture.wait(45_000);
     assert_eq!(describe(&fixture).group_state, "Empty");
 }
 
 #[test]
-fn each_new_epoch_counts_as_a_rebalance() {
+fn counts_epoch_bumps_as_rebalances() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     settle(&mut fixture, &mut threads);

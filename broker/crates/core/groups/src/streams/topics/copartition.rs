@@ -26,8 +26,8 @@ pub(super) fn enforce<'a>(
 ) -> Result<(), ResolveError> {
     for subtopology in subtopologies {
         for group in &subtopology.copartition_groups {
-            let topics = joined(subtopology, group, counts)?;
-            let Some(partitions) = common(&topics)? else { continue };
+            let topics = copartitioned_topics(subtopology, group, counts)?;
+            let Some(partitions) = common_partition_count(&topics)? else { continue };
             for topic in topics.iter().filter(|topic| topic.is_flexible) {
                 counts.decided.insert(topic.name, partitions);
             }
@@ -36,7 +36,7 @@ pub(super) fn enforce<'a>(
     Ok(())
 }
 
-fn joined<'a>(
+fn copartitioned_topics<'a>(
     subtopology: &'a Subtopology,
     group: &CopartitionGroup,
     counts: &PartitionCounts<'_>,
@@ -58,7 +58,7 @@ fn joined<'a>(
 }
 
 /// The group's partition count: that of its fixed topics, or the largest if all are flexible.
-fn common(topics: &[CopartitionedTopic<'_>]) -> Result<Option<i32>, ResolveError> {
+fn common_partition_count(topics: &[CopartitionedTopic<'_>]) -> Result<Option<i32>, ResolveError> {
     let fixed: BTreeMap<&str, i32> = topics
         .iter()
         .filter(|topic| !topic.is_flexible)
@@ -70,11 +70,11 @@ fn common(topics: &[CopartitionedTopic<'_>]) -> Result<Option<i32>, ResolveError
     if fixed.values().all(|partitions| *partitions == expected) {
         return Ok(Some(expected));
     }
-    let found = fixed.iter().map(|(topic, partitions)| format!("{topic}={partitions}"));
-    let found: Vec<String> = found.collect();
+    let entries = fixed.iter().map(|(topic, partitions)| format!("{topic}={partitions}"));
+    let entries: Vec<String> = entries.collect();
     let detail = format!(
         "Following topics do not have the same number of partitions: [{{{}}}]",
-        found.join(", ")
+        entries.join(", ")
     );
     Err(ResolveError::Topics(Code::IncorrectlyPartitionedTopics.with(detail)))
 }

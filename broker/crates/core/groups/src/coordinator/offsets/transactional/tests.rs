@@ -26,30 +26,30 @@ fn request(member: &str, generation_id: i32, committed_offset: i64) -> TxnOffset
 
 /// Commits an offset and replays the resulting records.
 fn commit(fixture: &mut Fixture, request: &TxnOffsetCommitRequest) -> ErrorCode {
-    let mut step = GroupOutput::default();
+    let mut output = GroupOutput::default();
     let response = fixture.coordinator.transactional_offsets(
         request,
         |_| Uuid::ZERO,
         fixture.now_ms,
-        &mut step,
+        &mut output,
     );
-    for Record { key, value } in step.records {
+    for Record { key, value } in output.records {
         fixture.coordinator.replay_transactional(PRODUCER, key, value).unwrap();
     }
     response.topics[0].partitions[0].error_code
 }
 
 /// Fetches the offset with `require_stable`.
-fn stable(fixture: &Fixture) -> Result<i64, ErrorCode> {
+fn fetch_stable(fixture: &Fixture) -> Result<i64, ErrorCode> {
     let requested = OffsetFetchRequestTopics {
         name: "t".into(),
         partition_indexes: vec![0],
         ..OffsetFetchRequestTopics::default()
     };
     let offsets = fixture.coordinator.offsets_now(GROUP);
-    let mut found = offsets.of(&[requested]);
-    offsets.withhold_unstable(&mut found);
-    let partition = &found[0].partitions[0];
+    let mut fetched = offsets.of(&[requested]);
+    offsets.withhold_unstable(&mut fetched);
+    let partition = &fetched[0].partitions[0];
     let is_stable = partition.error_code == ErrorCode::NONE;
     if is_stable { Ok(partition.committed_offset) } else { Err(partition.error_code) }
 }
@@ -59,25 +59,25 @@ fn offset_takes_effect_on_transaction_commit() {
     for (is_committed, expected) in [(true, 9), (false, -1)] {
         let mut fixture = Fixture::new();
         assert_eq!(commit(&mut fixture, &request("", -1, 9)), ErrorCode::NONE);
-        assert_eq!(stable(&fixture), Err(ErrorCode::UNSTABLE_OFFSET_COMMIT));
+        assert_eq!(fetch_stable(&fixture), Err(ErrorCode::UNSTABLE_OFFSET_COMMIT));
         fixture.coordinator.end_transaction(PRODUCER, is_committed);
-        assert_eq!(stable(&fixture), Ok(expected));
+        assert_eq!(fetch_stable(&fixture), Ok(expected));
     }
 }
 
 #[test]
 fn state_is_unchanged_until_records_are_replayed() {
     let fixture = Fixture::new();
-    let mut step = GroupOutput::default();
+    let mut output = GroupOutput::default();
     let ignored = |_: &str| Uuid::ZERO;
-    fixture.coordinator.transactional_offsets(&request("", -1, 9), ignored, 0, &mut step);
-    assert_eq!(step.records.len(), 1);
-    assert_eq!(stable(&fixture), Ok(-1));
+    fixture.coordinator.transactional_offsets(&request("", -1, 9), ignored, 0, &mut output);
+    assert_eq!(output.records.len(), 1);
+    assert_eq!(fetch_stable(&fixture), Ok(-1));
     assert_eq!(fixture.coordinator.groups_len(), 0);
 }
 
 #[test]
-fn a_member_commits_in_its_own_generation_only() {
+fn rejects_wrong_generation_or_member() {
     let mut fixture = Fixture::new();
     assert_eq!(commit(&mut fixture, &request("gone", 1, 9)), ErrorCode::ILLEGAL_GENERATION);
     let members = fixture.stable(1);
@@ -98,28 +98,30 @@ fn a_member_commits_in_its_own_generation_only() {
 #[test]
 fn deleted_pending_offset_stays_deleted_after_commit_and_reload() {
     let deletions: [fn(&mut Coordinator, &mut GroupOutput); 3] = [
-        |coordinator, step| {
+        |coordinator, output| {
             let partitions = vec![OffsetDeleteRequestPartition { partition_index: 0 }];
             let topics = vec![OffsetDeleteRequestTopic { name: "t".into(), partitions }];
             coordinator
-                .delete_offsets(&OffsetDeleteRequest { group_id: GROUP.into(), topics }, step);
+                .delete_offsets(&OffsetDeleteRequest { group_id: GROUP.into(), topics }, output);
         },
-        |coordinator, step| coordinator.delete_group(GROUP, step).unwrap(),
-        |coordinator, step| coordinator.topics_deleted(&[(Uuid([7; 16]), "t".into())].into(), step),
+        |coordinator, output| coordinator.delete_group(GROUP, output).unwrap(),
+        |coordinator, output| {
+            coordinator.topics_deleted(&[(Uuid([7; 16]), "t".into())].into(), output);
+        },
     ];
     for (number, delete) in deletions.into_iter().enumerate() {
         let (mut live, mut reloaded) = (Fixture::new(), Fixture::new());
         for fixture in [&mut live, &mut reloaded] {
             assert_eq!(commit(fixture, &request("", -1, 42)), ErrorCode::NONE);
         }
-        let mut step = GroupOutput::default();
-        delete(&mut live.coordinator, &mut step);
-        for Record { key, value } in step.records {
+        let mut output = GroupOutput::default();
+        delete(&mut live.coordinator, &mut output);
+        for Record { key, value } in output.records {
             reloaded.coordinator.replay(key, value).unwrap();
         }
         for fixture in [&mut live, &mut reloaded] {
             fixture.coordinator.end_transaction(PRODUCER, true);
-            assert_eq!(stable(fixture), Ok(-1), "deletion {number}");
+            assert_eq!(fetch_stable(fixture), Ok(-1), "deletion {number}");
         }
     }
 }
