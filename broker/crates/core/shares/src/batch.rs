@@ -90,28 +90,28 @@ mod tests {
         combine(batches.iter().copied().map(batch).collect(), start_offset)
     }
 
-    fn of(batches: &[Parts]) -> Vec<StateBatch> {
+    fn to_batches(batches: &[Parts]) -> Vec<StateBatch> {
         batches.iter().copied().map(batch).collect()
     }
 
     #[test]
-    fn batches_combine_as_with_apache_kafka() {
+    fn combines_batches_like_kafka() {
         // Contiguous and equal, contiguous and different, not contiguous.
-        assert_eq!(combined(&[(0, 4, 0, 1), (5, 9, 0, 1)], -1), of(&[(0, 9, 0, 1)]));
+        assert_eq!(combined(&[(0, 4, 0, 1), (5, 9, 0, 1)], -1), to_batches(&[(0, 9, 0, 1)]));
         let different = [(0, 4, 0, 1), (5, 9, 2, 1), (11, 12, 2, 1)];
-        assert_eq!(combined(&different, -1), of(&different));
+        assert_eq!(combined(&different, -1), to_batches(&different));
         // A later state in the middle, and an earlier one.
         let middle = [(0, 9, 0, 1), (3, 5, 2, 1)];
-        assert_eq!(combined(&middle, -1), of(&[(0, 2, 0, 1), (3, 5, 2, 1), (6, 9, 0, 1)]));
-        assert_eq!(combined(&[(0, 9, 2, 2), (3, 5, 0, 1)], -1), of(&[(0, 9, 2, 2)]));
+        assert_eq!(combined(&middle, -1), to_batches(&[(0, 2, 0, 1), (3, 5, 2, 1), (6, 9, 0, 1)]));
+        assert_eq!(combined(&[(0, 9, 2, 2), (3, 5, 0, 1)], -1), to_batches(&[(0, 9, 2, 2)]));
         // Below the start nothing is kept.
-        assert_eq!(combined(&[(0, 9, 0, 1), (2, 3, 2, 1)], 4), of(&[(4, 9, 0, 1)]));
+        assert_eq!(combined(&[(0, 9, 0, 1), (2, 3, 2, 1)], 4), to_batches(&[(4, 9, 0, 1)]));
         assert_eq!(combined(&[(9, 3, 0, 1)], -1), []);
     }
 
     proptest! {
         #[test]
-        fn each_record_has_its_latest_state(
+        fn keeps_latest_state_per_record(
             batches in prop::collection::vec((0_i64..30, 0_i64..10, 0_i8..5, 1_i16..4), 0..12),
             start_offset in -1_i64..20,
         ) {
@@ -127,14 +127,14 @@ mod tests {
                 }
             }
             let combined = combined(&batches, start_offset);
-            let found: BTreeMap<i64, (i16, i8)> = combined
+            let actual: BTreeMap<i64, (i16, i8)> = combined
                 .iter()
                 .flat_map(|batch| {
                     let offsets = batch.first_offset..=batch.last_offset;
                     offsets.map(move |offset| (offset, batch.rank()))
                 })
                 .collect();
-            prop_assert_eq!(found, expected);
+            prop_assert_eq!(actual, expected);
             for pair in combined.windows(2) {
                 prop_assert!(pair[0].last_offset < pair[1].first_offset);
             }

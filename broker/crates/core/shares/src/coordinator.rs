@@ -185,8 +185,8 @@ impl Coordinator {
 
     /// Deletes the state of all share partitions of deleted topics.
     pub fn topics_deleted(&mut self, topics: &BTreeSet<Uuid>, records: &mut Vec<Record>) {
-        let gone = self.states.keys().filter(|key| topics.contains(&key.topic_id));
-        for key in gone.cloned().collect::<Vec<_>>() {
+        let deleted = self.states.keys().filter(|key| topics.contains(&key.topic_id));
+        for key in deleted.cloned().collect::<Vec<_>>() {
             // Cannot fail: a tombstone is smaller than the snapshot.
             let _ = self.emit(&key, StateRecord::Removed, records);
         }
@@ -216,8 +216,9 @@ impl Coordinator {
                 self.states.remove(key);
             }
             StateRecord::Snapshot(latest) => {
-                let known = self.states.get(key).map_or(latest.leader_epoch, |it| it.leader_epoch);
-                let leader_epoch = known.max(latest.leader_epoch);
+                let previous_epoch =
+                    self.states.get(key).map_or(latest.leader_epoch, |it| it.leader_epoch);
+                let leader_epoch = previous_epoch.max(latest.leader_epoch);
                 let state =
                     StoredPartition { latest, leader_epoch, updates: 0, snapshot_offset: offset };
                 self.states.insert(key.clone(), state);

@@ -65,16 +65,16 @@ impl SharePartition {
     /// # Errors
     ///
     /// Fails if a batch has an invalid range or state.
-    pub fn new(progress: &PersistedShareState) -> Result<Self, CorruptState> {
-        let start = progress.start_offset.max(0);
+    pub fn new(persisted: &PersistedShareState) -> Result<Self, CorruptState> {
+        let start = persisted.start_offset.max(0);
         let mut partition = Self {
-            state_epoch: progress.state_epoch,
+            state_epoch: persisted.state_epoch,
             start,
             end: start,
             runs: Runs::default(),
             unwritten: Unwritten::default(),
         };
-        for batch in &progress.batches {
+        for batch in &persisted.batches {
             let StateBatch { first_offset, last_offset, .. } = *batch;
             let record_state = RecordState::from_id(batch.delivery_state);
             let record_state = record_state.ok_or(CorruptState(first_offset))?;
@@ -83,12 +83,12 @@ impl SharePartition {
                 return Err(CorruptState(first_offset));
             }
             // Records in a gap between batches were acquired, but no outcome was persisted.
-            let held = if is_seeded(Bug::SkipHeldRecords) {
+            let gap_state = if is_seeded(Bug::SkipHeldRecords) {
                 RecordState::Archived
             } else {
                 RecordState::Available
             };
-            partition.extend(first_offset - 1, 0, held);
+            partition.extend(first_offset - 1, 0, gap_state);
             let count = if is_seeded(Bug::ForgetDeliveryCounts) { 0 } else { batch.delivery_count };
             partition.extend(last_offset, count, record_state);
         }
@@ -135,8 +135,9 @@ impl SharePartition {
     /// Releases records whose acquisition locks have expired and returns their number.
     pub fn expire(&mut self, limits: &Limits, now_ms: i64) -> u64 {
         let mut expired = 0;
-        let is_over = |until_ms: i64| until_ms <= now_ms || is_seeded(Bug::EndLocksEarly);
-        while let Some((_, first)) = self.runs.next_unlock().filter(|(until, _)| is_over(*until)) {
+        let is_expired = |until_ms: i64| until_ms <= now_ms || is_seeded(Bug::EndLocksEarly);
+        while let Some((_, first)) = self.runs.next_unlock().filter(|(until, _)| is_expired(*until))
+        {
             let Some((_, run)) = self.runs.within(first, first).next() else { break };
             let (last, count) = (run.last, run.count);
             let record_state = released(count, limits);

@@ -141,8 +141,8 @@ impl<C: Clone + Ord> ShareSessions<C> {
         let mut added = request.added;
         added.retain(|partition| !forgotten.contains(partition));
         let is_new = |partition: &&TopicPartition| !session.partitions.contains(*partition);
-        let more = added.iter().filter(is_new).count();
-        if session.partitions.len() + more > PARTITIONS_MAX {
+        let new_count = added.iter().filter(is_new).count();
+        if session.partitions.len() + new_count > PARTITIONS_MAX {
             return Err(SessionError::Invalid);
         }
         session.partitions.extend(added);
@@ -191,8 +191,8 @@ impl<C: Clone + Ord> ShareSessions<C> {
     pub fn close_connection(&mut self, connection: &C) -> Vec<ClosedSession> {
         let first = (connection.clone(), Member::default());
         let sessions = self.by_connection.range(first..);
-        let of_connection = sessions.take_while(|(other, _)| other == connection);
-        let members: Vec<Member> = of_connection.map(|(_, member)| member.clone()).collect();
+        let matching = sessions.take_while(|(other, _)| other == connection);
+        let members: Vec<Member> = matching.map(|(_, member)| member.clone()).collect();
         members.iter().filter_map(|(group, member)| self.end(group, member)).collect()
     }
 

@@ -62,17 +62,17 @@ impl Coordinator {
         now_ms: i64,
         records: &mut Vec<Record>,
     ) -> Result<(), StateError> {
-        let known = self.states.get(key);
-        check_state_epoch(known, state_epoch)?;
-        // A request that arrives after its retry must not discard the start that a leader has
-        // chosen since: the next leader would choose again, and skip records.
-        let is_same_epoch = known.is_some_and(|state| state.latest.state_epoch == state_epoch);
+        let existing = self.states.get(key);
+        check_state_epoch(existing, state_epoch)?;
+        // A delayed duplicate must not reset the start offset that a leader has already chosen. The
+        // next leader would choose it again and skip records.
+        let is_same_epoch = existing.is_some_and(|state| state.latest.state_epoch == state_epoch);
         if start_offset < 0 && state_epoch != NONE && is_same_epoch {
             return Ok(());
         }
         let wall_ms = now_ms + self.wall_ahead_ms;
         let snapshot = Snapshot {
-            snapshot_epoch: known.map_or(0, |state| state.latest.snapshot_epoch.wrapping_add(1)),
+            snapshot_epoch: existing.map_or(0, |state| state.latest.snapshot_epoch.wrapping_add(1)),
             state_epoch,
             leader_epoch: 0,
             start_offset,
@@ -149,7 +149,7 @@ impl Coordinator {
         let state = self.states.get(key).ok_or(StateError::Uninitialized)?;
         check_leader_epoch(state, leader_epoch)?;
         let latest = &state.latest;
-        let progress = PersistedShareState {
+        let persisted = PersistedShareState {
             state_epoch: latest.state_epoch,
             start_offset: latest.start_offset,
             batches: latest.state_batches.clone(),
@@ -164,23 +164,25 @@ impl Coordinator {
             };
             self.emit(key, StateRecord::Update(update), records)?;
         }
-        Ok(progress)
+        Ok(persisted)
     }
 
     /// Handles ReadShareGroupStateSummary. An unknown share partition has start offset -1.
     #[must_use]
     pub fn summary(&self, key: &ShareKey) -> ShareStateSummary {
-        let nothing = ShareStateSummary {
+        let uninitialized = ShareStateSummary {
             state_epoch: 0,
             leader_epoch: 0,
             start_offset: -1,
             delivery_complete_count: NONE,
         };
-        self.states.get(key).map_or(nothing, |StoredPartition { latest, .. }| ShareStateSummary {
-            state_epoch: latest.state_epoch,
-            leader_epoch: latest.leader_epoch,
-            start_offset: latest.start_offset,
-            delivery_complete_count: latest.delivery_complete_count,
+        self.states.get(key).map_or(uninitialized, |StoredPartition { latest, .. }| {
+            ShareStateSummary {
+                state_epoch: latest.state_epoch,
+                leader_epoch: latest.leader_epoch,
+                start_offset: latest.start_offset,
+                delivery_complete_count: latest.delivery_complete_count,
+            }
         })
     }
 

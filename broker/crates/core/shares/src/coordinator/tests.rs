@@ -33,7 +33,7 @@ impl Log {
     }
 
     /// Runs an operation and appends its records, as a shard does.
-    fn step<T>(&mut self, run: impl FnOnce(&mut Coordinator, &mut Vec<Record>) -> T) -> T {
+    fn execute<T>(&mut self, run: impl FnOnce(&mut Coordinator, &mut Vec<Record>) -> T) -> T {
         let result = run(&mut self.core, &mut self.records);
         self.core.appended(i64::try_from(self.records.len()).unwrap());
         result
@@ -51,17 +51,17 @@ impl Log {
 
     fn started(config: Config) -> Self {
         let mut log = Self::new(config);
-        log.step(|core, records| core.initialize(&key(0), 1, -1, NOW_MS, records)).unwrap();
-        log.step(|core, records| core.read(&key(0), 2, records)).unwrap();
+        log.execute(|core, records| core.initialize(&key(0), 1, -1, NOW_MS, records)).unwrap();
+        log.execute(|core, records| core.read(&key(0), 2, records)).unwrap();
         log
     }
 
     fn write(&mut self, request: StateUpdate) -> Result<(), StateError> {
-        self.step(|core, records| core.write(&key(0), request, NOW_MS, records))
+        self.execute(|core, records| core.write(&key(0), request, NOW_MS, records))
     }
 
     fn read(&mut self, leader_epoch: i32) -> Result<PersistedShareState, StateError> {
-        self.step(|core, records| core.read(&key(0), leader_epoch, records))
+        self.execute(|core, records| core.read(&key(0), leader_epoch, records))
     }
 }
 
@@ -80,22 +80,22 @@ fn new_leader_reads_persisted_state() {
 }
 
 #[test]
-fn old_leaders_and_old_states_are_fenced() {
+fn fences_stale_leader_and_state_epochs() {
     let mut log = Log::started(Config::default());
     assert_eq!(log.read(1), Err(StateError::FencedLeaderEpoch));
     log.read(3).unwrap();
     log.reload(0);
     assert_eq!(log.write(update(0, Vec::new())), Err(StateError::FencedLeaderEpoch));
-    let again = |core: &mut Coordinator, records: &mut Vec<Record>| {
+    let reinitialize = |core: &mut Coordinator, records: &mut Vec<Record>| {
         core.initialize(&key(0), 2, 5, NOW_MS, records)
     };
-    log.step(again).unwrap();
+    log.execute(reinitialize).unwrap();
     let late = StateUpdate { leader_epoch: 3, ..update(9, Vec::new()) };
     assert_eq!(log.write(late), Err(StateError::FencedStateEpoch));
-    let older = log.step(|core, records| core.initialize(&key(0), 1, 0, NOW_MS, records));
+    let older = log.execute(|core, records| core.initialize(&key(0), 1, 0, NOW_MS, records));
     assert_eq!(older, Err(StateError::FencedStateEpoch));
-    let progress = log.read(3).unwrap();
-    assert_eq!((progress.state_epoch, progress.start_offset), (2, 5));
+    let persisted = log.read(3).unwrap();
+    assert_eq!((persisted.state_epoch, persisted.start_offset), (2, 5));
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn rejects_access_before_initialization() {
     assert_eq!(log.write(update(0, Vec::new())), Err(StateError::Uninitialized));
     assert_eq!(log.read(0), Err(StateError::Uninitialized));
     assert_eq!(log.core.summary(&key(0)).start_offset, -1);
-    assert_eq!(log.step(|core, records| core.delete(&key(0), records)), Ok(()));
+    assert_eq!(log.execute(|core, records| core.delete(&key(0), records)), Ok(()));
     assert!(log.records.is_empty());
 }
 
@@ -119,23 +119,23 @@ fn snapshots_make_earlier_records_redundant() {
     let expected = log.read(2);
     log.reload(below);
     assert_eq!(log.read(2), expected);
-    log.step(|core, records| core.delete(&key(0), records)).unwrap();
+    log.execute(|core, records| core.delete(&key(0), records)).unwrap();
     assert_eq!(log.core.redundant_below(), i64::try_from(log.records.len()).unwrap());
 }
 
 #[test]
 fn cold_snapshots_allow_pruning() {
     let mut log = Log::started(Config::default());
-    log.step(|core, records| core.initialize(&key(1), 1, 0, NOW_MS, records)).unwrap();
+    log.execute(|core, records| core.initialize(&key(1), 1, 0, NOW_MS, records)).unwrap();
     let due_ms = log.core.next_deadline().unwrap();
-    log.step(|core, records| core.expire(due_ms - 1, records));
+    log.execute(|core, records| core.expire(due_ms - 1, records));
     assert_eq!(log.core.redundant_below(), 0);
-    log.step(|core, records| core.expire(due_ms, records));
-    assert_eq!(log.core.redundant_below(), 3, "both have a new snapshot");
+    log.execute(|core, records| core.expire(due_ms, records));
+    assert_eq!(log.core.redundant_below(), 3, "both partitions should have a new snapshot");
     let due_ms = log.core.next_deadline().unwrap();
     let before = log.records.len();
-    log.step(|core, records| core.expire(due_ms, records));
-    assert_eq!(log.core.next_deadline(), None, "there were no writes since");
+    log.execute(|core, records| core.expire(due_ms, records));
+    assert_eq!(log.core.next_deadline(), None, "timer should stop without new writes");
     assert_eq!(log.records.len(), before);
 }
 
@@ -147,16 +147,16 @@ fn minimum_timestamp_triggers_cold_snapshot() {
     log.records.push(encode(&key(0), &StateRecord::Snapshot(corrupt)).unwrap());
     log.reload(0);
     let (due_ms, before) = (log.core.next_deadline().unwrap(), log.records.len());
-    log.step(|core, records| core.expire(due_ms, records));
+    log.execute(|core, records| core.expire(due_ms, records));
     assert_eq!(log.records.len(), before + 1);
 }
 
 #[test]
 fn topic_deletion_removes_state() {
     let mut log = Log::started(Config::default());
-    log.step(|core, records| core.topics_deleted(&BTreeSet::from([Uuid([8; 16])]), records));
+    log.execute(|core, records| core.topics_deleted(&BTreeSet::from([Uuid([8; 16])]), records));
     assert!(log.read(2).is_ok());
-    log.step(|core, records| core.topics_deleted(&BTreeSet::from([key(0).topic_id]), records));
+    log.execute(|core, records| core.topics_deleted(&BTreeSet::from([key(0).topic_id]), records));
     log.reload(0);
     assert_eq!(log.read(2), Err(StateError::Uninitialized));
 }
@@ -165,21 +165,21 @@ fn topic_deletion_removes_state() {
 fn rejects_oversized_state() {
     let mut log = Log::started(Config::default());
     log.core.set_record_max_bytes(1_000);
-    let apart = |count: i64| -> Vec<StateBatch> {
+    let disjoint = |count: i64| -> Vec<StateBatch> {
         (0..count).map(|number| batch(number * 2, number * 2, 2)).collect()
     };
-    assert_eq!(log.write(update(0, apart(30))), Ok(()));
-    assert_eq!(log.write(update(0, apart(60))), Err(StateError::TooLarge));
+    assert_eq!(log.write(update(0, disjoint(30))), Ok(()));
+    assert_eq!(log.write(update(0, disjoint(60))), Err(StateError::TooLarge));
     assert_eq!(log.read(2).unwrap().batches.len(), 30);
 }
 
 #[test]
-fn an_initialization_that_arrives_after_its_retry_keeps_the_progress() {
+fn ignores_delayed_duplicate_initialization() {
     let mut log = Log::started(Config::default());
     log.write(update(10, vec![batch(12, 14, 2)])).unwrap();
-    log.step(|core, records| core.initialize(&key(0), 1, -1, NOW_MS, records)).unwrap();
+    log.execute(|core, records| core.initialize(&key(0), 1, -1, NOW_MS, records)).unwrap();
     assert_eq!(log.read(1), Err(StateError::FencedLeaderEpoch));
     assert_eq!(log.read(3).unwrap().start_offset, 10);
-    log.step(|core, records| core.initialize(&key(0), 2, -1, NOW_MS, records)).unwrap();
+    log.execute(|core, records| core.initialize(&key(0), 2, -1, NOW_MS, records)).unwrap();
     assert_eq!(log.read(3).unwrap().start_offset, -1, "a later epoch resets the state");
 }

@@ -88,12 +88,12 @@ pub fn acknowledgements<'a>(
     for (first, last, types) in batches {
         let is_valid = first >= next && first <= last && last < i64::MAX;
         // Validate first: arbitrary client offsets could overflow the subtraction.
-        let has_one_each = is_valid && i64::try_from(types.len()) == Ok(last - first + 1);
-        if !is_valid || types.is_empty() || (types.len() > 1 && !has_one_each) {
+        let has_type_per_offset = is_valid && i64::try_from(types.len()) == Ok(last - first + 1);
+        if !is_valid || types.is_empty() || (types.len() > 1 && !has_type_per_offset) {
             return Err(AckError::Invalid);
         }
         next = last + 1;
-        let each = if types.len() > 1 { 0 } else { last - first };
+        let span = if types.len() > 1 { 0 } else { last - first };
         for (id, offset) in types.iter().zip(first..) {
             let kind = AckType::from_id(*id).ok_or(AckError::Invalid)?;
             if kind == AckType::Renew && !may_renew {
@@ -102,7 +102,7 @@ pub fn acknowledgements<'a>(
             match acknowledged.last_mut() {
                 Some(run) if offset > first && run.kind == kind => run.last = offset,
                 _ => {
-                    acknowledged.push(Acknowledgement { first: offset, last: offset + each, kind });
+                    acknowledged.push(Acknowledgement { first: offset, last: offset + span, kind });
                 }
             }
         }
@@ -154,13 +154,13 @@ impl SharePartition {
 
     /// Releases all records of a departed member. Returns the resulting write, if any.
     pub fn release(&mut self, member: &str, limits: &Limits) -> Option<WriteNumber> {
-        let has = |lock: &Lock| *lock.member == *member;
+        let is_owner = |lock: &Lock| *lock.member == *member;
         let runs = self.runs.iter();
-        let held =
-            runs.filter(|(_, run)| matches!(&run.delivery, Delivery::Acquired(it) if has(it)));
-        let held: Vec<(i64, i64)> = held.map(|(first, run)| (first, run.last)).collect();
+        let acquired =
+            runs.filter(|(_, run)| matches!(&run.delivery, Delivery::Acquired(it) if is_owner(it)));
+        let acquired: Vec<(i64, i64)> = acquired.map(|(first, run)| (first, run.last)).collect();
         let mut number = None;
-        for (first, last) in held {
+        for (first, last) in acquired {
             number = Some(self.settle(first, last, RecordState::Available, limits));
         }
         number
@@ -179,14 +179,14 @@ impl SharePartition {
             return Err(AckError::NotRenewable);
         }
         if run.last >= self.end {
-            let has_none = self.start == self.end;
-            return Err(if has_none { AckError::NotAcquired } else { AckError::Invalid });
+            let is_empty = self.start == self.end;
+            return Err(if is_empty { AckError::NotAcquired } else { AckError::Invalid });
         }
-        let has = |lock: &Lock| lock.member == *member || is_seeded(Bug::IgnoreHolders);
+        let is_owner = |lock: &Lock| lock.member == *member || is_seeded(Bug::IgnoreHolders);
         let mut runs = self.runs.within(run.first.max(self.start), run.last);
-        let has_all =
-            runs.all(|(_, run)| matches!(&run.delivery, Delivery::Acquired(it) if has(it)));
-        if has_all { Ok(()) } else { Err(AckError::NotAcquired) }
+        let owns_all =
+            runs.all(|(_, run)| matches!(&run.delivery, Delivery::Acquired(it) if is_owner(it)));
+        if owns_all { Ok(()) } else { Err(AckError::NotAcquired) }
     }
 
     /// Starts a transition of acquired records, which takes effect once it is persisted.

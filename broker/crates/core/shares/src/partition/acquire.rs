@@ -76,18 +76,18 @@ impl SharePartition {
         now_ms: i64,
     ) -> Vec<Acquired> {
         let (Some(begin), Some(end)) = (read.first(), read.last()) else { return Vec::new() };
-        let done = self.done();
+        let completed = self.completed();
         // Archive offsets removed by compaction.
         self.archive_available(fetch_offset, begin.first - 1);
         for batch in read.iter().filter(|batch| batch.is_hidden) {
             self.archive_available(batch.first, batch.last);
         }
         let mut acquired: Vec<Acquired> = Vec::new();
-        let mut left = request.records;
+        let mut remaining = request.records;
         let mut from = begin.first.max(self.start);
-        while left > 0 {
+        while remaining > 0 {
             let Some((first, last, count)) = self.runs.next_available(from, end.last) else {
-                if self.discover(read, left.min(self.free_locks(limits))) {
+                if self.extend_in_flight(read, remaining.min(self.free_locks(limits))) {
                     continue;
                 }
                 break;
@@ -98,7 +98,8 @@ impl SharePartition {
                 // with them.
                 break;
             }
-            let until = first.saturating_add(limit.unwrap_or(left).min(left) - 1).min(last);
+            let until =
+                first.saturating_add(limit.unwrap_or(remaining).min(remaining) - 1).min(last);
             let until = match request.mode {
                 AcquireMode::BatchOptimized if limit.is_none() => {
                     batch_of(read, until).map_or(until, |batch| batch.last).min(last)
@@ -115,14 +116,14 @@ impl SharePartition {
                 Some(run) if run.last + 1 == first && run.count == count => run.last = until,
                 _ => acquired.push(Acquired { first, last: until, count }),
             }
-            left -= until - first + 1;
+            remaining -= until - first + 1;
             from = until + 1;
             if limit.is_some() {
                 break;
             }
         }
         self.advance();
-        if acquired.is_empty() && self.done() > done {
+        if acquired.is_empty() && self.completed() > completed {
             // No acknowledgement will trigger a write, so persist the archived records explicitly.
             for batch in read.iter().filter(|batch| batch.is_hidden) {
                 self.unwritten.add_applied(state(
@@ -133,20 +134,20 @@ impl SharePartition {
                 ));
             }
         }
-        grouped(acquired, request.batch_size, read)
+        split_ranges(acquired, request.batch_size, read)
     }
 
     /// The number of complete records, including those below the start offset.
-    fn done(&self) -> i64 {
+    fn completed(&self) -> i64 {
         self.start + self.runs.complete()
     }
 
     /// Extends the in-flight range by whole batches of new records. Returns whether there were any.
-    fn discover(&mut self, read: &[ReadBatch], records: i64) -> bool {
-        let known = read.partition_point(|batch| batch.last < self.end);
-        let Some(next) = read.get(known).filter(|_| records > 0) else { return false };
+    fn extend_in_flight(&mut self, read: &[ReadBatch], records: i64) -> bool {
+        let first_new = read.partition_point(|batch| batch.last < self.end);
+        let Some(next) = read.get(first_new).filter(|_| records > 0) else { return false };
         let until = next.first.max(self.end).saturating_add(records - 1);
-        for batch in read[known..].iter().take_while(|batch| batch.first <= until) {
+        for batch in read[first_new..].iter().take_while(|batch| batch.first <= until) {
             // Offsets between batches have no records.
             self.extend(batch.first - 1, 0, RecordState::Archived);
             let record_state =
@@ -188,7 +189,7 @@ fn batch_of(read: &[ReadBatch], offset: i64) -> Option<&ReadBatch> {
 }
 
 /// Splits ranges at record batch boundaries into chunks of about `size` records.
-fn grouped(acquired: Vec<Acquired>, size: i64, read: &[ReadBatch]) -> Vec<Acquired> {
+fn split_ranges(acquired: Vec<Acquired>, size: i64, read: &[ReadBatch]) -> Vec<Acquired> {
     let mut groups: Vec<Acquired> = Vec::with_capacity(acquired.len());
     for run in acquired {
         let mut first = run.first;

@@ -44,7 +44,7 @@ fn event() -> impl Strategy<Value = Event> {
 
 /// The model of an acquired record.
 #[derive(Clone, Copy, Debug)]
-struct Held {
+struct AcquiredRecord {
     member: usize,
     until_ms: i64,
     /// The unpersisted acknowledgement, if any: true if it is terminal.
@@ -55,7 +55,7 @@ struct Held {
 struct Model {
     partition: SharePartition,
     now_ms: i64,
-    held: BTreeMap<i64, Held>,
+    held: BTreeMap<i64, AcquiredRecord>,
     deliveries: BTreeMap<i64, i16>,
     finished: BTreeSet<i64>,
     /// The offsets in the in-flight write.
@@ -64,9 +64,10 @@ struct Model {
 
 impl Model {
     fn new() -> Self {
-        let progress = PersistedShareState { state_epoch: 0, start_offset: 0, batches: Vec::new() };
+        let persisted =
+            PersistedShareState { state_epoch: 0, start_offset: 0, batches: Vec::new() };
         Self {
-            partition: SharePartition::new(&progress).unwrap(),
+            partition: SharePartition::new(&persisted).unwrap(),
             now_ms: 0,
             held: BTreeMap::new(),
             deliveries: BTreeMap::new(),
@@ -75,7 +76,7 @@ impl Model {
         }
     }
 
-    fn step(&mut self, event: Event) {
+    fn apply(&mut self, event: Event) {
         match event {
             Event::Fetch { member, records, is_exact } => {
                 self.fetch(member, records, is_exact);
@@ -83,8 +84,8 @@ impl Model {
             Event::Acknowledge { member, records, id } => self.acknowledge(member, records, id),
             Event::Leave { member } => {
                 self.partition.release(MEMBERS[member], &LIMITS);
-                let of_member = self.held.iter_mut().filter(|(_, held)| held.member == member);
-                for (offset, held) in of_member.filter(|(_, held)| held.acked.is_none()) {
+                let owned = self.held.iter_mut().filter(|(_, held)| held.member == member);
+                for (offset, held) in owned.filter(|(_, held)| held.acked.is_none()) {
                     held.acked = Some(self.deliveries[offset] >= LIMITS.delivery_count);
                 }
             }
@@ -122,9 +123,9 @@ impl Model {
             assert!(offsets.len() <= usize::try_from(records).unwrap());
         }
         for (offset, count) in &offsets {
-            let held = Held { member, until_ms: self.now_ms + 100, acked: None };
-            assert!(self.held.insert(*offset, held).is_none(), "{offset} was held");
-            assert!(!self.finished.contains(offset), "{offset} was done");
+            let held = AcquiredRecord { member, until_ms: self.now_ms + 100, acked: None };
+            assert!(self.held.insert(*offset, held).is_none(), "offset {offset} acquired twice");
+            assert!(!self.finished.contains(offset), "completed offset {offset} redelivered");
             let deliveries = self.deliveries.entry(*offset).or_default();
             *deliveries += 1;
             assert_eq!(*deliveries, *count, "{offset}");
@@ -133,20 +134,20 @@ impl Model {
     }
 
     fn acknowledge(&mut self, member: usize, records: usize, id: i8) {
-        let mine = self.held.iter().filter(|(_, held)| held.member == member);
-        let open = mine.filter(|(_, held)| held.acked.is_none()).map(|(offset, _)| *offset);
+        let owned = self.held.iter().filter(|(_, held)| held.member == member);
+        let open = owned.filter(|(_, held)| held.acked.is_none()).map(|(offset, _)| *offset);
         let offsets: Vec<i64> = open.take(records).collect();
         let types = [id];
-        let each = offsets.iter().map(|offset| (*offset, *offset, &types[..]));
-        let acked = acknowledgements(each, true).unwrap();
+        let batches = offsets.iter().map(|offset| (*offset, *offset, &types[..]));
+        let acked = acknowledgements(batches, true).unwrap();
         let name: Arc<str> = Arc::from(MEMBERS[member]);
         self.partition.acknowledge(&name, &acked, &LIMITS, self.now_ms).unwrap();
         for offset in offsets {
-            let is_spent = self.deliveries[&offset] >= LIMITS.delivery_count;
+            let is_at_limit = self.deliveries[&offset] >= LIMITS.delivery_count;
             let held = self.held.get_mut(&offset).unwrap();
             match id {
                 4 => held.until_ms = self.now_ms + 100,
-                2 => held.acked = Some(is_spent),
+                2 => held.acked = Some(is_at_limit),
                 _ => held.acked = Some(true),
             }
         }
@@ -171,9 +172,10 @@ impl Model {
 
     /// Expires locks in the model.
     fn unlock(&mut self) {
-        let is_over = |held: &Held| held.acked.is_none() && held.until_ms <= self.now_ms;
-        let over = self.held.iter().filter(|(_, held)| is_over(held));
-        for offset in over.map(|(offset, _)| *offset).collect::<Vec<_>>() {
+        let is_expired =
+            |held: &AcquiredRecord| held.acked.is_none() && held.until_ms <= self.now_ms;
+        let expired = self.held.iter().filter(|(_, held)| is_expired(held));
+        for offset in expired.map(|(offset, _)| *offset).collect::<Vec<_>>() {
             self.held.remove(&offset);
             if self.deliveries[&offset] >= LIMITS.delivery_count {
                 self.finished.insert(offset);
@@ -185,14 +187,14 @@ impl Model {
     fn finish(&mut self) {
         self.written(true);
         for _ in 0..RECORDS * 10 {
-            self.step(Event::Wait { ms: 100 });
-            self.step(Event::Write);
+            self.apply(Event::Wait { ms: 100 });
+            self.apply(Event::Write);
             self.written(true);
             if self.fetch(0, RECORDS, false) == 0 && self.held.is_empty() {
                 return;
             }
             self.acknowledge(0, usize::try_from(RECORDS).unwrap(), 1);
-            self.step(Event::Write);
+            self.apply(Event::Write);
             self.written(true);
         }
         panic!("delivery did not terminate");
@@ -201,12 +203,12 @@ impl Model {
 
 proptest! {
     #[test]
-    fn records_have_one_owner_at_a_time_and_none_is_lost(
+    fn delivers_every_record_exclusively(
         events in prop::collection::vec(event(), 0..80),
     ) {
         let mut model = Model::new();
         for event in events {
-            model.step(event);
+            model.apply(event);
         }
         model.finish();
         prop_assert_eq!(model.finished.len(), usize::try_from(RECORDS).unwrap());

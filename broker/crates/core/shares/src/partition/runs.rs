@@ -115,9 +115,9 @@ impl Runs {
         let before = self.available.range(..=from).next_back();
         let is_inside =
             |first: &&i64| self.by_first.get(*first).is_some_and(|run| run.last >= from);
-        let found = before.filter(is_inside).or_else(|| self.available.range(from..).next())?;
-        let run = self.by_first.get(found)?;
-        let first = from.max(*found);
+        let run_start = before.filter(is_inside).or_else(|| self.available.range(from..).next())?;
+        let run = self.by_first.get(run_start)?;
+        let first = from.max(*run_start);
         (first <= last).then_some((first, run.last.min(last), run.count))
     }
 

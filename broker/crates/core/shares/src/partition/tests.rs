@@ -3,7 +3,7 @@ use super::*;
 /// Records per batch in the test log.
 const BATCH: i64 = 10;
 
-fn progress(start_offset: i64, batches: Vec<StateBatch>) -> PersistedShareState {
+fn persisted_state(start_offset: i64, batches: Vec<StateBatch>) -> PersistedShareState {
     PersistedShareState { state_epoch: 1, start_offset, batches }
 }
 
@@ -29,16 +29,16 @@ struct Fixture {
 
 impl Fixture {
     fn new(limits: Limits) -> Self {
-        let partition = SharePartition::new(&progress(0, Vec::new())).unwrap();
+        let partition = SharePartition::new(&persisted_state(0, Vec::new())).unwrap();
         Self { partition, limits, now_ms: 0 }
     }
 
     /// Returns the acquired ranges as (first offset, last offset, delivery count).
     fn fetch(&mut self, name: &str, records: i64, read: &[ReadBatch]) -> Vec<(i64, i64, i16)> {
-        self.fetch_in(AcquireMode::BatchOptimized, name, records, read)
+        self.fetch_with_mode(AcquireMode::BatchOptimized, name, records, read)
     }
 
-    fn fetch_in(
+    fn fetch_with_mode(
         &mut self,
         mode: AcquireMode,
         name: &str,
@@ -71,8 +71,8 @@ fn only_record_limit_mode_splits_batches() {
     let mut fixture = Fixture::new(Limits::default());
     assert_eq!(fixture.fetch("a", 5, &log), [(0, 9, 1)]);
     let exact = AcquireMode::RecordLimit;
-    assert_eq!(fixture.fetch_in(exact, "b", 5, &log), [(10, 14, 1)]);
-    assert_eq!(fixture.fetch_in(exact, "c", 2, &log), [(15, 16, 1)]);
+    assert_eq!(fixture.fetch_with_mode(exact, "b", 5, &log), [(10, 14, 1)]);
+    assert_eq!(fixture.fetch_with_mode(exact, "c", 2, &log), [(15, 16, 1)]);
     assert_eq!(fixture.fetch("a", 100, &log), [(17, 29, 1)]);
     assert_eq!(fixture.fetch("a", 100, &log), []);
 }
@@ -100,14 +100,14 @@ fn start_offset_advances_after_write() {
 }
 
 #[test]
-fn a_failed_write_leaves_the_records_with_their_member() {
+fn failed_write_keeps_records_acquired() {
     let mut fixture = Fixture::new(Limits::default());
     fixture.fetch("a", 10, &read(1));
     fixture.acknowledge("a", 0, 9, 1).unwrap();
     assert_eq!(
         fixture.acknowledge("a", 0, 9, 1),
         Err(AckError::NotAcquired),
-        "it is being written"
+        "should reject a duplicate while the write is pending"
     );
     fixture.write(false).unwrap();
     assert_eq!(fixture.acknowledge("b", 0, 9, 1), Err(AckError::NotAcquired));
@@ -156,10 +156,10 @@ fn isolates_and_archives_poison_records() {
         fixture.acknowledge("a", 0, 9, 2).unwrap();
         fixture.write(true);
     }
-    assert_eq!(fixture.fetch("a", 100, &log), [(0, 4, 4)], "half of the batch");
+    assert_eq!(fixture.fetch("a", 100, &log), [(0, 4, 4)], "should deliver half of the batch");
     fixture.acknowledge("a", 0, 4, 2).unwrap();
     fixture.write(true);
-    assert_eq!(fixture.fetch("a", 100, &log), [(0, 0, 5)], "the last time, alone");
+    assert_eq!(fixture.fetch("a", 100, &log), [(0, 0, 5)], "last attempt should be isolated");
     fixture.acknowledge("a", 0, 0, 2).unwrap();
     fixture.write(true);
     assert_eq!(fixture.partition.start_offset(), 1);
@@ -174,7 +174,7 @@ fn enforces_record_lock_limit() {
     assert_eq!(fixture.fetch("b", 100, &log), []);
     fixture.acknowledge("a", 20, 29, 2).unwrap();
     fixture.write(true);
-    assert_eq!(fixture.fetch("b", 100, &log), [(20, 29, 2)], "the released records");
+    assert_eq!(fixture.fetch("b", 100, &log), [(20, 29, 2)], "should get the released records");
     fixture.acknowledge("a", 0, 19, 1).unwrap();
     fixture.write(true);
     assert_eq!(fixture.fetch("b", 100, &log), [(30, 49, 1)]);
@@ -222,11 +222,11 @@ fn restores_persisted_state() {
     };
     let batches = vec![batch(5, 6, 4), batch(10, 14, 2), batch(15, 19, 0)];
     let mut fixture = Fixture::new(Limits::default());
-    fixture.partition = SharePartition::new(&progress(5, batches)).unwrap();
+    fixture.partition = SharePartition::new(&persisted_state(5, batches)).unwrap();
     assert_eq!(fixture.partition.start_offset(), 7);
     assert_eq!(fixture.fetch("a", 100, &read(3)), [(7, 9, 1), (15, 19, 3), (20, 29, 1)]);
     for corrupt in [batch(4, 9, 0), batch(9, 8, 0), batch(5, 9, 7)] {
-        assert!(SharePartition::new(&progress(5, vec![corrupt])).is_err());
+        assert!(SharePartition::new(&persisted_state(5, vec![corrupt])).is_err());
     }
 }
 
@@ -243,13 +243,13 @@ fn releases_records_of_departed_member() {
 
 #[test]
 fn rejects_invalid_acknowledgements() {
-    let of = |first, last, types: &[i8]| acknowledgements([(first, last, types)], false);
+    let parse = |first, last, types: &[i8]| acknowledgements([(first, last, types)], false);
     let run = |first, last, kind| Acknowledgement { first, last, kind };
     let mixed = vec![run(5, 6, AckType::Accept), run(7, 7, AckType::Gap)];
-    assert_eq!(of(5, 7, &[1, 1, 0]), Ok(mixed));
-    assert_eq!(of(5, 7, &[2]), Ok(vec![run(5, 7, AckType::Release)]));
+    assert_eq!(parse(5, 7, &[1, 1, 0]), Ok(mixed));
+    assert_eq!(parse(5, 7, &[2]), Ok(vec![run(5, 7, AckType::Release)]));
     let last = i64::MAX - 1;
-    assert_eq!(of(last, last, &[3]), Ok(vec![run(last, last, AckType::Reject)]));
+    assert_eq!(parse(last, last, &[3]), Ok(vec![run(last, last, AckType::Reject)]));
     let invalid: [(i64, i64, &[i8]); 7] = [
         (5, 4, &[1]),
         (5, 7, &[]),
@@ -260,7 +260,7 @@ fn rejects_invalid_acknowledgements() {
         (i64::MIN, i64::MAX, &[1]),
     ];
     for (first, last, types) in invalid {
-        assert_eq!(of(first, last, types), Err(AckError::Invalid), "{first}-{last} {types:?}");
+        assert_eq!(parse(first, last, types), Err(AckError::Invalid), "{first}-{last} {types:?}");
     }
     let twice = [(5, 7, &[1][..]), (7, 8, &[1][..])];
     assert_eq!(acknowledgements(twice, false), Err(AckError::Invalid));

@@ -52,8 +52,8 @@ fn records_match_kafka_bytes() {
 
 #[test]
 fn rejects_unknown_and_malformed_records() {
-    let known = encode(&key(), &StateRecord::Removed).unwrap().key;
+    let valid_key = encode(&key(), &StateRecord::Removed).unwrap().key;
     assert_eq!(decode(bytes("0007"), None), Err(RecordError::Unknown));
-    assert_eq!(decode(known.clone(), Some(bytes("0001"))), Err(RecordError::Unknown));
-    assert!(matches!(decode(known, Some(bytes("000000"))), Err(RecordError::Malformed(_))));
+    assert_eq!(decode(valid_key.clone(), Some(bytes("0001"))), Err(RecordError::Unknown));
+    assert!(matches!(decode(valid_key, Some(bytes("000000"))), Err(RecordError::Malformed(_))));
 }

@@ -26,8 +26,8 @@ fn session_tracks_partitions() {
     assert_eq!(next[0], partition(1), "the order should rotate");
     next.sort_unstable();
     assert_eq!(next, [0, 1, 2].map(partition));
-    let less = SessionRequest { forgotten: vec![partition(0)], ..request("m", 2, &[]) };
-    assert_eq!(sessions.fetch(less).unwrap().len(), 2);
+    let removal = SessionRequest { forgotten: vec![partition(0)], ..request("m", 2, &[]) };
+    assert_eq!(sessions.fetch(removal).unwrap().len(), 2);
     assert_eq!(sessions.fetch(request("m", 2, &[])), Err(SessionError::InvalidEpoch));
     assert_eq!(sessions.acknowledge(GROUP, "m", 3), Ok(()));
     assert_eq!(sessions.acknowledge(GROUP, "m", 0), Err(SessionError::InvalidEpoch));
@@ -38,7 +38,7 @@ fn session_tracks_partitions() {
 }
 
 #[test]
-fn a_partition_is_forgotten_although_its_records_are_acknowledged() {
+fn forgets_partition_with_final_acknowledgements() {
     let mut sessions = ShareSessions::new(10);
     sessions.fetch(request("m", 0, &[0, 1])).unwrap();
     let last = SessionRequest {
@@ -46,9 +46,9 @@ fn a_partition_is_forgotten_although_its_records_are_acknowledged() {
         acknowledges: true,
         ..request("m", 1, &[0, 2])
     };
-    let mut left = sessions.fetch(last).unwrap();
-    left.sort_unstable();
-    assert_eq!(left, [1, 2].map(partition));
+    let mut remaining = sessions.fetch(last).unwrap();
+    remaining.sort_unstable();
+    assert_eq!(remaining, [1, 2].map(partition));
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn closed_session_includes_former_partitions() {
 }
 
 #[test]
-fn a_closed_connection_ends_its_sessions_and_no_others() {
+fn ends_only_sessions_of_closed_connection() {
     let mut sessions = ShareSessions::new(10);
     sessions.fetch(request("a", 0, &[0])).unwrap();
     sessions.fetch(SessionRequest { connection: 2, ..request("b", 0, &[0]) }).unwrap();
