@@ -147,9 +147,9 @@ impl Coordinator {
 
     /// The ids of open two-phase commit transactions (KIP-939), which never time out.
     pub fn two_phase_ids(&self) -> impl Iterator<Item = &str> {
-        let endless =
+        let two_phase =
             self.transactions.iter().filter(|(_, stored)| stored.transaction().is_open_two_phase());
-        endless.map(|(id, _)| &**id)
+        two_phase.map(|(id, _)| &**id)
     }
 
     /// Records that `marker` was written to its partitions. Returns whether the transaction is
@@ -241,9 +241,10 @@ impl Coordinator {
 
     fn set(&mut self, transactional_id: Arc<str>, transaction: Option<Transaction>) {
         let expiration_ms = self.config.id_expiration_ms;
-        let known = self.transactions.remove(&transactional_id);
-        let known = known.as_ref().map(StoredTransaction::transaction);
-        if let Some(deadline_ms) = known.and_then(|known| known.deadline_ms(expiration_ms)) {
+        let previous = self.transactions.remove(&transactional_id);
+        let previous = previous.as_ref().map(StoredTransaction::transaction);
+        if let Some(deadline_ms) = previous.and_then(|previous| previous.deadline_ms(expiration_ms))
+        {
             self.deadlines.remove(&(deadline_ms, transactional_id.clone()));
         }
         self.decided.remove(&transactional_id);

@@ -175,8 +175,8 @@ impl Transaction {
         partitions: &[TopicPartition],
     ) -> Result<BTreeSet<TopicPartition>, TransactionError> {
         self.check_open_for(producer)?;
-        let known: BTreeSet<TopicPartition> = self.partitions().collect();
-        Ok(partitions.iter().filter(|partition| !known.contains(*partition)).cloned().collect())
+        let added: BTreeSet<TopicPartition> = self.partitions().collect();
+        Ok(partitions.iter().filter(|partition| !added.contains(*partition)).cloned().collect())
     }
 
     /// DescribeTransactions.
@@ -310,11 +310,11 @@ impl Transaction {
     fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         let topics = self.value.partitions.iter().flatten();
         topics.flat_map(|TransactionPartitions { topic, partitions }| {
-            let of_topic = move |partition: &i32| {
+            let to_partition = move |partition: &i32| {
                 let (topic, partition) = (topic.clone(), *partition);
                 TopicPartition { topic, partition }
             };
-            partitions.iter().map(of_topic)
+            partitions.iter().map(to_partition)
         })
     }
 }

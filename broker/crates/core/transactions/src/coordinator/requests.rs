@@ -70,7 +70,7 @@ impl Coordinator {
             return Err(TransactionError::InvalidTimeout);
         }
         let mut transaction = match self.transaction(transactional_id) {
-            Some(known) => known.into_owned(),
+            Some(existing) => existing.into_owned(),
             None if self.transactions.len() >= IDS_MAX => {
                 return Err(TransactionError::CoordinatorNotAvailable);
             }
@@ -80,10 +80,10 @@ impl Coordinator {
             },
         };
         transaction.set_version(init.record_version);
-        let known = Producer { id: request.producer_id, epoch: request.producer_epoch };
-        let known = (known.id != NO_ID).then_some(known);
+        let expected = Producer { id: request.producer_id, epoch: request.producer_epoch };
+        let expected = (expected.id != NO_ID).then_some(expected);
         let wall_ms = now_ms.saturating_add(self.wall_ahead_ms);
-        let result = transaction.init(known, init.fresh_id, timeout_ms, wall_ms);
+        let result = transaction.init(expected, init.fresh_id, timeout_ms, wall_ms);
         self.store(transactional_id, transaction, records)?;
         result
     }
@@ -160,9 +160,9 @@ impl Coordinator {
         if transactional_id.is_empty() {
             return Err(TransactionError::InvalidRequest);
         }
-        let known = self.transaction(transactional_id);
-        let known = known.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        let mut transaction = known.into_owned();
+        let existing = self.transaction(transactional_id);
+        let existing = existing.ok_or(TransactionError::InvalidProducerIdMapping)?;
+        let mut transaction = existing.into_owned();
         let result = update(&mut transaction, now_ms.saturating_add(self.wall_ahead_ms))?;
         self.store(transactional_id, transaction, records)?;
         Ok(result)
@@ -176,8 +176,8 @@ impl Coordinator {
         transaction: Transaction,
         records: &mut Vec<Record>,
     ) -> Result<(), TransactionError> {
-        let known = self.transaction(transactional_id);
-        if known.is_some_and(|known| known.is_recorded_as(&transaction)) {
+        let existing = self.transaction(transactional_id);
+        if existing.is_some_and(|existing| existing.is_recorded_as(&transaction)) {
             return Ok(());
         }
         let record = transaction.to_record(transactional_id);

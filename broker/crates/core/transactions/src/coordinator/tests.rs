@@ -58,7 +58,7 @@ fn timeout_aborts_transaction_and_fences_producer() {
         let value = written(&records);
         assert_eq!((value.status, value.producer_epoch), (State::PrepareAbort.id(), epoch));
         let decided = coordinator.decided();
-        let [marker] = &decided[..] else { panic!("one transaction") };
+        let [marker] = &decided[..] else { panic!("expected exactly one marker") };
         assert_eq!((marker.is_committed, marker.producer_epoch), (false, epoch));
         assert_eq!(marker.partitions, [partition(0), partition(2)]);
         assert_eq!(coordinator.next_deadline(), None);
@@ -73,7 +73,7 @@ fn two_phase_transaction_never_times_out() {
 }
 
 #[test]
-fn a_transaction_is_complete_when_all_partitions_have_the_marker() {
+fn completes_after_all_markers_are_written() {
     let decisions = [
         (State::PrepareCommit, State::CompleteCommit),
         (State::PrepareAbort, State::CompleteAbort),
@@ -96,7 +96,7 @@ fn a_transaction_is_complete_when_all_partitions_have_the_marker() {
 }
 
 #[test]
-fn the_marker_of_an_earlier_transaction_completes_no_later_one() {
+fn ignores_marker_of_earlier_transaction() {
     let decided = TransactionValue { status: State::PrepareCommit.id(), ..ongoing() };
     let later = [
         TransactionValue { producer_epoch: 5, ..decided.clone() },
@@ -132,7 +132,7 @@ fn completion_rotates_exhausted_producer_id() {
 }
 
 #[test]
-fn transactions_are_listed_by_state_producer_and_age() {
+fn filters_by_state_producer_and_duration() {
     let coordinator = loaded(&ongoing());
     let none = ListTransactionsRequest::default();
     let cases = [

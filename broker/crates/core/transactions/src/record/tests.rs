@@ -18,7 +18,7 @@ fn value() -> TransactionValue {
 }
 
 #[test]
-fn a_transaction_is_written_as_kafka_writes_it() {
+fn transaction_matches_kafka_bytes() {
     let record = encode("app", 0, &value()).unwrap();
     assert_eq!(hex(&record.key), "00000003617070");
     let expected = "0000 0000000000000007 0004 0000ea60 03 00000001 0001 74 00000001 00000002 \
@@ -38,7 +38,7 @@ fn version_1_encodes_non_default_tagged_fields() {
 }
 
 #[test]
-fn other_types_and_later_versions_are_unknown() {
+fn rejects_unknown_types_and_versions() {
     let record = encode("app", 1, &value()).unwrap();
     let later = [&[0, 2], &record.value.unwrap()[2..]].concat();
     assert_eq!(decode(record.key, Some(later.into())), Err(RecordError::Unknown));

@@ -23,19 +23,19 @@ impl Transaction {
         Self { value, version: 0, state, last_epoch: NO_EPOCH, unmarked }
     }
 
-    /// Bumps the epoch, fencing all earlier epochs. `known` is the client's current producer id and
-    /// epoch, present when it is recovering from an error.
+    /// Bumps the epoch, fencing all earlier epochs. `expected` is the client's current producer id
+    /// and epoch, present when it is recovering from an error.
     ///
     /// An open transaction is aborted and ConcurrentTransactions is returned. The client retries
     /// and gets its epoch once the abort is complete.
     pub(crate) fn init(
         &mut self,
-        known: Option<Producer>,
+        expected: Option<Producer>,
         fresh_id: Option<i64>,
         timeout_ms: i32,
         wall_ms: i64,
     ) -> Result<NextProducer, TransactionError> {
-        if known.is_some_and(|known| !self.is_valid_producer_id(known)) {
+        if expected.is_some_and(|expected| !self.is_valid_producer_id(expected)) {
             return Err(TransactionError::ProducerFenced);
         }
         match self.state {
@@ -43,7 +43,7 @@ impl Transaction {
                 return Err(TransactionError::ConcurrentTransactions);
             }
             // A stale producer must not abort its successor's transaction.
-            State::Ongoing if known.is_some_and(|known| known != self.producer()) => {
+            State::Ongoing if expected.is_some_and(|expected| expected != self.producer()) => {
                 return Err(TransactionError::ProducerFenced);
             }
             State::Ongoing => {
@@ -53,12 +53,14 @@ impl Transaction {
             State::Empty | State::CompleteCommit | State::CompleteAbort => {}
         }
         let epoch = self.value.producer_epoch;
-        let (needs_epoch, last_epoch) = match known {
+        let (needs_epoch, last_epoch) = match expected {
             None => (true, NO_EPOCH),
             Some(_) if epoch == NO_EPOCH => (true, NO_EPOCH),
-            Some(known) if known.epoch == epoch => (true, epoch),
+            Some(expected) if expected.epoch == epoch => (true, epoch),
             // A retry after a lost response.
-            Some(known) if known.epoch == self.last_epoch => (epoch == i16::MAX, known.epoch),
+            Some(expected) if expected.epoch == self.last_epoch => {
+                (epoch == i16::MAX, expected.epoch)
+            }
             Some(_) => return Err(TransactionError::ProducerFenced),
         };
         if needs_epoch && epoch >= EPOCH_EXHAUSTED {
@@ -82,11 +84,11 @@ impl Transaction {
 
     /// Whether the client's producer id is valid for this transactional id. Does not check for a
     /// stale epoch.
-    fn is_valid_producer_id(&self, known: Producer) -> bool {
+    fn is_valid_producer_id(&self, expected: Producer) -> bool {
         let value = &self.value;
         let was_replaced = value.previous_producer_id != NO_ID
-            && known.id == value.previous_producer_id
-            && known.epoch >= EPOCH_EXHAUSTED;
-        value.producer_epoch == NO_EPOCH || known.id == value.producer_id || was_replaced
+            && expected.id == value.previous_producer_id
+            && expected.epoch >= EPOCH_EXHAUSTED;
+        value.producer_epoch == NO_EPOCH || expected.id == value.producer_id || was_replaced
     }
 }

@@ -27,8 +27,8 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn init(&mut self, known: Option<Producer>) -> Result<Producer, TransactionError> {
-        let Producer { id, epoch } = known.unwrap_or(Producer { id: -1, epoch: -1 });
+    fn init(&mut self, expected: Option<Producer>) -> Result<Producer, TransactionError> {
+        let Producer { id, epoch } = expected.unwrap_or(Producer { id: -1, epoch: -1 });
         let request = InitProducerIdRequest {
             transactional_id: Some(ID.into()),
             transaction_timeout_ms: TIMEOUT_MS,
@@ -122,12 +122,12 @@ fn partition(partition: i32) -> TopicPartition {
     TopicPartition { topic: "t".into(), partition }
 }
 
-fn after(producer: Producer, epochs: i16) -> Producer {
+fn bump_epoch(producer: Producer, epochs: i16) -> Producer {
     Producer { epoch: producer.epoch + epochs, ..producer }
 }
 
 #[test]
-fn a_new_producer_fences_the_one_before_and_aborts_its_transaction() {
+fn init_fences_previous_producer_and_aborts() {
     for version in VERSIONS {
         let mut fixture = Fixture::default();
         let first = fixture.init(None).unwrap();
@@ -156,7 +156,7 @@ fn fencing_bumps_epoch_once() {
         fixture.add(first, version).unwrap();
         assert_eq!(fixture.init(None), Err(CONCURRENT));
         assert_eq!(fixture.complete(), [first.epoch + 1]);
-        assert_eq!(fixture.init(None), Ok(after(first, 2)));
+        assert_eq!(fixture.init(None), Ok(bump_epoch(first, 2)));
     }
 }
 
@@ -185,11 +185,11 @@ fn fencing_at_last_epoch_rotates_producer_id() {
 }
 
 #[test]
-fn a_producer_that_recovers_gets_the_next_epoch_once() {
+fn recovery_bumps_epoch_once() {
     let mut fixture = Fixture::default();
     let first = fixture.init(None).unwrap();
     let next = fixture.init(Some(first)).unwrap();
-    assert_eq!(next, after(first, 1));
+    assert_eq!(next, bump_epoch(first, 1));
     assert_eq!(fixture.init(Some(first)), Ok(next), "retry after a lost response");
 }
 
@@ -208,7 +208,7 @@ fn recovering_producer_aborts_and_continues() {
         );
         fixture.complete();
         let next = fixture.init(Some(first)).unwrap();
-        assert_eq!(next, after(first, 1));
+        assert_eq!(next, bump_epoch(first, 1));
         fixture.add(next, version).unwrap();
     }
 }
@@ -253,7 +253,7 @@ fn v2_end_txn_detects_retries_by_epoch() {
     assert_eq!(fixture.end(next, ABORT, v2), Err(CONCURRENT), "the markers are pending");
     fixture.complete();
     assert_eq!(fixture.end(next, COMMIT, v2), Err(INVALID_STATE));
-    assert_eq!(fixture.end(next, ABORT, v2), Ok(after(next, 1)));
+    assert_eq!(fixture.end(next, ABORT, v2), Ok(bump_epoch(next, 1)));
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn v1_end_txn_requires_open_transaction() {
 
 /// KAFKA-20785: any other error kills a Kafka Streams thread.
 #[test]
-fn a_producer_whose_transaction_timed_out_is_fenced_when_it_commits() {
+fn fences_commit_after_timeout() {
     for version in VERSIONS {
         let mut fixture = Fixture::default();
         let producer = fixture.init(None).unwrap();
@@ -280,7 +280,7 @@ fn a_producer_whose_transaction_timed_out_is_fenced_when_it_commits() {
 }
 
 #[test]
-fn a_producer_with_exhausted_epochs_gets_another_id() {
+fn rotates_producer_id_on_epoch_exhaustion() {
     let mut fixture = Fixture::default();
     let last = fixture.exhausted();
     fixture.add(last, TransactionVersion::V2).unwrap();
@@ -290,16 +290,16 @@ fn a_producer_with_exhausted_epochs_gets_another_id() {
         fixture.add(next, TransactionVersion::V2),
         fixture.end(next, ABORT, TransactionVersion::V2).map(drop),
     ];
-    assert_eq!(too_early, [Err(CONCURRENT); 2], "the client tries again");
+    assert_eq!(too_early, [Err(CONCURRENT); 2], "errors should be retriable");
     assert_eq!(fixture.complete(), [i16::MAX]);
     fixture.fail_over();
-    let again = fixture.end(last, COMMIT, TransactionVersion::V2);
-    assert_eq!(again, Ok(next), "retry after a lost response");
+    let retried = fixture.end(last, COMMIT, TransactionVersion::V2);
+    assert_eq!(retried, Ok(next), "retry after a lost response");
     fixture.add(next, TransactionVersion::V2).unwrap();
 }
 
 #[test]
-fn partitions_are_verified_while_the_transaction_is_open() {
+fn verifies_partitions_of_open_transaction() {
     let mut fixture = Fixture::default();
     let producer = fixture.init(None).unwrap();
     let missing = |fixture: &Fixture, producer| {
@@ -310,7 +310,7 @@ fn partitions_are_verified_while_the_transaction_is_open() {
     assert_eq!(missing(&fixture, producer), Ok(2));
     fixture.add(producer, TransactionVersion::V1).unwrap();
     assert_eq!(missing(&fixture, producer), Ok(1));
-    assert_eq!(missing(&fixture, after(producer, 1)), Err(FENCED));
+    assert_eq!(missing(&fixture, bump_epoch(producer, 1)), Err(FENCED));
     let other = Producer { id: 99, epoch: 0 };
     assert_eq!(missing(&fixture, other), Err(TransactionError::InvalidProducerIdMapping));
     fixture.end(producer, COMMIT, TransactionVersion::V1).unwrap();
@@ -364,16 +364,16 @@ fn full_coordinator_rejects_only_new_ids() {
     let init = InitParams { request: &request, fresh_id: Some(1), record_version: 1 };
     let rejected = fixture.coordinator.init_producer_id(init, 0, &mut fixture.records);
     assert_eq!(rejected, Err(TransactionError::CoordinatorNotAvailable));
-    assert_eq!(fixture.init(None), Ok(after(first, 1)));
+    assert_eq!(fixture.init(None), Ok(bump_epoch(first, 1)));
 }
 
 /// Flink uses a new id for each checkpoint of each subtask and leaves it to expire.
 #[test]
-fn an_id_between_two_transactions_takes_at_most_200_bytes() {
+fn idle_id_uses_at_most_200_bytes() {
     let assert_small = |fixture: &Fixture| {
         let (id, stored) = fixture.coordinator.transactions.first_key_value().unwrap();
         assert!(matches!(stored, StoredTransaction::Idle(_)), "{stored:?}");
-        assert_eq!(Arc::strong_count(id), 2, "its deadline shares the id");
+        assert_eq!(Arc::strong_count(id), 2, "deadline should share the id allocation");
     };
     for (version, result) in VERSIONS.into_iter().flat_map(|it| [(it, COMMIT), (it, ABORT)]) {
         let mut fixture = Fixture::default();
