@@ -16,8 +16,8 @@ pub struct TokenBucket {
 impl TokenBucket {
     /// Takes tokens, overdrawing the bucket if necessary.
     pub fn take(&mut self, window: Window, limit: f64, tokens: f64, now_ms: i64) {
-        let left = self.tokens(window, limit, now_ms) - tokens;
-        self.level = Some((left, now_ms));
+        let remaining = self.tokens(window, limit, now_ms) - tokens;
+        self.level = Some((remaining, now_ms));
     }
 
     /// The time until the bucket is no longer overdrawn.

@@ -72,19 +72,19 @@ impl ConnectionRateLimiter {
         let window = self.window;
         let measure = |rate: &mut Rate, limit: f64| record(rate, window, limit, now_ms);
         let total = self.rates.total.filter(|_| client.is_some());
-        let of_all = total.map(|limit| measure(&mut self.total, limit));
-        let of_listener =
+        let broker_throttle = total.map(|limit| measure(&mut self.total, limit));
+        let listener_throttle =
             self.rates.by_listener.get(listener).map(|limit| {
                 measure(self.by_listener.entry(listener.to_owned()).or_default(), *limit)
             });
-        ConnectionDecision::Admitted(of_all.max(of_listener).unwrap_or_default())
+        ConnectionDecision::Admitted(broker_throttle.max(listener_throttle).unwrap_or_default())
     }
 
     /// Counts a connection against the rate of its address only. Returns zero if it is admitted,
     /// and otherwise how long to wait before closing it.
     pub fn add_address(&mut self, address: IpAddr, now_ms: i64) -> Duration {
-        let own = self.rates.by_address.get(&address).copied();
-        let Some(limit) = own.or(self.rates.default_address) else { return Duration::ZERO };
+        let ip_override = self.rates.by_address.get(&address).copied();
+        let Some(limit) = ip_override.or(self.rates.default_address) else { return Duration::ZERO };
         let window = self.window;
         let rate = self.by_address.get(address, now_ms, window.length_ms());
         let wait = record(rate, window, limit, now_ms);

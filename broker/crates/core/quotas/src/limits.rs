@@ -41,12 +41,12 @@ pub struct Limits {
 struct UserLimits {
     client_ids: ClientIdLimits,
     /// The user-level limit, shared by all client ids without a more specific limit.
-    own: Option<f64>,
+    user_limit: Option<f64>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct ClientIdLimits {
-    named: HashMap<Box<str>, f64>,
+    by_id: HashMap<Box<str>, f64>,
     default: Option<f64>,
 }
 
@@ -59,7 +59,7 @@ impl Limits {
             Some(Name::Of(user)) => Some(self.users.entry(user.into()).or_default()),
         };
         match (user, entity.client_id) {
-            (Some(user), None) => user.own = Some(limit),
+            (Some(user), None) => user.user_limit = Some(limit),
             (Some(user), Some(client_id)) => user.client_ids.set(client_id, limit),
             (None, Some(client_id)) => self.client_ids.set(client_id, limit),
             (None, None) => {}
@@ -77,12 +77,12 @@ impl Limits {
     #[must_use]
     pub fn find<'a>(&self, client: Client<'a>) -> Option<(Client<'a>, f64)> {
         let Client { user, client_id } = client;
-        let of_user = |limits: &UserLimits| {
+        let find_in = |limits: &UserLimits| {
             let both = limits.client_ids.get(client_id).map(|limit| (client, limit));
-            both.or_else(|| limits.own.map(|limit| (Client { user, client_id: "" }, limit)))
+            both.or_else(|| limits.user_limit.map(|limit| (Client { user, client_id: "" }, limit)))
         };
-        let named = self.users.get(user).and_then(of_user);
-        named.or_else(|| of_user(&self.default_user)).or_else(|| {
+        let exact = self.users.get(user).and_then(find_in);
+        exact.or_else(|| find_in(&self.default_user)).or_else(|| {
             self.client_ids.get(client_id).map(|limit| (Client { user: "", client_id }, limit))
         })
     }
@@ -90,7 +90,7 @@ impl Limits {
 
 impl UserLimits {
     fn is_empty(&self) -> bool {
-        self.own.is_none() && self.client_ids.is_empty()
+        self.user_limit.is_none() && self.client_ids.is_empty()
     }
 }
 
@@ -99,19 +99,19 @@ impl ClientIdLimits {
         match client_id {
             Name::Default => self.default = Some(limit),
             Name::Of(client_id) => {
-                self.named.insert(client_id.into(), limit);
+                self.by_id.insert(client_id.into(), limit);
             }
         }
     }
 
     /// An empty client id matches no entry, not even the default.
     fn get(&self, client_id: &str) -> Option<f64> {
-        let named = self.named.get(client_id).copied();
-        named.or(self.default).filter(|_| !client_id.is_empty())
+        let exact = self.by_id.get(client_id).copied();
+        exact.or(self.default).filter(|_| !client_id.is_empty())
     }
 
     fn is_empty(&self) -> bool {
-        self.named.is_empty() && self.default.is_none()
+        self.by_id.is_empty() && self.default.is_none()
     }
 }
 
@@ -138,10 +138,10 @@ mod tests {
         let mut limits = Limits::default();
         assert!(limits.is_empty());
         assert_eq!(limits.find(ANN), None);
-        for (number, (user, client_id, of_user, of_client_id)) in (1_u8..).zip(ORDER) {
+        for (number, (user, client_id, quota_user, quota_client_id)) in (1_u8..).zip(ORDER) {
             limits.set(Entity { user, client_id }, number.into());
-            let share = Client { user: of_user, client_id: of_client_id };
-            assert_eq!(limits.find(ANN), Some((share, number.into())));
+            let expected = Client { user: quota_user, client_id: quota_client_id };
+            assert_eq!(limits.find(ANN), Some((expected, number.into())));
             assert!(!limits.is_empty());
         }
     }
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_without_a_name_shares_the_limit_of_its_user() {
+    fn empty_client_id_uses_user_limit() {
         let mut limits = Limits::default();
         let nameless = Client { user: "ann", client_id: "" };
         limits.set(Entity { user: None, client_id: Some(Name::Default) }, 1.0);

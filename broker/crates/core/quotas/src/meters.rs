@@ -68,7 +68,7 @@ pub struct Meters<M> {
     limits: Limits,
     window: Window,
     /// Keyed by the entity's hash, because names may be long.
-    used: RecentCache<u64, M>,
+    by_entity: RecentCache<u64, M>,
     hasher: RandomState,
 }
 
@@ -76,9 +76,9 @@ impl<M: Meter> Meters<M> {
     /// Creates an empty set without limits.
     #[must_use]
     pub fn new(window: Window) -> Self {
-        let (limits, used, hasher) =
+        let (limits, by_entity, hasher) =
             (Limits::default(), RecentCache::default(), RandomState::new());
-        Self { limits, window, used, hasher }
+        Self { limits, window, by_entity, hasher }
     }
 
     /// Replaces the limits. Recorded usage is kept.
@@ -98,8 +98,8 @@ impl<M: Meter> Meters<M> {
     /// The client's current throttle time.
     pub fn excess(&mut self, client: Client<'_>, now_ms: i64) -> Duration {
         let window = self.window;
-        let found = self.find(client, now_ms);
-        found.map_or(Duration::ZERO, |(meter, limit)| meter.excess(window, limit, now_ms))
+        let entry = self.find(client, now_ms);
+        entry.map_or(Duration::ZERO, |(meter, limit)| meter.excess(window, limit, now_ms))
     }
 
     /// The largest burst that an otherwise idle client can use without being throttled.
@@ -112,7 +112,7 @@ impl<M: Meter> Meters<M> {
         let (entity, limit) = self.limits.find(client)?;
         let key = self.hasher.hash_one(entity);
         let ttl_ms = M::ttl_ms(self.window);
-        let meter = self.used.get_or_insert_with(key, now_ms, ttl_ms, || M::new(entity));
+        let meter = self.by_entity.get_or_insert_with(key, now_ms, ttl_ms, || M::new(entity));
         Some((meter, limit))
     }
 }
@@ -129,7 +129,7 @@ impl Meters<NamedRate> {
     /// of the rest.
     pub fn busiest(&mut self, max: usize, now_ms: i64) -> Vec<Reading<'_>> {
         let window = self.window;
-        let rates = self.used.values_mut(now_ms, NamedRate::ttl_ms(window));
+        let rates = self.by_entity.values_mut(now_ms, NamedRate::ttl_ms(window));
         busiest(rates.map(|rate| rate.read(window, now_ms)), max)
     }
 }
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn client_ids_of_a_user_share_its_limit_and_users_do_not() {
+    fn shares_user_limit_across_client_ids() {
         let mut meters: Meters<NamedRate> =
             meters(Entity { user: Some(Name::Default), client_id: None }, 100.0);
         let client = |user, client_id| Client { user, client_id };
@@ -165,8 +165,8 @@ mod tests {
         let entity = Entity { user: None, client_id: Some(Name::Of("app")) };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let app = Client { user: "ann", client_id: "app" };
-        let most = meters.max_burst(app).unwrap();
-        assert!(meters.record(app, most, 0).is_zero());
+        let max = meters.max_burst(app).unwrap();
+        assert!(meters.record(app, max, 0).is_zero());
         assert!(!meters.record(app, 1.0, 0).is_zero());
         assert_eq!(meters.max_burst(Client { client_id: "other", ..app }), None);
     }
@@ -196,12 +196,13 @@ mod tests {
         assert_eq!(meters.excess(ann, 60_000), Duration::from_secs(40));
     }
 
-    /// The user, the rate and the wait of each reading, by name.
-    fn shown(meters: &mut Meters<NamedRate>, most: usize, now_ms: i64) -> Vec<(&str, f64, f64)> {
-        let readings = meters.busiest(most, now_ms).into_iter();
-        let mut shown: Vec<_> = readings.map(|it| (it.client.user, it.rate, it.wait_ms)).collect();
-        shown.sort_unstable_by_key(|(user, ..)| *user);
-        shown
+    /// Returns the user, rate and throttle time of each reading, sorted by user.
+    fn snapshot(meters: &mut Meters<NamedRate>, max: usize, now_ms: i64) -> Vec<(&str, f64, f64)> {
+        let readings = meters.busiest(max, now_ms).into_iter();
+        let mut snapshot: Vec<_> =
+            readings.map(|it| (it.client.user, it.rate, it.wait_ms)).collect();
+        snapshot.sort_unstable_by_key(|(user, ..)| *user);
+        snapshot
     }
 
     #[test]
@@ -214,10 +215,10 @@ mod tests {
         }
         meters.throttled(client("ann"), Duration::from_millis(70), 0);
         let [ann, bob] = [("ann", 1.0, 70.0), ("bob", 40.0, 0.0)];
-        assert_eq!(shown(&mut meters, 2, 0), [("", 50.0, 0.0), ann, bob]);
-        assert_eq!(shown(&mut meters, 4, 0), [ann, bob, ("eve", 30.0, 0.0), ("joe", 20.0, 0.0)]);
-        assert_eq!(shown(&mut meters, 4, 60_000)[0], ("ann", 0.0, 0.0));
-        assert!(shown(&mut meters, 4, 120_000).is_empty(), "idle meters should be evicted");
+        assert_eq!(snapshot(&mut meters, 2, 0), [("", 50.0, 0.0), ann, bob]);
+        assert_eq!(snapshot(&mut meters, 4, 0), [ann, bob, ("eve", 30.0, 0.0), ("joe", 20.0, 0.0)]);
+        assert_eq!(snapshot(&mut meters, 4, 60_000)[0], ("ann", 0.0, 0.0));
+        assert!(snapshot(&mut meters, 4, 120_000).is_empty(), "idle meters should be evicted");
     }
 
     #[test]
@@ -227,6 +228,6 @@ mod tests {
         let long = "u".repeat(1_000);
         meters.record(Client { user: &long, client_id: "app" }, 500.0, 0);
         meters.record(Client { user: "ann", client_id: "app" }, 100.0, 0);
-        assert_eq!(shown(&mut meters, 9, 0), [("", 50.0, 0.0), ("ann", 10.0, 0.0)]);
+        assert_eq!(snapshot(&mut meters, 9, 0), [("", 50.0, 0.0), ("ann", 10.0, 0.0)]);
     }
 }

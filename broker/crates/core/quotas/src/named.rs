@@ -34,8 +34,8 @@ pub struct Reading<'a> {
 
 impl NamedRate {
     pub(crate) fn of(entity: Client<'_>) -> Self {
-        let is_kept = entity.user.len() + entity.client_id.len() <= NAMES_BYTES_MAX;
-        let Client { user, client_id } = if is_kept { entity } else { OTHERS };
+        let fits = entity.user.len() + entity.client_id.len() <= NAMES_BYTES_MAX;
+        let Client { user, client_id } = if fits { entity } else { OTHERS };
         Self {
             user: user.into(),
             client_id: client_id.into(),
@@ -70,17 +70,17 @@ pub(crate) fn busiest<'a>(
     readings: impl Iterator<Item = Reading<'a>>,
     max: usize,
 ) -> Vec<Reading<'a>> {
-    let (mut named, mut others): (Vec<Reading<'a>>, Vec<Reading<'a>>) =
+    let (mut top, mut others): (Vec<Reading<'a>>, Vec<Reading<'a>>) =
         readings.partition(|reading| reading.client != OTHERS);
-    if named.len() > max {
-        named.select_nth_unstable_by(max, Reading::order);
-        others.extend(named.drain(max..));
+    if top.len() > max {
+        top.select_nth_unstable_by(max, Reading::order);
+        others.extend(top.drain(max..));
     }
     let aggregate = others.into_iter().reduce(|sum, reading| Reading {
         client: OTHERS,
         rate: sum.rate + reading.rate,
         wait_ms: sum.wait_ms.max(reading.wait_ms),
     });
-    named.extend(aggregate.map(|sum| Reading { client: OTHERS, ..sum }));
-    named
+    top.extend(aggregate.map(|sum| Reading { client: OTHERS, ..sum }));
+    top
 }

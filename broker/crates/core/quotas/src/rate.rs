@@ -62,8 +62,8 @@ impl Rate {
     /// a pause does not look like a burst.
     fn period_ms(&self, window: Window, now_ms: i64) -> i64 {
         let elapsed = self.samples.front().map_or(0, |oldest| now_ms - oldest.start_ms).max(0);
-        let whole = elapsed / window.sample_ms();
-        let missing = (i64::from(window.samples) - 1 - whole).max(0);
+        let full_samples = elapsed / window.sample_ms();
+        let missing = (i64::from(window.samples) - 1 - full_samples).max(0);
         (elapsed + missing.saturating_mul(window.sample_ms())).max(1)
     }
 }
@@ -88,7 +88,7 @@ mod tests {
     /// The example from Kafka's ClientQuotaManagerTest: a limit of 500 per second and a burst of
     /// 2300.
     #[test]
-    fn a_burst_is_throttled_as_by_apache_kafka() {
+    fn burst_throttle_time_matches_kafka() {
         let mut rate = Rate::default();
         let mut now_ms = 0;
         for _ in 0..10 {

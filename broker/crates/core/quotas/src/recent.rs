@@ -87,7 +87,7 @@ mod tests {
             assert!(recent.len() <= 2 * RETAINED_MIN);
             let earliest = (key + 1).saturating_sub(RETAINED_MIN);
             if key % 9_999 == 0 {
-                assert!((earliest..=key).all(|key| recent.is_known(&key)), "{key}");
+                assert!((earliest..=key).all(|key| recent.contains(&key)), "{key}");
             }
         }
     }
@@ -111,7 +111,7 @@ mod tests {
     }
 
     impl<K: Eq + Hash, V> RecentCache<K, V> {
-        fn is_known(&self, key: &K) -> bool {
+        fn contains(&self, key: &K) -> bool {
             self.newer.contains_key(key) || self.older.contains_key(key)
         }
     }
