@@ -91,8 +91,8 @@ impl Instances {
         if !instance.is_due(now_ms) && !instance.needs_subscription() {
             return Err(ErrorCode::THROTTLING_QUOTA_EXCEEDED);
         }
-        // Apache Kafka does not record a request that an error forced, and so throttles an early
-        // first push.
+        // Unlike Apache Kafka, also record a request that follows an error, so that an early first
+        // push is not throttled.
         (instance.last_ms, instance.awaits_first_push) = (Some(now_ms), true);
         instance.last_error = ErrorCode::NONE;
         Ok(self.subscriptions.of(client))
@@ -117,11 +117,11 @@ impl Instances {
 
     fn instance(&mut self, client: &Client<'_>, now_ms: i64) -> &mut Instance {
         let (version, subscriptions) = (self.version, &self.subscriptions);
-        let known = self.seen.get((client.instance_id, client.peer), now_ms, TTL_MS);
-        if known.as_ref().is_some_and(|instance| instance.version != version) {
-            *known = None;
+        let entry = self.seen.get((client.instance_id, client.peer), now_ms, TTL_MS);
+        if entry.as_ref().is_some_and(|instance| instance.version != version) {
+            *entry = None;
         }
-        known.get_or_insert_with(|| Instance::new(version, &subscriptions.of(client)))
+        entry.get_or_insert_with(|| Instance::new(version, &subscriptions.of(client)))
     }
 }
 

@@ -47,14 +47,14 @@ impl From<Malformed> for LabelError {
 /// Fails if the payload is malformed or the labels are too large.
 pub fn labelled(metrics: &[u8], labels: &[(&str, String)]) -> Result<Vec<u8>, LabelError> {
     let resource = resource(labels);
-    let mut left = LABEL_BYTES_MAX;
+    let mut remaining = LABEL_BYTES_MAX;
     let mut out = Vec::with_capacity(metrics.len() + 2 * resource.len());
     for part in Fields(metrics) {
         let part = part?;
         if !part.is(RESOURCE_METRICS) {
             return Err(LabelError::NotMetrics);
         }
-        left = left.checked_sub(resource.len()).ok_or(LabelError::TooLarge)?;
+        remaining = remaining.checked_sub(resource.len()).ok_or(LabelError::TooLarge)?;
         let mut content = strip_labels(labels, part.content)?;
         content.extend_from_slice(&resource);
         out.extend(field(RESOURCE_METRICS, &content));
@@ -71,14 +71,14 @@ fn strip_labels(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Ma
             out.extend_from_slice(part.whole);
             continue;
         }
-        let mut kept = Vec::with_capacity(part.content.len());
+        let mut retained = Vec::with_capacity(part.content.len());
         for part in Fields(part.content) {
             let part = part?;
             if !part.is(ATTRIBUTES) || !has_label_name(labels, part.content)? {
-                kept.extend_from_slice(part.whole);
+                retained.extend_from_slice(part.whole);
             }
         }
-        out.extend(field(RESOURCE, &kept));
+        out.extend(field(RESOURCE, &retained));
     }
     Ok(out)
 }
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn each_resource_gets_the_labels() {
+    fn labels_every_resource() {
         // A resource without attributes, and one with a scope of its own.
         let metrics = [0x0a, 0, 0x0a, 2, 0x12, 0];
         let resource = [0x0a, 10, 0x0a, 8, 0x0a, 1, b'k', 0x12, 3, 0x0a, 1, b'v'];
@@ -136,12 +136,12 @@ mod tests {
 
     #[test]
     fn drops_client_attributes_that_shadow_labels() {
-        let with = |keys: &[&str]| {
+        let resource_with = |keys: &[&str]| {
             let attributes = keys.iter().map(|key| field(ATTRIBUTES, &field(KEY, key.as_bytes())));
             field(RESOURCE, &attributes.collect::<Vec<_>>().concat())
         };
-        let metrics = field(RESOURCE_METRICS, &with(&["group_id", "k", "kk"]));
-        let expected = [with(&["group_id", "kk"]), resource(&labels())].concat();
+        let metrics = field(RESOURCE_METRICS, &resource_with(&["group_id", "k", "kk"]));
+        let expected = [resource_with(&["group_id", "kk"]), resource(&labels())].concat();
         assert_eq!(labelled(&metrics, &labels()), Ok(field(RESOURCE_METRICS, &expected)));
     }
 

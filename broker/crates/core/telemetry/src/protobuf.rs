@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_of_every_type_are_distinguished() {
+    fn parses_all_wire_types() {
         let message = [0x08, 0x96, 1, 0x11, 1, 2, 3, 4, 5, 6, 7, 8, 0x1a, 1, 9, 0x25, 1, 2, 3, 4];
         let expected: [&[u8]; 4] = [&[0x96, 1], &[1, 2, 3, 4, 5, 6, 7, 8], &[9], &[1, 2, 3, 4]];
         assert_eq!(contents(&message), Ok(expected.to_vec()));
@@ -119,7 +119,7 @@ mod tests {
     #[test]
     fn rejects_truncated_fields_and_unknown_wire_types() {
         // The last case has a field number that truncates to 1 in 32 bits.
-        let wrong: [&[u8]; 6] = [
+        let malformed: [&[u8]; 6] = [
             &[0x08],
             &[0x0d, 1],
             &[0x0a, 2, 0],
@@ -127,7 +127,7 @@ mod tests {
             &[0xff; 11],
             &[0x8a, 128, 128, 128, 16, 0],
         ];
-        for message in wrong {
+        for message in malformed {
             assert_eq!(contents(message), Err(Malformed), "{message:?}");
         }
     }
