@@ -11,18 +11,18 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(super) struct DuePartitions {
     partitions: Mutex<BTreeSet<i32>>,
-    has_some: Notify,
+    added: Notify,
 }
 
 impl DuePartitions {
     pub(super) fn add(&self, partition: i32) {
         self.partitions.lock().unpoisoned().insert(partition);
-        self.has_some.notify_one();
+        self.added.notify_one();
     }
 
     /// Waits for partitions and drains the set.
     pub(super) async fn take(&self) -> BTreeSet<i32> {
-        self.has_some.notified().await;
+        self.added.notified().await;
         mem::take(&mut *self.partitions.lock().unpoisoned())
     }
 }

@@ -67,9 +67,9 @@ impl GroupCoordinator {
             .collect();
         if !deleted.is_empty() {
             for shard in self.all() {
-                shard.run_internal(|core, now_ms, step| {
-                    core.topics_deleted(&deleted, step);
-                    core.share_topics_deleted(&deleted, now_ms, step);
+                shard.run_internal(|core, now_ms, output| {
+                    core.topics_deleted(&deleted, output);
+                    core.share_topics_deleted(&deleted, now_ms, output);
                 });
             }
         }

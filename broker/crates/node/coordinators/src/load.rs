@@ -62,10 +62,10 @@ impl<C: Core> Loaded<C> {
         for_each_batch(log, next..end, buffer_bytes, |batch| {
             check(batch, &(next..end))?;
             next = batch.header.next_offset();
-            let left_out = is_seeded(Bug::LoadOffsetsInPart) && batch.header.next_offset() == end;
+            let is_skipped = is_seeded(Bug::LoadOffsetsInPart) && batch.header.next_offset() == end;
             if batch.header.is_control() {
                 end_transaction(&mut self.core, batch)?;
-            } else if !left_out {
+            } else if !is_skipped {
                 replay(&mut self.core, &mut self.stats, batch, start)?;
             }
             Ok(())
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_has_to_end_within_the_unread_offsets() {
+    fn rejects_batch_outside_unread_offsets() {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.append(0, Some(b"a"), None);
         builder.append(0, Some(b"b"), None);

@@ -59,14 +59,14 @@ impl Schedule {
                 self.earlier.notified().await;
                 continue;
             };
-            let Ok(left) = u64::try_from(next - time.now_ms()) else { return };
-            if left == 0 {
+            let Ok(remaining_ms) = u64::try_from(next - time.now_ms()) else { return };
+            if remaining_ms == 0 {
                 return;
             }
             tokio::select! {
                 biased;
                 () = self.earlier.notified() => {}
-                () = tokio::time::sleep(Duration::from_millis(left)) => {}
+                () = tokio::time::sleep(Duration::from_millis(remaining_ms)) => {}
             }
         }
     }

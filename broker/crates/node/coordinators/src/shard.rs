@@ -121,11 +121,11 @@ impl<C: Core> Shard<C> {
         let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
-            let mut step = C::Step::default();
-            let result = run(&mut active.core, self.parts.time.now_ms(), &mut step);
-            (result, self.append_and_reply(&mut state, step)?)
+            let mut output = C::Step::default();
+            let result = run(&mut active.core, self.parts.time.now_ms(), &mut output);
+            (result, self.append_and_reply(&mut state, output)?)
         };
-        self.committed(end_offset).await?;
+        self.wait_for_commit(end_offset).await?;
         Ok(result)
     }
 
@@ -144,11 +144,11 @@ impl<C: Core> Shard<C> {
         let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
-            let mut step = C::Step::default();
-            let result = run(&active.core, self.parts.time.now_ms(), &mut step);
-            let records = C::outcome(step).records;
+            let mut output = C::Step::default();
+            let result = run(&active.core, self.parts.time.now_ms(), &mut output);
+            let records = C::outcome(output).records;
             let appended = self.append(&records, Some(transaction));
-            if let Some(end_offset) = appended.map_err(|fault| client_error(&fault))? {
+            if let Some(end_offset) = appended.map_err(|error| client_error(&error))? {
                 active.end_offset = end_offset;
                 let (transaction_of, mut stats) =
                     (Some(transaction.producer.id), C::ReplayStats::default());
@@ -161,7 +161,7 @@ impl<C: Core> Shard<C> {
             }
             (result, active.end_offset)
         };
-        self.committed(end_offset).await?;
+        self.wait_for_commit(end_offset).await?;
         Ok(result)
     }
 
@@ -176,8 +176,8 @@ impl<C: Core> Shard<C> {
         producer: Producer,
         has_epoch_per_transaction: bool,
     ) -> Result<Option<VerificationGuard>, ErrorCode> {
-        let guard = self.parts.replica.verify(fields(producer), has_epoch_per_transaction);
-        guard.map_err(|fault| client_error(&fault))
+        let guard = self.parts.replica.verify(producer_fields(producer), has_epoch_per_transaction);
+        guard.map_err(|error| client_error(&error))
     }
 
     /// Runs a write operation whose reply may be deferred. `run` receives the request number that
@@ -197,9 +197,9 @@ impl<C: Core> Shard<C> {
             active.next_request += 1;
             let (sender, receiver) = oneshot::channel();
             active.waiting.insert(request, sender);
-            let mut step = C::Step::default();
-            run(&mut active.core, request, self.parts.time.now_ms(), &mut step);
-            self.append_and_reply(&mut state, step)?;
+            let mut output = C::Step::default();
+            run(&mut active.core, request, self.parts.time.now_ms(), &mut output);
+            self.append_and_reply(&mut state, output)?;
             receiver
         };
         receiver.await.map_err(|_| ErrorCode::NOT_COORDINATOR)
@@ -215,7 +215,7 @@ impl<C: Core> Shard<C> {
         run: impl FnOnce(&mut C, i64) -> T,
     ) -> Result<T, ErrorCode> {
         let (result, end_offset) = self.read(run)?;
-        self.committed(end_offset).await?;
+        self.wait_for_commit(end_offset).await?;
         Ok(result)
     }
 
@@ -231,7 +231,7 @@ impl<C: Core> Shard<C> {
     ) -> Result<Option<T>, ErrorCode> {
         let (result, end_offset) = self.read(run)?;
         if result.is_some() {
-            self.committed(end_offset).await?;
+            self.wait_for_commit(end_offset).await?;
         }
         Ok(result)
     }
@@ -303,8 +303,8 @@ impl<C: Core> Shard<C> {
     /// Whether this is the shard of `key` and leadership has been continuous, so that the loaded
     /// state is complete.
     pub(super) fn is_current(&self, key: &PartitionKey) -> bool {
-        let since = LeaderEpoch(self.parts.leader_epoch);
-        self.parts.replica.key == *key && self.parts.replica.inspect(|core| core.leads_since(since))
+        let epoch = LeaderEpoch(self.parts.leader_epoch);
+        self.parts.replica.key == *key && self.parts.replica.inspect(|core| core.leads_since(epoch))
     }
 
     /// Starts loading, unless it has already started.
@@ -364,10 +364,10 @@ impl<C: Core> Shard<C> {
         let Ok(active) = active(&mut state) else { return };
         active.core.refresh(&self.parts.config);
         active.core.set_bounds(self.bounds());
-        let mut step = C::Step::default();
-        run(&mut active.core, self.parts.time.now_ms(), &mut step);
+        let mut output = C::Step::default();
+        run(&mut active.core, self.parts.time.now_ms(), &mut output);
         // A failure triggers a reload, which reverts the change and restores the timers.
-        let _ = self.append_and_reply(&mut state, step);
+        let _ = self.append_and_reply(&mut state, output);
     }
 
     async fn load(self: Arc<Self>) {
@@ -411,10 +411,10 @@ impl<C: Core> Shard<C> {
         }
         let Loaded { core, stats, end_offset } = loaded;
         let mut active = Active { core, waiting: BTreeMap::new(), next_request: 0, end_offset };
-        let mut step = C::Step::default();
-        active.core.loaded(stats, self.parts.time.now_ms(), &mut step);
+        let mut output = C::Step::default();
+        active.core.loaded(stats, self.parts.time.now_ms(), &mut output);
         *state = ShardState::Active(Box::new(active));
-        let _ = self.append_and_reply(&mut state, step);
+        let _ = self.append_and_reply(&mut state, output);
         self.parts.changed.add(self.partition());
         None
     }
@@ -453,9 +453,9 @@ impl<C: Core> Shard<C> {
     /// may be stale. The partition applies a leader change before the coordinator does
     /// (KAFKA-21181).
     fn readable<'a>(&self, state: &'a mut ShardState<C>) -> Result<&'a mut Active<C>, ErrorCode> {
-        let since = LeaderEpoch(self.parts.leader_epoch);
+        let epoch = LeaderEpoch(self.parts.leader_epoch);
         let replica = &self.parts.replica;
-        if replica.is_offline() || !replica.inspect(|core| core.leads_since(since)) {
+        if replica.is_offline() || !replica.inspect(|core| core.leads_since(epoch)) {
             return Err(ErrorCode::NOT_COORDINATOR);
         }
         let active = active(state)?;
@@ -485,17 +485,17 @@ impl<C: Core> Shard<C> {
     fn append_and_reply(
         self: &Arc<Self>,
         state: &mut ShardState<C>,
-        step: C::Step,
+        output: C::Step,
     ) -> Result<i64, ErrorCode> {
         let Ok(active) = active(state) else { return Err(ErrorCode::NOT_COORDINATOR) };
-        let CoordinatorResult { records, replies } = C::outcome(step);
+        let CoordinatorResult { records, replies } = C::outcome(output);
         match self.append(&records, None) {
             Ok(None) => {}
             Ok(Some(end_offset)) => {
                 active.end_offset = end_offset;
                 self.parts.changed.add(self.partition());
             }
-            Err(fault) => return Err(self.abandon(state, &fault)),
+            Err(error) => return Err(self.handle_append_failure(state, &error)),
         }
         self.parts.schedule.set(self.partition(), active.core.next_deadline());
         let end_offset = active.end_offset;
@@ -513,7 +513,7 @@ impl<C: Core> Shard<C> {
             let shard = Arc::clone(self);
             machine::spawn(async move {
                 // On failure the senders are dropped, which wakes the waiters with an error.
-                if shard.committed(end_offset).await.is_ok() {
+                if shard.wait_for_commit(end_offset).await.is_ok() {
                     send_replies(replies);
                 }
             });
@@ -523,16 +523,20 @@ impl<C: Core> Shard<C> {
 
     /// Discards state that is ahead of the log after a failed append, and reloads if still the
     /// leader.
-    fn abandon(self: &Arc<Self>, state: &mut ShardState<C>, fault: &PartitionError) -> ErrorCode {
+    fn handle_append_failure(
+        self: &Arc<Self>,
+        state: &mut ShardState<C>,
+        error: &PartitionError,
+    ) -> ErrorCode {
         let partition = self.partition();
-        tracing::warn!(partition, error = %fault, "failed to append records of {}", C::CONTENT);
-        let lost = matches!(fault, PartitionError::NotLeader);
-        let next = if lost { ShardState::Unloaded } else { ShardState::Loading };
+        tracing::warn!(partition, %error, "failed to append records of {}", C::CONTENT);
+        let lost_leadership = matches!(error, PartitionError::NotLeader);
+        let next = if lost_leadership { ShardState::Unloaded } else { ShardState::Loading };
         if let ShardState::Active(active) = std::mem::replace(state, next) {
             active.fail_pending();
         }
         self.parts.schedule.set(partition, None);
-        if lost {
+        if lost_leadership {
             return ErrorCode::NOT_COORDINATOR;
         }
         Arc::clone(self).load_later();
@@ -548,7 +552,7 @@ impl<C: Core> Shard<C> {
             return Ok(None);
         }
         let limit = self.parts.replica.settings().rules.max_message_bytes;
-        let producer = transaction.map(|transaction| fields(transaction.producer));
+        let producer = transaction.map(|transaction| producer_fields(transaction.producer));
         let options = BatchOptions {
             codec: self.parts.log.codec,
             producer: producer.unwrap_or(ProducerFields::NONE),
@@ -571,15 +575,16 @@ impl<C: Core> Shard<C> {
         Ok(Some(info.last_offset + 1))
     }
 
-    /// Under another leader, the high watermark can pass records that have replaced this shard's.
+    /// Whether the log is committed up to `end_offset`. Also checks leadership, because a new
+    /// leader may have overwritten this shard's records.
     fn is_committed(&self, end_offset: i64) -> bool {
-        let since = LeaderEpoch(self.parts.leader_epoch);
+        let epoch = LeaderEpoch(self.parts.leader_epoch);
         let replica = &self.parts.replica;
-        replica.high_watermark() >= end_offset && replica.inspect(|core| core.leads_since(since))
+        replica.high_watermark() >= end_offset && replica.inspect(|core| core.leads_since(epoch))
     }
 
     /// Waits until everything below `end_offset` is committed.
-    async fn committed(&self, end_offset: i64) -> Result<(), ErrorCode> {
+    async fn wait_for_commit(&self, end_offset: i64) -> Result<(), ErrorCode> {
         if self.is_committed(end_offset) || is_seeded(Bug::CommitWithoutReplicas) {
             return Ok(());
         }
@@ -631,13 +636,13 @@ fn active<C: Core>(state: &mut ShardState<C>) -> Result<&mut Active<C>, ErrorCod
 }
 
 /// Coordinators write without sequence numbers.
-fn fields(producer: Producer) -> ProducerFields {
+fn producer_fields(producer: Producer) -> ProducerFields {
     ProducerFields { id: producer.id, epoch: producer.epoch, base_sequence: -1 }
 }
 
 /// Maps an append failure to the client's error code.
-fn client_error(fault: &PartitionError) -> ErrorCode {
-    match fault.code() {
+fn client_error(error: &PartitionError) -> ErrorCode {
+    match error.code() {
         ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => {
             ErrorCode::NOT_COORDINATOR
         }

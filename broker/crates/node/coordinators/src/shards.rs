@@ -69,13 +69,13 @@ impl<C: Core> Shards<C> {
     ///
     /// Fails with NOT_COORDINATOR if another broker leads it, or COORDINATOR_LOAD_IN_PROGRESS while
     /// its log is being opened.
-    pub(crate) fn get(&self, image: &Image, number: i32) -> Result<Arc<Shard<C>>, ErrorCode> {
+    pub(crate) fn get(&self, image: &Image, index: i32) -> Result<Arc<Shard<C>>, ErrorCode> {
         let shards = self.by_partition.read().unpoisoned();
-        if let Some(shard) = shards.get(&number) {
+        if let Some(shard) = shards.get(&index) {
             return Ok(Arc::clone(shard));
         }
         let topic = image.topics.by_name(self.topic);
-        let partition = topic.and_then(|topic| topic.partition(number));
+        let partition = topic.and_then(|topic| topic.partition(index));
         if partition.is_some_and(|partition| partition.leader == self.node_id) {
             return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         }
@@ -97,7 +97,7 @@ impl<C: Core> Shards<C> {
         let topic = image.topics.by_name(self.topic);
         let partitions = topic.into_iter().flat_map(|topic| topic.partitions.iter());
         let led = partitions.filter(|(_, partition)| partition.leader == self.node_id);
-        led.map(|(number, _)| self.get(image, *number)).collect()
+        led.map(|(index, _)| self.get(image, *index)).collect()
     }
 
     /// The monotonic time passed to the state machines.
@@ -154,18 +154,18 @@ impl<C: Core> Shards<C> {
         let mut led = 0;
         if let Some(topic) = topic {
             let leads = |partition: &PartitionImage| partition.leader == self.node_id;
-            for (number, partition) in topic.partitions.iter().filter(|(_, it)| leads(it)) {
+            for (index, partition) in topic.partitions.iter().filter(|(_, it)| leads(it)) {
                 led += 1;
-                let shard = self.shard_for(topic, *number, partition);
-                desired.extend(shard.map(|shard| (*number, shard)));
+                let shard = self.shard_for(topic, *index, partition);
+                desired.extend(shard.map(|shard| (*index, shard)));
             }
         }
         *applied = Applied { topic: topic.cloned(), is_complete: desired.len() == led };
         let mut shards = self.by_partition.write().unpoisoned();
         let before = std::mem::replace(&mut *shards, desired.clone());
         drop(shards);
-        for (number, shard) in before {
-            if !desired.get(&number).is_some_and(|kept| Arc::ptr_eq(kept, &shard)) {
+        for (index, shard) in before {
+            if !desired.get(&index).is_some_and(|current| Arc::ptr_eq(current, &shard)) {
                 shard.unload();
             }
         }
@@ -179,12 +179,12 @@ impl<C: Core> Shards<C> {
     fn shard_for(
         &self,
         topic: &TopicImage,
-        number: i32,
+        index: i32,
         partition: &PartitionImage,
     ) -> Option<Arc<Shard<C>>> {
-        let key = PartitionKey { topic: topic.id, partition: number };
+        let key = PartitionKey { topic: topic.id, partition: index };
         let shards = self.by_partition.read().unpoisoned();
-        if let Some(shard) = shards.get(&number)
+        if let Some(shard) = shards.get(&index)
             && shard.is_current(&key)
         {
             return Some(Arc::clone(shard));

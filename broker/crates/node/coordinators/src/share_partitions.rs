@@ -217,15 +217,15 @@ impl SharePartitions {
         let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);
         let mut led = self.led();
-        if let Some(known) = led.get(&key) {
-            match known.failure() {
+        if let Some(cached) = led.get(&key) {
+            match cached.failure() {
                 // The next request triggers a reload.
                 Some(error) => {
                     led.remove(&key);
                     return Err(error);
                 }
-                None if known.is_current() => return Ok(Arc::clone(known)),
-                None => known.resign(ErrorCode::NOT_LEADER_OR_FOLLOWER),
+                None if cached.is_current() => return Ok(Arc::clone(cached)),
+                None => cached.resign(ErrorCode::NOT_LEADER_OR_FOLLOWER),
             }
         }
         let leading = Arc::new(LedSharePartition::new(key.clone(), replica, epoch));
@@ -247,7 +247,7 @@ impl SharePartitions {
         Ok(leading)
     }
 
-    /// Sends unwritten state to the coordinator, unless a task does so already.
+    /// Spawns a task to persist pending state, unless a write is already in flight.
     fn flush(self: &Arc<Self>, leading: &Arc<LedSharePartition>) {
         if let Some(write) = leading.next_write() {
             machine::spawn(Arc::clone(self).write_all(Arc::clone(leading), write));
@@ -302,9 +302,9 @@ impl SharePartitions {
         if self.sessions().has_members(group_id) {
             return;
         }
-        let of_group = led.range(key(group_id, first)..);
-        let of_group = of_group.take_while(|(key, _)| key.group_id == group_id);
-        let idle = of_group.filter(|(_, leading)| leading.is_idle());
+        let entries = led.range(key(group_id, first)..);
+        let entries = entries.take_while(|(key, _)| key.group_id == group_id);
+        let idle = entries.filter(|(_, leading)| leading.is_idle());
         for key in idle.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             led.remove(&key);
         }

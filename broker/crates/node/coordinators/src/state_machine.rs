@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 /// The state machine of an internal topic partition (`CoordinatorShard` in Kafka).
 ///
-/// The shard supplies a monotonic time. It appends the records of each step under its lock, so log
+/// The shard supplies a monotonic time. It appends the records of each call under its lock, so log
 /// order matches the order of changes.
 pub trait Core: Debug + Send + Sized + 'static {
     /// The name of the state in log messages, such as `groups`.
@@ -40,7 +40,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     fn end_transaction(&mut self, _producer_id: i64, _is_committed: bool) {}
 
     /// Called when log replay is complete.
-    fn loaded(&mut self, stats: Self::ReplayStats, now_ms: i64, step: &mut Self::Step);
+    fn loaded(&mut self, stats: Self::ReplayStats, now_ms: i64, output: &mut Self::Step);
 
     /// Sets the size limit and clock offset for subsequent records.
     fn set_bounds(&mut self, bounds: Bounds);
@@ -52,7 +52,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     fn next_deadline(&self) -> Option<i64>;
 
     /// Runs the timers that are due.
-    fn expire(&mut self, now_ms: i64, step: &mut Self::Step);
+    fn expire(&mut self, now_ms: i64, output: &mut Self::Step);
 
     /// Notes that all records so far have been appended. The log ends at `end_offset` and is
     /// committed below `high_watermark`.
@@ -61,8 +61,8 @@ pub trait Core: Debug + Send + Sized + 'static {
     /// Resigns as coordinator and returns the replies to pending requests.
     fn unload(self) -> Self::Step;
 
-    /// Extracts the records and replies of a step.
-    fn outcome(step: Self::Step) -> CoordinatorResult<Self::Reply>;
+    /// Extracts the records and replies of an operation.
+    fn outcome(output: Self::Step) -> CoordinatorResult<Self::Reply>;
 }
 
 /// A record of a partition's log.
@@ -88,7 +88,7 @@ pub struct Bounds {
     pub wall_ahead_ms: i64,
 }
 
-/// The records and replies of one step, as in Kafka's `CoordinatorResult`.
+/// The records and replies of one operation, as in Kafka's `CoordinatorResult`.
 #[derive(Debug)]
 pub struct CoordinatorResult<R> {
     /// Keys and values to append, in order.

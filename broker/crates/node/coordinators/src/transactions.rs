@@ -46,7 +46,7 @@ use crate::shards::Shards;
 use crate::{GroupCoordinator, Shard};
 
 /// Time between two checks for hanging transactions.
-const INTERVAL: Duration = Duration::from_secs(10);
+const HANGING_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Returns the broker's current metadata.
 type Images = Arc<dyn Fn() -> Arc<Image> + Send + Sync>;
@@ -66,10 +66,10 @@ pub struct TransactionCoordinator {
     coordinators: Brokers,
     in_flight: InFlight,
     warnings: Warnings,
-    /// The number of the next WriteTxnMarkers request that this broker sends. It restarts at 0 with
-    /// the broker, which then coordinates in higher epochs.
+    /// The sequence number of the next WriteTxnMarkers request. Resets to 0 on restart, which is
+    /// safe because the coordinator epochs increase.
     next_sequence: AtomicI64,
-    /// The numbers of the requests that this broker has received.
+    /// The sequence numbers of received WriteTxnMarkers requests.
     sequences: Sequences,
     /// Notified after each new image.
     applied: Notify,
@@ -179,12 +179,12 @@ impl TransactionCoordinator {
         let mut listed = ListTransactionsResponse::default();
         let topic = image.topics.by_name(TRANSACTIONS_TOPIC);
         for shard in self.shards.led(image)? {
-            let (found, is_partial) =
+            let (states, is_partial) =
                 shard.peek(|core| (core.list(request, self.shards.now_ms()), core.is_partial()))?;
             if is_partial && !request.producer_id_filters.is_empty() {
                 return Err(ErrorCode::UNKNOWN_SERVER_ERROR);
             }
-            listed.transaction_states.extend(found);
+            listed.transaction_states.extend(states);
             let partition_index = shard.partition();
             if request.include_coverage
                 && let Some(partition) = topic.and_then(|topic| topic.partition(partition_index))
@@ -196,8 +196,8 @@ impl TransactionCoordinator {
         Ok(listed)
     }
 
-    /// Returns when a broker that was unfenced in `before` is fenced, unregistered or registered
-    /// again. A request to it need not wait for the timeout then: a crashed host does not close its
+    /// Waits until a broker that was unfenced in `before` is fenced, unregistered or re-registered.
+    /// Lets requests fail before their timeout, since a crashed host does not close its
     /// connections.
     async fn fenced(&self, broker: i32, before: &Image, images: &(dyn Fn() -> Arc<Image> + Sync)) {
         let Some(epoch) = live_epoch(before, broker) else { return std::future::pending().await };
@@ -221,7 +221,7 @@ impl TransactionCoordinator {
     async fn hanging_check_loop(&self, image: &Images) {
         let mut candidates = HangingCandidates::default();
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(HANGING_CHECK_INTERVAL).await;
             let now_ms = self.partitions.clock().monotonic_ms();
             self.abort_hanging(&image(), &mut candidates, now_ms).await;
         }

@@ -131,10 +131,10 @@ impl Cluster for View {
 
     fn group_config(&self, group: &str, name: &str) -> Option<i32> {
         let set = |resource, name: &str| self.image.configs.value(&resource, name)?.parse().ok();
-        let of_group: Option<i32> = set(ConfigResource::group(group), name);
-        let of_all = || set(ConfigResource::default_broker(), &format!("group.{name}"));
+        let group_override: Option<i32> = set(ConfigResource::group(group), name);
+        let cluster_default = || set(ConfigResource::default_broker(), &format!("group.{name}"));
         let (min, max) = self.bounds.0.get(name).copied().unwrap_or((i32::MIN, i32::MAX));
-        of_group.map(|value| value.clamp(min, max.max(min))).or_else(of_all)
+        group_override.map(|value| value.clamp(min, max.max(min))).or_else(cluster_default)
     }
 }
 
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn configs_of_groups_stay_within_their_bounds() {
+    fn clamps_group_configs() {
         let (current, mut image) = start();
         let name = "consumer.session.timeout.ms";
         for (value, expected) in [("50000", 50_000), ("1", 45_000), ("1000000", 60_000)] {

@@ -29,7 +29,7 @@ impl GroupCoordinator {
             let (dir, buffer_bytes) = (replica.dir(), self.settings.log.load_buffer_bytes);
             let scanned = dir.threads.run(move || scan(&replica, partitions, buffer_bytes)).await;
             match scanned {
-                Ok(Ok(found)) => evidence.merge(found),
+                Ok(Ok(log_evidence)) => evidence.merge(log_evidence),
                 Ok(Err(error)) => {
                     tracing::warn!(partition = number, %error, "failed to detect group placement");
                 }

@@ -53,12 +53,12 @@ impl Core for Coordinator {
         self.end_transaction(producer_id, is_committed);
     }
 
-    fn loaded(&mut self, stats: ReplayStats, now_ms: i64, step: &mut GroupOutput) {
+    fn loaded(&mut self, stats: ReplayStats, now_ms: i64, output: &mut GroupOutput) {
         if stats.skipped > 0 {
             let skipped = stats.skipped;
             tracing::warn!(skipped, "skipped unknown or malformed records while loading groups");
         }
-        self.loaded(now_ms, step);
+        self.loaded(now_ms, output);
     }
 
     fn set_bounds(&mut self, bounds: Bounds) {
@@ -74,8 +74,8 @@ impl Core for Coordinator {
         self.next_deadline()
     }
 
-    fn expire(&mut self, now_ms: i64, step: &mut GroupOutput) {
-        self.expire(now_ms, step);
+    fn expire(&mut self, now_ms: i64, output: &mut GroupOutput) {
+        self.expire(now_ms, output);
     }
 
     fn appended(&mut self, end_offset: i64, high_watermark: i64) {
@@ -86,9 +86,9 @@ impl Core for Coordinator {
         self.unload()
     }
 
-    fn outcome(step: GroupOutput) -> CoordinatorResult<Reply> {
-        let records = step.records.into_iter().map(|record| (record.key, record.value));
-        let replies = step.replies.into_iter().map(|(ticket, reply)| (ticket.0, reply));
+    fn outcome(output: GroupOutput) -> CoordinatorResult<Reply> {
+        let records = output.records.into_iter().map(|record| (record.key, record.value));
+        let replies = output.replies.into_iter().map(|(ticket, reply)| (ticket.0, reply));
         CoordinatorResult { records: records.collect(), replies: replies.collect() }
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn agreed(image: &Image) -> Placement {
 /// hash order and so starts differently.
 fn registered_level(broker: &BrokerImage) -> Option<i16> {
     let mut names = broker.features.iter().map(|feature| feature.name.as_str());
-    let is_ours = names.next() == Some(METADATA_VERSION) && names.next() == Some(KRAFT_VERSION);
+    let is_barnabas = names.next() == Some(METADATA_VERSION) && names.next() == Some(KRAFT_VERSION);
     let feature = broker.features.iter().find(|feature| feature.name == Placement::FEATURE);
-    feature.map(|feature| feature.max_supported_version).or((!is_ours).then_some(0))
+    feature.map(|feature| feature.max_supported_version).or((!is_barnabas).then_some(0))
 }

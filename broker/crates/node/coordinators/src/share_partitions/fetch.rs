@@ -141,8 +141,8 @@ impl SharePartitions {
         led: &[Led],
     ) -> Vec<PartitionRead> {
         let now_ms = self.partitions.clock().monotonic_ms();
-        let mut left = request.max_bytes.min(BYTES_MAX);
-        let mut found = 0;
+        let mut remaining = request.max_bytes.min(BYTES_MAX);
+        let mut non_empty = 0;
         let results = led.iter().map(|leading| {
             let leading = match leading {
                 Ok(leading) => leading,
@@ -153,15 +153,15 @@ impl SharePartitions {
             // Persist any expired locks.
             self.flush(leading);
             let offset = match offset {
-                Ok(Some(offset)) if left > 0 => offset,
+                Ok(Some(offset)) if remaining > 0 => offset,
                 // Nothing is available, or the response is full.
                 Ok(_) => return PartitionRead::Nothing,
                 Err(error) => return PartitionRead::Failed(error),
             };
             let read = leading.replica.read(&ReadParams {
                 offset,
-                max_bytes: left,
-                min_one: found == 0,
+                max_bytes: remaining,
+                min_one: non_empty == 0,
                 kind: rules.kind,
                 leader_only: true,
                 current_leader_epoch: -1,
@@ -170,17 +170,17 @@ impl SharePartitions {
             let mut read = match read {
                 Ok(read) => read,
                 // The log was truncated and has not reached this offset again.
-                Err(fault) if fault.code() == ErrorCode::OFFSET_OUT_OF_RANGE => {
+                Err(error) if error.code() == ErrorCode::OFFSET_OUT_OF_RANGE => {
                     return PartitionRead::Nothing;
                 }
-                Err(fault) => return PartitionRead::Failed(fault.code()),
+                Err(error) => return PartitionRead::Failed(error.code()),
             };
             if let Some(range) = &read.range {
-                found += 1;
-                left = left.saturating_sub(range.len());
-                if found == PARTITIONS_MAX {
+                non_empty += 1;
+                remaining = remaining.saturating_sub(range.len());
+                if non_empty == PARTITIONS_MAX {
                     // The response is full, so do not wait.
-                    (left, read.is_final) = (0, true);
+                    (remaining, read.is_final) = (0, true);
                 }
             }
             PartitionRead::Records(offset, Box::new(read))
@@ -196,22 +196,23 @@ impl SharePartitions {
         led: &[Led],
         results: Vec<PartitionRead>,
     ) -> Vec<Result<Fetched, ErrorCode>> {
-        let mut left = request.records;
-        let taken =
+        let mut remaining = request.records;
+        let outcomes =
             led.iter().zip(results).map(|(leading, result)| -> Result<Fetched, ErrorCode> {
                 let leading = leading.as_ref().map_err(|error| member_error(*error))?;
                 let (offset, read) = match result {
                     PartitionRead::Failed(error) => return Err(member_error(error)),
-                    PartitionRead::Records(offset, read) if left > 0 => (offset, read),
+                    PartitionRead::Records(offset, read) if remaining > 0 => (offset, read),
                     PartitionRead::Records(..) | PartitionRead::Nothing => {
                         return Ok(Fetched::default());
                     }
                 };
-                let fetched = self.acquire(request, rules, leading, (offset, &read), left)?;
-                left -= fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
+                let fetched = self.acquire(request, rules, leading, (offset, &read), remaining)?;
+                remaining -=
+                    fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
                 Ok(fetched)
             });
-        taken.collect()
+        outcomes.collect()
     }
 
     fn acquire(
@@ -229,7 +230,7 @@ impl SharePartitions {
             ErrorCode::KAFKA_STORAGE_ERROR
         })?;
         let aborted = read.aborted.as_deref().unwrap_or_default();
-        let found = ReadBatches::new(bytes, aborted).map_err(|error| {
+        let parsed = ReadBatches::new(bytes, aborted).map_err(|error| {
             tracing::error!(%partition, %error, "failed to parse records for a share fetch");
             ErrorCode::CORRUPT_MESSAGE
         })?;
@@ -237,8 +238,8 @@ impl SharePartitions {
         let params =
             AcquireRequest { member, mode: *mode, records: max_records, batch_size: *batch_size };
         let now_ms = self.partitions.clock().monotonic_ms();
-        let acquired = leading.acquire(&params, (offset, &found.batches), &rules.limits, now_ms);
-        let records = found.holding(&acquired);
+        let acquired = leading.acquire(&params, (offset, &parsed.batches), &rules.limits, now_ms);
+        let records = parsed.holding(&acquired);
         leading.replica.counters.fetched(records.len() as u64);
         Ok(Fetched { records, acquired })
     }
@@ -279,9 +280,9 @@ impl SharePartitions {
     }
 }
 
-/// Leaves partitions that were loaded during this fetch to the next one, once the response has
-/// `awaited_bytes`. A fetch thus ends with the first load that satisfies it, as in Apache Kafka,
-/// even if other loads finish before its task runs. librdkafka's test 0179 relies on that.
+/// Defers partitions loaded during this fetch to the next fetch once the response has
+/// `awaited_bytes`. As in Apache Kafka, the first sufficient load then completes the fetch, even if
+/// other loads finish concurrently. librdkafka's test 0179 relies on this.
 fn defer_newly_loaded(results: &mut [PartitionRead], was_loaded: &[bool], awaited_bytes: u64) {
     let loaded = results.iter().zip(was_loaded).filter(|(_, was_loaded)| **was_loaded);
     let mut bytes: usize = loaded.map(|(result, _)| result.bytes()).sum();
@@ -304,7 +305,7 @@ fn member_error(error: ErrorCode) -> ErrorCode {
         ErrorCode::COORDINATOR_NOT_AVAILABLE
         | ErrorCode::GROUP_ID_NOT_FOUND
         | ErrorCode::REQUEST_TIMED_OUT => ErrorCode::OFFSET_NOT_AVAILABLE,
-        known => known,
+        other => other,
     }
 }
 

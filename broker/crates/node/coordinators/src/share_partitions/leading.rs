@@ -51,8 +51,8 @@ impl LedSharePartition {
 
     /// Whether this broker has led the partition continuously since `leader_epoch`.
     pub(super) fn is_current(&self) -> bool {
-        let since = LeaderEpoch(self.leader_epoch);
-        !self.replica.is_offline() && self.replica.inspect(|core| core.leads_since(since))
+        let epoch = LeaderEpoch(self.leader_epoch);
+        !self.replica.is_offline() && self.replica.inspect(|core| core.leads_since(epoch))
     }
 
     /// Whether the state has been loaded and is still valid.
@@ -150,8 +150,8 @@ impl LedSharePartition {
             LeaderState::Lost(error) => return Err(*error),
             LeaderState::Loading => return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
         };
-        let taken = active.core.acknowledge(member, acknowledged, limits, now_ms);
-        let number = taken.map_err(AckError::code)?;
+        let result = active.core.acknowledge(member, acknowledged, limits, now_ms);
+        let number = result.map_err(AckError::code)?;
         Ok(number.map(|number| {
             let (sender, persisted) = oneshot::channel();
             active.waiting.entry(number).or_default().push(sender);

@@ -81,17 +81,17 @@ mod tests {
     }
 
     #[test]
-    fn batches_of_aborted_transactions_are_hidden() {
+    fn hides_aborted_batches() {
         let batches = [batch(0, 7, 2), batch(2, 8, 1), batch(3, -1, 1), batch(6, 7, 1)];
         let aborted =
             AbortedTxn { producer_id: 7, first_offset: 0, last_offset: 4, last_stable_offset: 5 };
-        let found = ReadBatches::new(batches.concat().into(), &[aborted]).unwrap();
-        let hidden: Vec<bool> = found.batches.iter().map(|batch| batch.is_hidden).collect();
+        let parsed = ReadBatches::new(batches.concat().into(), &[aborted]).unwrap();
+        let hidden: Vec<bool> = parsed.batches.iter().map(|batch| batch.is_hidden).collect();
         assert_eq!(hidden, [true, false, false, false]);
         let acquired = |first, last| Acquired { first, last, count: 1 };
-        assert_eq!(found.holding(&[acquired(2, 2)]), batches[1]);
-        let two = found.holding(&[acquired(2, 2), acquired(3, 3)]);
+        assert_eq!(parsed.holding(&[acquired(2, 2)]), batches[1]);
+        let two = parsed.holding(&[acquired(2, 2), acquired(3, 3)]);
         assert_eq!(two, batches[1..3].concat());
-        assert!(found.holding(&[]).is_empty());
+        assert!(parsed.holding(&[]).is_empty());
     }
 }

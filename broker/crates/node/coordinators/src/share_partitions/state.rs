@@ -17,8 +17,8 @@ use super::SharePartitions;
 use super::leading::LedSharePartition;
 
 /// Initial and maximum backoff between requests to the coordinator.
-const PAUSE_MIN: Duration = Duration::from_millis(50);
-const PAUSE_MAX: Duration = Duration::from_secs(3);
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MAX: Duration = Duration::from_secs(3);
 
 impl SharePartitions {
     /// Loads the state that the previous leader persisted.
@@ -26,21 +26,21 @@ impl SharePartitions {
         &self,
         leading: &LedSharePartition,
     ) -> Result<SharePartition, ErrorCode> {
-        let mut progress = self.read(leading).await?;
-        if progress.start_offset < 0 {
-            progress.start_offset = self.choose_start(leading).await?;
+        let mut persisted = self.read(leading).await?;
+        if persisted.start_offset < 0 {
+            persisted.start_offset = self.choose_start(leading).await?;
             // Persist the start offset, or a later leader would choose again and skip
             // unacknowledged records.
             let initial = StateUpdate {
-                state_epoch: progress.state_epoch,
+                state_epoch: persisted.state_epoch,
                 leader_epoch: leading.leader_epoch,
-                start_offset: progress.start_offset,
+                start_offset: persisted.start_offset,
                 delivery_complete_count: 0,
                 batches: Vec::new(),
             };
             self.write(leading, &initial).await?;
         }
-        SharePartition::new(&progress).map_err(|error| {
+        SharePartition::new(&persisted).map_err(|error| {
             tracing::error!(share_partition = %leading.key, %error, "failed to load share state");
             ErrorCode::UNKNOWN_SERVER_ERROR
         })
@@ -133,7 +133,7 @@ impl SharePartitions {
         let threads = replica.dir().threads.clone();
         let found = threads.run(move || replica.at_timestamp(since_ms, ReadKind::Uncommitted));
         let found = found.await.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
-        match found.map_err(|fault| fault.code())? {
+        match found.map_err(|error| error.code())? {
             // All records are older.
             Some(FoundOffset::NONE) => latest(&leading.replica),
             Some(found) => Ok(found.offset),
@@ -147,15 +147,15 @@ async fn with_retries<T, F>(send: impl Fn() -> F) -> Result<T, ErrorCode>
 where
     F: Future<Output = Result<T, ErrorCode>>,
 {
-    let mut pause = PAUSE_MIN;
+    let mut backoff = BACKOFF_MIN;
     loop {
         let response = send().await;
         let is_transient = matches!(response, Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-        if !is_transient || pause > PAUSE_MAX {
+        if !is_transient || backoff > BACKOFF_MAX {
             return response;
         }
-        tokio::time::sleep(pause).await;
-        pause *= 2;
+        tokio::time::sleep(backoff).await;
+        backoff *= 2;
     }
 }
 

@@ -34,7 +34,7 @@ pub trait StateRequest: Request + Send + 'static {
     ) -> impl Future<Output = Self::Response> + Send;
 }
 
-macro_rules! served {
+macro_rules! impl_state_request {
     ($($request:ident by $method:ident;)*) => {$(
         impl StateRequest for $request {
             async fn serve(self, coordinator: &ShareCoordinator, image: &Image) -> Self::Response {
@@ -44,7 +44,7 @@ macro_rules! served {
     )*};
 }
 
-served! {
+impl_state_request! {
     DeleteShareGroupStateRequest by delete;
     InitializeShareGroupStateRequest by initialize;
     ReadShareGroupStateRequest by read;

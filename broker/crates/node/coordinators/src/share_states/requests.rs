@@ -31,14 +31,15 @@ impl ShareCoordinator {
         use initialize_share_group_state::{InitializeStateResult, PartitionData, PartitionResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
-            let PartitionData { state_epoch, start_offset, .. } = data;
-            let changed = self.change(image, &key, |core, now_ms, records| {
-                core.initialize(&key, state_epoch, start_offset, now_ms, records)
+        let results =
+            for_each_partition(&group, topics, |key: ShareKey, data: PartitionData| async move {
+                let PartitionData { state_epoch, start_offset, .. } = data;
+                let changed = self.change(image, &key, |core, now_ms, records| {
+                    core.initialize(&key, state_epoch, start_offset, now_ms, records)
+                });
+                let (error_code, error_message) = outcome(changed.await);
+                PartitionResult { partition: key.partition, error_code, error_message }
             });
-            let (error_code, error_message) = outcome(changed.await);
-            PartitionResult { partition: key.partition, error_code, error_message }
-        });
         let results = results.await.into_iter();
         let result = |(topic_id, partitions)| InitializeStateResult { topic_id, partitions };
         InitializeShareGroupStateResponse { results: results.map(result).collect() }
@@ -53,24 +54,28 @@ impl ShareCoordinator {
         use read_share_group_state::{PartitionData, PartitionResult, ReadStateResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
-            let read = self.change(image, &key, |core, _, records| {
-                core.read(&key, data.leader_epoch, records)
-            });
-            let partition = key.partition;
-            match read.await {
-                Ok(progress) => PartitionResult {
-                    partition,
-                    state_epoch: progress.state_epoch,
-                    start_offset: progress.start_offset,
-                    state_batches: progress.batches.into_iter().map(response_batch).collect(),
-                    ..PartitionResult::default()
-                },
-                Err((error_code, error_message)) => {
-                    PartitionResult { partition, error_code, error_message, ..Default::default() }
+        let results =
+            for_each_partition(&group, topics, |key: ShareKey, data: PartitionData| async move {
+                let read = self.change(image, &key, |core, _, records| {
+                    core.read(&key, data.leader_epoch, records)
+                });
+                let partition = key.partition;
+                match read.await {
+                    Ok(persisted) => PartitionResult {
+                        partition,
+                        state_epoch: persisted.state_epoch,
+                        start_offset: persisted.start_offset,
+                        state_batches: persisted.batches.into_iter().map(response_batch).collect(),
+                        ..PartitionResult::default()
+                    },
+                    Err((error_code, error_message)) => PartitionResult {
+                        partition,
+                        error_code,
+                        error_message,
+                        ..Default::default()
+                    },
                 }
-            }
-        });
+            });
         let results = results.await.into_iter();
         let result = |(topic_id, partitions)| ReadStateResult { topic_id, partitions };
         ReadShareGroupStateResponse { results: results.map(result).collect() }
@@ -85,23 +90,24 @@ impl ShareCoordinator {
         use write_share_group_state::{PartitionData, PartitionResult, WriteStateResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, data: PartitionData| async move {
-            let update = StateUpdate {
-                state_epoch: data.state_epoch,
-                leader_epoch: data.leader_epoch,
-                start_offset: data.start_offset,
-                delivery_complete_count: data.delivery_complete_count,
-                batches: data.state_batches.iter().map(request_batch).collect(),
-            };
-            let changed = self.change(image, &key, |core, now_ms, records| {
-                core.write(&key, update, now_ms, records)
+        let results =
+            for_each_partition(&group, topics, |key: ShareKey, data: PartitionData| async move {
+                let update = StateUpdate {
+                    state_epoch: data.state_epoch,
+                    leader_epoch: data.leader_epoch,
+                    start_offset: data.start_offset,
+                    delivery_complete_count: data.delivery_complete_count,
+                    batches: data.state_batches.iter().map(request_batch).collect(),
+                };
+                let changed = self.change(image, &key, |core, now_ms, records| {
+                    core.write(&key, update, now_ms, records)
+                });
+                let (error_code, error_message) = outcome(changed.await);
+                if error_code == ErrorCode::NONE {
+                    self.partitions.metrics.shares.written();
+                }
+                PartitionResult { partition: key.partition, error_code, error_message }
             });
-            let (error_code, error_message) = outcome(changed.await);
-            if error_code == ErrorCode::NONE {
-                self.partitions.metrics.shares.written();
-            }
-            PartitionResult { partition: key.partition, error_code, error_message }
-        });
         let results = results.await.into_iter();
         let result = |(topic_id, partitions)| WriteStateResult { topic_id, partitions };
         WriteShareGroupStateResponse { results: results.map(result).collect() }
@@ -116,11 +122,13 @@ impl ShareCoordinator {
         use delete_share_group_state::{DeleteStateResult, PartitionData, PartitionResult};
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, _: PartitionData| async move {
-            let changed = self.change(image, &key, |core, _, records| core.delete(&key, records));
-            let (error_code, error_message) = outcome(changed.await);
-            PartitionResult { partition: key.partition, error_code, error_message }
-        });
+        let results =
+            for_each_partition(&group, topics, |key: ShareKey, _: PartitionData| async move {
+                let changed =
+                    self.change(image, &key, |core, _, records| core.delete(&key, records));
+                let (error_code, error_message) = outcome(changed.await);
+                PartitionResult { partition: key.partition, error_code, error_message }
+            });
         let results = results.await.into_iter();
         let result = |(topic_id, partitions)| DeleteStateResult { topic_id, partitions };
         DeleteShareGroupStateResponse { results: results.map(result).collect() }
@@ -137,23 +145,27 @@ impl ShareCoordinator {
         };
         let group = request.group_id;
         let topics = request.topics.into_iter().map(|topic| (topic.topic_id, topic.partitions));
-        let results = each(&group, topics, |key: ShareKey, _: PartitionData| async move {
-            let summary = self.change(image, &key, |core, _, _| Ok(core.summary(&key))).await;
-            let partition = key.partition;
-            match summary {
-                Ok(summary) => PartitionResult {
-                    partition,
-                    state_epoch: summary.state_epoch,
-                    leader_epoch: summary.leader_epoch,
-                    start_offset: summary.start_offset,
-                    delivery_complete_count: summary.delivery_complete_count,
-                    ..PartitionResult::default()
-                },
-                Err((error_code, error_message)) => {
-                    PartitionResult { partition, error_code, error_message, ..Default::default() }
+        let results =
+            for_each_partition(&group, topics, |key: ShareKey, _: PartitionData| async move {
+                let summary = self.change(image, &key, |core, _, _| Ok(core.summary(&key))).await;
+                let partition = key.partition;
+                match summary {
+                    Ok(summary) => PartitionResult {
+                        partition,
+                        state_epoch: summary.state_epoch,
+                        leader_epoch: summary.leader_epoch,
+                        start_offset: summary.start_offset,
+                        delivery_complete_count: summary.delivery_complete_count,
+                        ..PartitionResult::default()
+                    },
+                    Err((error_code, error_message)) => PartitionResult {
+                        partition,
+                        error_code,
+                        error_message,
+                        ..Default::default()
+                    },
                 }
-            }
-        });
+            });
         let results = results.await.into_iter();
         let result = |(topic_id, partitions)| ReadStateSummaryResult { topic_id, partitions };
         ReadShareGroupStateSummaryResponse { results: results.map(result).collect() }
@@ -180,7 +192,7 @@ impl ShareCoordinator {
 
 /// Calls `run` for each partition of a request. Returns no results if the group id is empty or a
 /// topic has no partitions.
-async fn each<P: HasPartition, R, F: Future<Output = R>>(
+async fn for_each_partition<P: HasPartition, R, F: Future<Output = R>>(
     group_id: &str,
     topics: impl Iterator<Item = (Uuid, Vec<P>)>,
     run: impl Fn(ShareKey, P) -> F,
@@ -192,7 +204,7 @@ async fn each<P: HasPartition, R, F: Future<Output = R>>(
     let mut results = Vec::with_capacity(topics.len());
     for (topic_id, partitions) in topics {
         let responses = partitions.into_iter().map(|data| {
-            let (group_id, partition) = (group_id.to_owned(), data.number());
+            let (group_id, partition) = (group_id.to_owned(), data.index());
             run(ShareKey { group_id, topic_id, partition }, data)
         });
         results.push((topic_id, join_all(responses).await));
@@ -202,20 +214,20 @@ async fn each<P: HasPartition, R, F: Future<Output = R>>(
 
 /// Request data with a partition index.
 trait HasPartition {
-    fn number(&self) -> i32;
+    fn index(&self) -> i32;
 }
 
-macro_rules! numbered {
+macro_rules! impl_has_partition {
     ($($api:ident),*) => {$(
         impl HasPartition for $api::PartitionData {
-            fn number(&self) -> i32 {
+            fn index(&self) -> i32 {
                 self.partition
             }
         }
     )*};
 }
 
-numbered!(
+impl_has_partition!(
     delete_share_group_state,
     initialize_share_group_state,
     read_share_group_state,

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_avoids_the_connections_that_have_waited_longest() {
+    fn prefers_idle_then_least_stalled_connection() {
         let mut pending = Pending::from([((2, 0), [1].into())]);
         assert_eq!((choose(&pending, 2), choose(&pending, 3)), (1, 0));
         pending.extend((1..CONNECTIONS_MAX).map(|index| ((2, index), [5, 20].into())));

@@ -89,10 +89,10 @@ mod tests {
     #[test]
     fn dropped_waiter_is_removed() {
         let completions = Completions::default();
-        let stays = completions.next("a");
+        let remaining = completions.next("a");
         drop(completions.next("a"));
         assert_eq!(completions.waiting()["a"].len(), 1);
-        drop(stays);
+        drop(remaining);
         assert!(completions.waiting().is_empty());
     }
 }

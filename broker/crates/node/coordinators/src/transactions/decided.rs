@@ -25,7 +25,7 @@ use super::{Images, TransactionCoordinator, TransactionShard};
 use crate::brokers::NoResponse;
 
 /// Backoff before markers that could not be written are retried.
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Pairs of producer id and partition.
 type ProducerPartitions = BTreeSet<(i64, TopicPartition)>;
@@ -83,7 +83,7 @@ impl TransactionCoordinator {
         let is_due = scanned == Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         if is_due {
             self.warn_of_shard(&shard);
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_BACKOFF).await;
         }
         if self.in_flight.end_scan(shard.partition()) || is_due {
             self.shards.mark_changed(shard.partition());
@@ -110,7 +110,7 @@ impl TransactionCoordinator {
                         Err(NoResponse::Fenced)
                     }
                 };
-                let ended = response.as_ref().map(written).unwrap_or_default();
+                let ended = response.as_ref().map(written_partitions).unwrap_or_default();
                 let (done, rest) = split(markers, &ended);
                 self.warn_of_markers(route.destination, &rest, &response);
                 (done, rest)
@@ -120,7 +120,7 @@ impl TransactionCoordinator {
             rest.extend(done);
         }
         if needs_backoff && !rest.is_empty() {
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_BACKOFF).await;
         }
         self.in_flight.finish(*route, &rest);
         self.shards.mark_changed(route.shard);
@@ -156,14 +156,14 @@ impl TransactionCoordinator {
 }
 
 fn destinations(image: &Image, markers: Vec<Marker>) -> BTreeMap<Destination, Vec<Marker>> {
-    let mut found: BTreeMap<Destination, Vec<Marker>> = BTreeMap::new();
+    let mut by_destination: BTreeMap<Destination, Vec<Marker>> = BTreeMap::new();
     for mut marker in markers {
         let mut routed: BTreeMap<Destination, Vec<TopicPartition>> = BTreeMap::new();
         for partition in std::mem::take(&mut marker.partitions) {
             let topic = image.topics.by_name(&partition.topic);
             let destination = match topic.and_then(|topic| topic.partition(partition.partition)) {
-                Some(known) if known.leader < 0 => Destination::Offline,
-                Some(known) => Destination::Leader(known.leader),
+                Some(state) if state.leader < 0 => Destination::Offline,
+                Some(state) => Destination::Leader(state.leader),
                 None => Destination::Nowhere,
             };
             routed.entry(destination).or_default().push(partition);
@@ -172,10 +172,13 @@ fn destinations(image: &Image, markers: Vec<Marker>) -> BTreeMap<Destination, Ve
             routed.insert(Destination::Nowhere, Vec::new());
         }
         for (destination, partitions) in routed {
-            found.entry(destination).or_default().push(Marker { partitions, ..marker.clone() });
+            by_destination
+                .entry(destination)
+                .or_default()
+                .push(Marker { partitions, ..marker.clone() });
         }
     }
-    found
+    by_destination
 }
 
 fn request(delivery: &Delivery, sequence: i64) -> WriteTxnMarkersRequest {
@@ -198,8 +201,8 @@ fn request(delivery: &Delivery, sequence: i64) -> WriteTxnMarkersRequest {
             ..WritableTxnMarker::default()
         };
         // With an epoch per transaction, the producer epoch already fences a late marker.
-        let has_own_epoch = marker.transaction_version >= TransactionVersion::V2.level();
-        if has_own_epoch || is_seeded(Bug::CreditLateMarkers) {
+        let bumps_epoch = marker.transaction_version >= TransactionVersion::V2.level();
+        if bumps_epoch || is_seeded(Bug::CreditLateMarkers) {
             return plain;
         }
         WritableTxnMarker { sequence, targets: targets(&delivery.image, marker), ..plain }
@@ -230,7 +233,7 @@ fn split(markers: &[Marker], done: &ProducerPartitions) -> (Vec<Marker>, Vec<Mar
 }
 
 /// The partitions of a response that have the marker.
-fn written(response: &WriteTxnMarkersResponse) -> ProducerPartitions {
+fn written_partitions(response: &WriteTxnMarkersResponse) -> ProducerPartitions {
     let mut done = ProducerPartitions::new();
     for marker in &response.markers {
         for topic in &marker.topics {
@@ -245,6 +248,6 @@ fn written(response: &WriteTxnMarkersResponse) -> ProducerPartitions {
 }
 
 fn has_ended(error_code: ErrorCode) -> bool {
-    // With a later epoch, the producer has ended the transaction there in another way.
+    // A newer producer epoch means that the transaction has already ended in that partition.
     [ErrorCode::NONE, ErrorCode::INVALID_PRODUCER_EPOCH].contains(&error_code)
 }

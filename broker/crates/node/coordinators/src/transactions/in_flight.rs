@@ -101,7 +101,7 @@ mod tests {
         }
     }
 
-    fn to(leader: i32) -> Route {
+    fn route_to(leader: i32) -> Route {
         Route { shard: 1, destination: Destination::Leader(leader) }
     }
 
@@ -115,20 +115,20 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_in_flight_is_not_sent_to_a_new_leader() {
+    fn does_not_resend_in_flight_marker_to_new_leader() {
         let in_flight = InFlight::default();
-        let first = in_flight.claim(to(2), vec![marker(7, &[0])]);
+        let first = in_flight.claim(route_to(2), vec![marker(7, &[0])]);
         assert_eq!(first, [marker(7, &[0])]);
-        assert_eq!(in_flight.claim(to(3), vec![marker(7, &[0, 1])]), [marker(7, &[1])]);
-        in_flight.finish(to(2), &first);
-        assert_eq!(in_flight.claim(to(3), vec![marker(7, &[0, 1])]), [marker(7, &[0])]);
+        assert_eq!(in_flight.claim(route_to(3), vec![marker(7, &[0, 1])]), [marker(7, &[1])]);
+        in_flight.finish(route_to(2), &first);
+        assert_eq!(in_flight.claim(route_to(3), vec![marker(7, &[0, 1])]), [marker(7, &[0])]);
     }
 
     #[test]
-    fn markers_of_other_producers_do_not_wait() {
+    fn claims_are_per_producer() {
         let in_flight = InFlight::default();
-        in_flight.claim(to(2), vec![marker(7, &[0])]);
+        in_flight.claim(route_to(2), vec![marker(7, &[0])]);
         let all = vec![marker(7, &[0]), marker(8, &[0]), marker(9, &[])];
-        assert_eq!(in_flight.claim(to(2), all), [marker(8, &[0]), marker(9, &[])]);
+        assert_eq!(in_flight.claim(route_to(2), all), [marker(8, &[0]), marker(9, &[])]);
     }
 }

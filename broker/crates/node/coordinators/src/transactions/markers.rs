@@ -37,7 +37,7 @@ pub(super) struct MarkerSpec {
     pub(super) transaction_version: i8,
 }
 
-/// Markers that replicas may not have yet: the last one of each partition.
+/// The last marker appended to each partition, pending replication.
 #[derive(Default)]
 struct Unreplicated(BTreeMap<PartitionKey, (Arc<Replica>, WaitingProduce<PartitionKey>)>);
 
@@ -72,7 +72,7 @@ impl TransactionCoordinator {
             WritableTxnMarkerResult { producer_id: marker.producer_id, topics: topics.collect() }
         });
         let mut response = WriteTxnMarkersResponse { markers: results.collect() };
-        let failures = self.replicated(unreplicated).await;
+        let failures = self.wait_for_replication(unreplicated).await;
         if failures.is_empty() {
             return response;
         }
@@ -96,8 +96,8 @@ impl TransactionCoordinator {
         (topic, partition): (&str, i32),
         unreplicated: &mut Unreplicated,
     ) -> Result<(), ErrorCode> {
-        let known = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));
-        known.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+        let metadata = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));
+        metadata.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
         let replica = self.partitions.named(image, topic, partition);
         let replica = replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let spec = MarkerSpec {
@@ -142,10 +142,10 @@ impl TransactionCoordinator {
         let marker = marker(spec, clock.wall_ms());
         let appended =
             replica.append_if(&[marker], source, condition, clock, &self.partitions.waiters);
-        let info = appended.map_err(|fault| {
-            let error = fault.to_string();
+        let info = appended.map_err(|cause| {
+            let error = cause.to_string();
             tracing::warn!(topic, partition, producer_id, error, "failed to end a transaction");
-            fault.code()
+            cause.code()
         })?;
         tracing::info!(topic, partition, producer_id, is_committed, "ended a transaction");
         let end_offset = info.log_end_offset;
@@ -156,7 +156,10 @@ impl TransactionCoordinator {
     }
 
     /// Waits for the markers to replicate. Returns the partitions for which that was not confirmed.
-    async fn replicated(&self, unreplicated: Unreplicated) -> BTreeMap<PartitionKey, ErrorCode> {
+    async fn wait_for_replication(
+        &self,
+        unreplicated: Unreplicated,
+    ) -> BTreeMap<PartitionKey, ErrorCode> {
         let (replicas, waiting): (Vec<_>, Vec<_>) = unreplicated.0.into_values().unzip();
         if waiting.is_empty() || is_seeded(Bug::MarkWithoutReplicas) {
             return BTreeMap::new();

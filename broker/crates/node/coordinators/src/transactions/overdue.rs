@@ -119,16 +119,16 @@ mod tests {
     use crate::brokers::NoResponse;
 
     #[test]
-    fn an_overdue_marker_is_logged_at_intervals_and_a_fail_over_is_not() {
+    fn rate_limits_warnings_after_grace_period() {
         let warnings = Warnings::default();
         let is_due = |leader, ms| warnings.is_due(Destination::Leader(leader), ms, ms);
         let logged: Vec<i64> = (0..80).filter(|second| is_due(2, *second * 1_000)).collect();
         assert_eq!(logged, [15, 45, 75]);
-        assert!(is_due(3, 80_000), "one leader does not hide another");
+        assert!(is_due(3, 80_000), "rate limit should be per leader");
     }
 
     #[test]
-    fn the_cause_is_the_error_of_the_partition_or_of_the_request() {
+    fn reports_partition_or_request_error() {
         let error_code = ErrorCode::NOT_ENOUGH_REPLICAS;
         let partitions = vec![
             WritableTxnMarkerPartitionResult { partition_index: 0, error_code: ErrorCode::NONE },

@@ -35,16 +35,16 @@ impl TxnOperation {
     /// The operation for a Produce version.
     #[must_use]
     pub fn of_produce(version: i16) -> Self {
-        Self::since(version, 11, 12)
+        Self::for_version(version, 11, 12)
     }
 
     /// The operation for a TxnOffsetCommit version.
     #[must_use]
     pub fn of_offset_commit(version: i16) -> Self {
-        Self::since(version, 4, 5)
+        Self::for_version(version, 4, 5)
     }
 
-    fn since(version: i16, abortable: i16, add: i16) -> Self {
+    fn for_version(version: i16, abortable: i16, add: i16) -> Self {
         if version >= add {
             Self::Add
         } else if version >= abortable {
@@ -135,11 +135,11 @@ impl TransactionCoordinator {
         let AddPartitionsToTxnTransaction { transactional_id, producer_id, .. } = transaction;
         let producer = Producer { id: *producer_id, epoch: transaction.producer_epoch };
         let partitions = transaction.topics.iter().flat_map(|topic| {
-            let of_topic = move |partition: &i32| TopicPartition {
+            let to_partition = move |partition: &i32| TopicPartition {
                 topic: topic.name.clone(),
                 partition: *partition,
             };
-            topic.partitions.iter().map(of_topic)
+            topic.partitions.iter().map(to_partition)
         });
         let partitions: Vec<TopicPartition> = partitions.collect();
         let shard = self.shard_of(image, transactional_id)?;
@@ -243,11 +243,11 @@ fn rejected(
     error: ErrorCode,
 ) -> BTreeMap<TopicPartition, ErrorCode> {
     let partitions = topics.iter().flat_map(|topic| {
-        let of_topic = move |partition: &i32| {
+        let to_partition = move |partition: &i32| {
             let (topic, partition) = (topic.name.clone(), *partition);
             TopicPartition { topic, partition }
         };
-        topic.partitions.iter().map(of_topic)
+        topic.partitions.iter().map(to_partition)
     });
     partitions.map(|partition| (partition, error)).collect()
 }

@@ -19,7 +19,7 @@ const GENERATION_MAX: usize = 50_000;
 /// A partition and a producer id.
 type Key = (PartitionKey, i64);
 
-/// The position of a request among all that coordinators of a producer have sent.
+/// Orders a producer's marker requests across coordinator changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Sequence {
     pub(super) coordinator_epoch: i32,
@@ -82,17 +82,17 @@ mod tests {
     }
 
     #[test]
-    fn only_later_markers_of_a_producer_are_admitted() {
+    fn admits_only_increasing_sequences() {
         let sequences = Sequences::default();
         assert!(admits(&sequences, 7, 3, 10));
         assert!(!admits(&sequences, 7, 3, 10) && !admits(&sequences, 7, 3, 9));
-        assert!(admits(&sequences, 8, 3, 9), "another producer");
-        assert!(admits(&sequences, 7, 4, 1), "a new coordinator has its own numbers");
+        assert!(admits(&sequences, 8, 3, 9), "sequences should be per producer");
+        assert!(admits(&sequences, 7, 4, 1), "new coordinator epoch should reset the sequence");
         assert!(!admits(&sequences, 7, 3, 11));
     }
 
     #[test]
-    fn a_retry_does_not_overtake_a_marker_that_is_being_appended() {
+    fn rejects_retry_during_append() {
         let sequences = Sequences::default();
         let first = sequences.admit((PARTITION, 7), Sequence { coordinator_epoch: 0, number: 1 });
         assert!(!admits(&sequences, 7, 0, 2));
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_recent_producers_are_remembered_in_bounded_memory() {
+    fn evicts_oldest_producers() {
         let sequences = Sequences::default();
         let generation = i64::try_from(GENERATION_MAX).unwrap();
         assert!((0..=2 * generation).all(|producer| admits(&sequences, producer, 0, 1)));

@@ -89,7 +89,7 @@ mod tests {
             ("offsets.topic.replication.factor", "2"),
         ]);
         assert_eq!((set.core.max_timeout_ms, set.topic_replication_factor), (5_000, 1));
-        let run_internal = settings(&[("offsets.topic.replication.factor", "1")]);
-        assert_eq!(run_internal.topic_replication_factor, 1, "inherited from the offsets topic");
+        let inherited = settings(&[("offsets.topic.replication.factor", "1")]);
+        assert_eq!(inherited.topic_replication_factor, 1, "inherited from the offsets topic");
     }
 }

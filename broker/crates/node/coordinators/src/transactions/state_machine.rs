@@ -7,7 +7,7 @@ use barnabas_transactions::{Config, Coordinator, Record};
 use crate::state_machine::{Bounds, CoordinatorResult, Core, LogRecord};
 
 /// Maximum number of transactional ids listed in a warning.
-const SHOWN: usize = 10;
+const LOGGED_IDS_MAX: usize = 10;
 
 impl Core for Coordinator {
     const CONTENT: &'static str = "transactions";
@@ -34,7 +34,7 @@ impl Core for Coordinator {
         if unreadable > 0 {
             tracing::warn!(unreadable, "skipped unreadable transaction records");
         }
-        let ids: Vec<&str> = self.two_phase_ids().take(SHOWN).collect();
+        let ids: Vec<&str> = self.two_phase_ids().take(LOGGED_IDS_MAX).collect();
         if !ids.is_empty() {
             tracing::warn!(
                 ?ids,

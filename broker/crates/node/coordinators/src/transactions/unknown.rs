@@ -54,8 +54,8 @@ impl TransactionCoordinator {
             return;
         }
         let producers = overdue.iter().map(|it| it.open.producer_id).collect();
-        let known = match self.producers_in_transaction(image, producers).await {
-            Ok(known) => known,
+        let active = match self.producers_in_transaction(image, producers).await {
+            Ok(active) => active,
             Err(coordinator) => {
                 tracing::warn!(
                     transactions = overdue.len(),
@@ -67,7 +67,7 @@ impl TransactionCoordinator {
                 return;
             }
         };
-        overdue.retain(|it| !known.contains(&it.open.producer_id));
+        overdue.retain(|it| !active.contains(&it.open.producer_id));
         for overdue in overdue {
             let key = key(&overdue.replica, &overdue.open);
             if before.contains(&key) {
@@ -156,9 +156,10 @@ impl TransactionCoordinator {
             ..ListTransactionsRequest::default()
         };
         let leaders: BTreeSet<i32> = topic.partitions.values().map(|it| it.leader).collect();
-        let mut known = BTreeSet::new();
+        let mut active = BTreeSet::new();
         for leader in leaders {
-            let listed = self.listed_by(image, leader, request.clone()).await.ok_or(leader)?;
+            let listed =
+                self.list_transactions_on(image, leader, request.clone()).await.ok_or(leader)?;
             // A broker whose metadata lags omits partitions without an error.
             let covered = listed.coverage.iter().map(|it| (it.partition_index, it.leader_epoch));
             let covered: BTreeMap<i32, i32> = covered.collect();
@@ -167,12 +168,12 @@ impl TransactionCoordinator {
             if !is_complete && !is_seeded(Bug::AbortOnEmptyList) {
                 return Err(leader);
             }
-            known.extend(listed.transaction_states.iter().map(|it| it.producer_id));
+            active.extend(listed.transaction_states.iter().map(|it| it.producer_id));
         }
-        Ok(known)
+        Ok(active)
     }
 
-    async fn listed_by(
+    async fn list_transactions_on(
         &self,
         image: &Image,
         coordinator: i32,
