@@ -76,7 +76,7 @@ mod tests {
             metrics.throttled(&format!("u{number}"), Duration::from_millis(5));
         }
         metrics.throttled("u0", Duration::from_millis(2));
-        let of = |user: &str| metrics.throttled.with_label_values(&[user]).get();
-        assert_eq!((of("u0"), of("")), (7, 10));
+        let throttle_ms = |user: &str| metrics.throttled.with_label_values(&[user]).get();
+        assert_eq!((throttle_ms("u0"), throttle_ms("")), (7, 10));
     }
 }

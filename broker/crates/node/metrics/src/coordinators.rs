@@ -75,13 +75,13 @@ pub struct CoordinatorMetrics {
     num_groups: Vec<IntGauge>,
     offsets: IntGauge,
     num_offsets: IntGauge,
-    classic_rebalances: Sum,
-    consumer_rebalances: Sum,
-    share_rebalances: Sum,
-    streams_rebalances: Sum,
-    offset_commits: Sum,
+    classic_rebalances: ShardCounter,
+    consumer_rebalances: ShardCounter,
+    share_rebalances: ShardCounter,
+    streams_rebalances: ShardCounter,
+    offset_commits: ShardCounter,
     transactions: IntGaugeVec,
-    timed_out: Sum,
+    timed_out: ShardCounter,
     verification_failures: IntCounter,
     verification_times: Histogram,
     reading: Mutex<()>,
@@ -111,7 +111,8 @@ impl CoordinatorMetrics {
             "Partitions that failed transaction verification.",
         );
         let counts = "server_group_coordinator_metrics";
-        let sum = |name: &str, help: &str| Sum::new(registry, &format!("{counts}_{name}"), help);
+        let sum =
+            |name: &str, help: &str| ShardCounter::new(registry, &format!("{counts}_{name}"), help);
         let shards = |coordinator, topic| ShardGauges::new(registry, coordinator, topic);
         Self {
             group_shards: shards("group", "__consumer_offsets"),
@@ -140,7 +141,7 @@ impl CoordinatorMetrics {
                 "Offsets that groups have committed outside of transactions.",
             ),
             transactions: register(registry, IntGaugeVec::new(transactions, &["state"])),
-            timed_out: Sum::new(
+            timed_out: ShardCounter::new(
                 registry,
                 "server_transaction_coordinator_metrics_transaction_timeout_count",
                 "Transactions aborted on timeout.",
@@ -166,21 +167,21 @@ impl CoordinatorMetrics {
     }
 
     fn set_groups(&self, totals: GroupTotals) {
-        let of = |kind: &'static str, state: &'static str| {
+        let group_count = |kind: &'static str, state: &'static str| {
             totals.groups.get(&(kind, state)).copied().unwrap_or_default()
         };
         for (state, num_groups) in CLASSIC_STATES.into_iter().zip(&self.num_groups) {
-            num_groups.set(number(of("classic", state)));
+            num_groups.set(to_i64(group_count("classic", state)));
         }
         for ((name, states), gauges) in TYPES.into_iter().zip(&self.states) {
             for &state in states {
-                gauges.with_label_values(&[state]).set(number(of(name, state)));
+                gauges.with_label_values(&[state]).set(to_i64(group_count(name, state)));
             }
-            let count = states.iter().map(|&state| of(name, state)).sum();
-            self.groups.with_label_values(&[name]).set(number(count));
+            let count = states.iter().map(|&state| group_count(name, state)).sum();
+            self.groups.with_label_values(&[name]).set(to_i64(count));
         }
-        self.offsets.set(number(totals.offsets));
-        self.num_offsets.set(number(totals.offsets));
+        self.offsets.set(to_i64(totals.offsets));
+        self.num_offsets.set(to_i64(totals.offsets));
         self.classic_rebalances.update(totals.classic_rebalances);
         self.consumer_rebalances.update(totals.consumer_rebalances);
         self.share_rebalances.update(totals.share_rebalances);
@@ -191,7 +192,7 @@ impl CoordinatorMetrics {
     fn set_transactions(&self, totals: TransactionTotals) {
         for state in TRANSACTION_STATES {
             let count = totals.states.get(state).copied().unwrap_or_default();
-            self.transactions.with_label_values(&[state]).set(number(count));
+            self.transactions.with_label_values(&[state]).set(to_i64(count));
         }
         self.timed_out.update(totals.timed_out);
     }
@@ -217,19 +218,19 @@ fn gauges(registry: &Registry, name: &str, help: &str, label: &str) -> IntGaugeV
     register(registry, IntGaugeVec::new(Opts::new(name, help), &[label]))
 }
 
-fn number(count: usize) -> i64 {
+fn to_i64(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 
 /// Accumulates per-shard counters, which reset on load and disappear when the shard moves.
 /// Increments between the last update and a move are lost.
 #[derive(Debug)]
-struct Sum {
+struct ShardCounter {
     counter: IntCounter,
     last: Mutex<BTreeMap<ShardEpoch, u64>>,
 }
 
-impl Sum {
+impl ShardCounter {
     fn new(registry: &Registry, name: &str, help: &str) -> Self {
         let counter = IntCounter::with_opts(Opts::new(format!("kafka_{name}"), help));
         Self { counter: register(registry, counter), last: Mutex::default() }
@@ -255,7 +256,7 @@ mod tests {
 
     #[test]
     fn sum_is_monotonic_across_moves_and_reloads() {
-        let sum = Sum::new(&Registry::new(), "name", "help");
+        let sum = ShardCounter::new(&Registry::new(), "name", "help");
         let counts = |counts: &[(ShardEpoch, u64)]| counts.iter().copied().collect();
         sum.update(counts(&[((0, 1), 5), ((1, 1), 7)]));
         assert_eq!(sum.counter.get(), 12);

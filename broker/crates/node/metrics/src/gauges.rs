@@ -14,7 +14,7 @@ use crate::partitions::{LedPartition, LogState, PartitionGauges, PartitionState}
 use crate::register::register;
 
 /// Counts of `kafka.server:type=ReplicaManager` with their help texts, in the order of
-/// [`Counts::of_replicas`].
+/// [`Counts::replica_counts`].
 const REPLICA_COUNTS: [(&str, &str); 3] = [
     ("offlinereplicacount", "Local replicas that are offline."),
     ("atminisrpartitioncount", "Partitions led whose ISR size equals min.insync.replicas."),
@@ -46,7 +46,7 @@ pub struct Gauges {
     offline_partitions: IntGauge,
     active_brokers: IntGauge,
     fenced_brokers: IntGauge,
-    of_replicas: [IntGauge; 3],
+    replica_counts: [IntGauge; 3],
     brokers: BrokerGauges,
     by_partition: PartitionGauges,
 }
@@ -109,7 +109,7 @@ impl Gauges {
                 "controller_kafkacontroller_fencedbrokercount",
                 "Fenced brokers.",
             ),
-            of_replicas: REPLICA_COUNTS
+            replica_counts: REPLICA_COUNTS
                 .map(|(name, help)| gauge(&format!("server_replicamanager_{name}"), help)),
             brokers: BrokerGauges::new(registry),
             by_partition: PartitionGauges::new(registry),
@@ -129,8 +129,8 @@ impl Gauges {
         self.brokers.set(is_active_controller.then_some(image));
     }
 
-    /// Sets the gauges from an image. `min_isr` is a topic's `min.insync.replicas`, `log` a
-    /// partition's log on this node by topic id and number, if there is one.
+    /// Sets the gauges from an image. `min_isr` returns a topic's `min.insync.replicas`, and `log`
+    /// returns the state of a local log by topic id and partition index.
     pub fn set_image(
         &self,
         node_id: i32,
@@ -139,7 +139,7 @@ impl Gauges {
         log: impl Fn(Uuid, i32) -> Option<LogState>,
     ) {
         let mut counts = Counts::default();
-        let mut held = Vec::new();
+        let mut local = Vec::new();
         for topic in image.topics.iter() {
             let required = usize::try_from(min_isr(&topic.name)).unwrap_or(0);
             for (number, partition) in &topic.partitions {
@@ -149,14 +149,14 @@ impl Gauges {
                     let log = log(topic.id, *number);
                     let log = log.unwrap_or(LogState { is_offline: true, ..LogState::default() });
                     counts.offline_replicas += usize::from(log.is_offline);
-                    held.push(status.state(topic, *number, partition, log));
+                    local.push(status.state(topic, *number, partition, log));
                 }
             }
         }
-        self.by_partition.set(held.into_iter());
+        self.by_partition.set(local.into_iter());
         let fenced = image.cluster.brokers().filter(|broker| broker.fenced).count();
         let set = |gauge: &IntGauge, count| gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
-        set(&self.partitions, counts.held);
+        set(&self.partitions, counts.local);
         set(&self.leaders, counts.led);
         set(&self.under_replicated, counts.under_replicated);
         set(&self.under_min_isr, counts.under_min_isr);
@@ -165,7 +165,7 @@ impl Gauges {
         set(&self.offline_partitions, counts.offline);
         set(&self.fenced_brokers, fenced);
         set(&self.active_brokers, image.cluster.broker_count() - fenced);
-        for (gauge, count) in self.of_replicas.iter().zip(counts.of_replicas()) {
+        for (gauge, count) in self.replica_counts.iter().zip(counts.replica_counts()) {
             set(gauge, count);
         }
         self.metadata_offset.set(image.provenance.offset);
@@ -175,7 +175,7 @@ impl Gauges {
 #[derive(Default)]
 struct Counts {
     all: usize,
-    held: usize,
+    local: usize,
     led: usize,
     offline: usize,
     under_replicated: usize,
@@ -190,7 +190,7 @@ impl Counts {
         let leads = status.isr.is_some();
         let count = |counter: &mut usize, counts: bool| *counter += usize::from(counts);
         count(&mut self.all, true);
-        count(&mut self.held, status.is_replica);
+        count(&mut self.local, status.is_replica);
         count(&mut self.led, leads);
         count(&mut self.offline, !partition.has_leader());
         count(
@@ -203,7 +203,7 @@ impl Counts {
     }
 
     /// In the order of [`REPLICA_COUNTS`].
-    fn of_replicas(&self) -> [usize; 3] {
+    fn replica_counts(&self) -> [usize; 3] {
         [self.offline_replicas, self.at_min_isr, self.reassigning]
     }
 }

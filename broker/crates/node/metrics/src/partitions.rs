@@ -79,7 +79,7 @@ pub(super) struct LedPartition {
 const LABELS: [&str; 2] = ["partition", "topic"];
 
 /// Name and help of the gauge for a whole topic.
-const OF_TOPIC: (&str, &str) = ("kafka_topic_partitions", "Partitions of a topic.");
+const TOPIC_GAUGE: (&str, &str) = ("kafka_topic_partitions", "Partitions of a topic.");
 
 struct Family {
     name: &'static str,
@@ -174,18 +174,18 @@ pub(super) struct PartitionGauges {
 
 impl PartitionGauges {
     pub(super) fn new(registry: &Registry) -> Self {
-        let of_partitions = FAMILIES.iter().map(|it| describe(it.name, it.help, &LABELS));
-        let of_topics = describe(OF_TOPIC.0, OF_TOPIC.1, &["topic"]);
-        let families: prometheus::Result<Vec<Desc>> = of_partitions.chain([of_topics]).collect();
+        let per_partition = FAMILIES.iter().map(|it| describe(it.name, it.help, &LABELS));
+        let per_topic = describe(TOPIC_GAUGE.0, TOPIC_GAUGE.1, &["topic"]);
+        let families: prometheus::Result<Vec<Desc>> = per_partition.chain([per_topic]).collect();
         register(registry, families.map(|families| Self { families, states: Arc::default() }))
     }
 
     pub(super) fn set(&self, states: impl Iterator<Item = PartitionState>) {
-        let mut own: Vec<PartitionState> = Vec::new();
+        let mut reported: Vec<PartitionState> = Vec::new();
         let mut other: Option<PartitionState> = None;
         for state in states {
-            if own.len() < MAX_PARTITIONS {
-                own.push(state);
+            if reported.len() < MAX_PARTITIONS {
+                reported.push(state);
                 continue;
             }
             let sum = other.get_or_insert_with(|| PartitionState {
@@ -198,8 +198,8 @@ impl PartitionGauges {
             sum.at_min_isr += state.at_min_isr;
             sum.under_min_isr += state.under_min_isr;
         }
-        own.extend(other);
-        *self.states.lock().unpoisoned() = own;
+        reported.extend(other);
+        *self.states.lock().unpoisoned() = reported;
     }
 }
 
@@ -210,7 +210,7 @@ impl Collector for PartitionGauges {
 
     fn collect(&self) -> Vec<MetricFamily> {
         let states = self.states.lock().unpoisoned();
-        let of_partitions = FAMILIES.iter().map(|family| {
+        let per_partition = FAMILIES.iter().map(|family| {
             let series = states.iter().filter_map(|state| {
                 let value = (family.value)(state)?;
                 let partition = state.partition.map(|id| id.to_string()).unwrap_or_default();
@@ -218,11 +218,11 @@ impl Collector for PartitionGauges {
             });
             gauges(family.name, family.help, LABELS, series)
         });
-        let of_topics = states.iter().filter_map(|state| {
+        let per_topic = states.iter().filter_map(|state| {
             let count = state.led.and_then(|led| led.of_topic)?;
             Some(([state.topic.as_str()], count as f64))
         });
-        let of_topics = gauges(OF_TOPIC.0, OF_TOPIC.1, ["topic"], of_topics);
-        of_partitions.chain([of_topics]).collect()
+        let per_topic = gauges(TOPIC_GAUGE.0, TOPIC_GAUGE.1, ["topic"], per_topic);
+        per_partition.chain([per_topic]).collect()
     }
 }

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_with_blanks_and_brackets_does_not_shift_the_fields() {
+    fn parses_command_with_spaces_and_parentheses() {
         let line = "7 (a) b) S 1 7 7 0 -1 4194304 1 0 0 0 12 3 0 0 20 0 9 0 100 1000 55 184 1 1";
         let stat = Stat { cpu_ticks: 15, threads: 9, resident_pages: 55 };
         assert_eq!(Stat::parse(line), Some(stat));

@@ -223,7 +223,7 @@ mod tests {
     };
 
     #[test]
-    fn an_election_ends_when_there_is_a_leader() {
+    fn measures_election_latency() {
         let metrics = QuorumMetrics::new(&Registry::new());
         let candidate =
             QuorumState { role: "candidate", is_electing: true, leader: -1, ..FOLLOWER };
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_takes_from_the_append_to_the_high_watermark() {
+    fn measures_commit_latency() {
         let mut tracker = Tracker::default();
         let leader = QuorumState { role: "leader", leader: 1, ..FOLLOWER };
         let at = |end_offset, high_watermark| QuorumState { high_watermark, end_offset, ..leader };

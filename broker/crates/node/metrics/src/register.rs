@@ -9,8 +9,8 @@ pub(crate) fn register<C: Collector + Clone + 'static>(
     metric: prometheus::Result<C>,
 ) -> C {
     #[expect(clippy::expect_used, reason = "names and labels are constants, covered by a test")]
-    let metric = metric.expect("a valid metric");
+    let metric = metric.expect("metric name and labels should be valid");
     #[expect(clippy::expect_used, reason = "names are unique, covered by a test")]
-    registry.register(Box::new(metric.clone())).expect("a new metric");
+    registry.register(Box::new(metric.clone())).expect("metric name should be unique");
     metric
 }

@@ -18,10 +18,10 @@ const HELP: &str = "Open connections by client software.";
 const LABELS: [&str; 3] = ["clientSoftwareName", "clientSoftwareVersion", "listener"];
 
 /// Maximum number of named series. Less frequent software shares one series with empty labels.
-const KINDS_MAX: usize = 100;
+const SERIES_MAX: usize = 100;
 
 /// Closed connections are pruned only once there are at least twice this many entries.
-const KEPT_MIN: usize = 1_000;
+const PRUNE_BASE: usize = 1_000;
 
 /// Name and version of a client's software, and the listener.
 type Software = [String; 3];
@@ -38,7 +38,7 @@ struct Connections {
     /// Keyed by the address of an allocation that the connection owns.
     open: BTreeMap<usize, (Weak<dyn Any + Send + Sync>, Software)>,
     /// The number of entries after the last pruning.
-    left: usize,
+    len_after_prune: usize,
 }
 
 impl SoftwareMetrics {
@@ -51,7 +51,7 @@ impl SoftwareMetrics {
     pub fn connected<C: Any + Send + Sync>(&self, connection: &Arc<C>, software: [&str; 3]) {
         let alive: Weak<dyn Any + Send + Sync> = Arc::<C>::downgrade(connection);
         let mut connections = self.connections.lock().unpoisoned();
-        if connections.open.len() >= 2 * connections.left.max(KEPT_MIN) {
+        if connections.open.len() >= 2 * connections.len_after_prune.max(PRUNE_BASE) {
             connections.prune_closed();
         }
         let address = Arc::as_ptr(connection) as usize;
@@ -62,7 +62,7 @@ impl SoftwareMetrics {
 impl Connections {
     fn prune_closed(&mut self) {
         self.open.retain(|_, (alive, _)| alive.strong_count() > 0);
-        self.left = self.open.len();
+        self.len_after_prune = self.open.len();
     }
 
     /// Connection counts per software, most frequent first.
@@ -75,8 +75,8 @@ impl Connections {
         let counts = counts.into_iter().map(|(software, count)| (software.clone(), count));
         let mut counts: Vec<(Software, i64)> = counts.collect();
         counts.sort_by_key(|(_, count)| Reverse(*count));
-        let others: i64 = counts.iter().skip(KINDS_MAX).map(|(_, count)| count).sum();
-        counts.truncate(KINDS_MAX);
+        let others: i64 = counts.iter().skip(SERIES_MAX).map(|(_, count)| count).sum();
+        counts.truncate(SERIES_MAX);
         if others > 0 {
             counts.push((Software::default(), others));
         }
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_counts_once_and_until_it_ends() {
+    fn counts_connection_once_until_closed() {
         let metrics = SoftwareMetrics::new(&Registry::new());
         let (first, second) = (Arc::new(1), Arc::new(2));
         for connection in [&first, &first, &second] {
@@ -122,20 +122,20 @@ mod tests {
     #[test]
     fn rare_software_shares_one_series() {
         let metrics = SoftwareMetrics::new(&Registry::new());
-        let connections: Vec<Arc<usize>> = (0..KINDS_MAX + 5).map(Arc::new).collect();
+        let connections: Vec<Arc<usize>> = (0..SERIES_MAX + 5).map(Arc::new).collect();
         for connection in &connections {
             metrics.connected(connection, ["own", &connection.to_string(), "CLIENTS"]);
         }
         let counts = counts(&metrics);
-        assert_eq!((counts.len(), counts.last()), (KINDS_MAX + 1, Some(&5)));
+        assert_eq!((counts.len(), counts.last()), (SERIES_MAX + 1, Some(&5)));
     }
 
     #[test]
-    fn connections_that_ended_are_not_kept_for_long() {
+    fn prunes_closed_connections() {
         let metrics = SoftwareMetrics::new(&Registry::new());
-        for number in 0..10 * KEPT_MIN {
+        for number in 0..10 * PRUNE_BASE {
             metrics.connected(&Arc::new(number), ["java", "3.1.0", "CLIENTS"]);
         }
-        assert!(metrics.connections.lock().unpoisoned().open.len() <= 2 * KEPT_MIN);
+        assert!(metrics.connections.lock().unpoisoned().open.len() <= 2 * PRUNE_BASE);
     }
 }

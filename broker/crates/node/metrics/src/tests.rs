@@ -23,7 +23,7 @@ fn image_of(partitions: i32) -> Image {
     });
     let mut records = vec![TopicRecord { name: "t".to_owned(), topic_id }.into()];
     records.extend(partitions.map(MetadataRecord::from));
-    Image::from_records(&records, Provenance::default()).expect("fits")
+    Image::from_records(&records, Provenance::default()).expect("records should be valid")
 }
 
 #[test]
@@ -51,12 +51,12 @@ fn counter_names_match_kafka_dashboards() {
     ] {
         assert_eq!(line(&metrics, expected).as_deref(), Some(expected));
     }
-    let resident = line(&metrics, "process_resident_memory_bytes ").expect("there");
+    let resident = line(&metrics, "process_resident_memory_bytes ").expect("series should exist");
     assert_ne!(resident, "process_resident_memory_bytes 0");
 }
 
 #[test]
-fn each_coordinator_reports_its_own_partitions() {
+fn reports_partitions_per_coordinator() {
     let metrics = Metrics::new();
     metrics.coordinators.group_shards.set(3, 1, 20);
     metrics.coordinators.transaction_shards.set(4, 0, 30);
@@ -104,7 +104,7 @@ fn topics_above_the_cap_share_one_series() {
 
 #[test]
 fn partitions_above_the_cap_share_one_series() {
-    let image = image_of(i32::try_from(MAX_PARTITIONS).expect("small") + 3);
+    let image = image_of(i32::try_from(MAX_PARTITIONS).expect("limit should fit in i32") + 3);
     let metrics = Metrics::new();
     let log = LogState { bytes: 5, ..LogState::default() };
     metrics.gauges.set_image(1, &image, |_| 1, |_, _| Some(log));
@@ -116,7 +116,7 @@ fn partitions_above_the_cap_share_one_series() {
 }
 
 #[test]
-fn partitions_of_topics_with_similar_names_have_series_of_their_own() {
+fn partition_labels_do_not_collide() {
     let partition = |byte, name: &str, partition_id| -> [MetadataRecord; 2] {
         let topic_id = Uuid([byte; 16]);
         let (replicas, isr) = (vec![1], vec![1]);
@@ -125,7 +125,8 @@ fn partitions_of_topics_with_similar_names_have_series_of_their_own() {
         [TopicRecord { name: name.to_owned(), topic_id }.into(), partition.into()]
     };
     let records = [partition(1, "t", 11), partition(2, "t1", 1)].concat();
-    let image = Image::from_records(&records, Provenance::default()).expect("fits");
+    let image =
+        Image::from_records(&records, Provenance::default()).expect("records should be valid");
     let metrics = Metrics::new();
     let log = |number: i32| LogState { bytes: number.into(), ..LOG };
     metrics.gauges.set_image(1, &image, |_| 1, |_, number| Some(log(number)));
@@ -137,7 +138,7 @@ fn partitions_of_topics_with_similar_names_have_series_of_their_own() {
 }
 
 #[test]
-fn brokers_with_similar_addresses_have_series_of_their_own() {
+fn broker_labels_do_not_collide() {
     let broker = |broker_id, host: &str| {
         let (name, host) = ("PLAINTEXT".to_owned(), host.to_owned());
         let end_points = vec![BrokerEndpoint { name, host, port: 9092, security_protocol: 0 }];
@@ -146,7 +147,8 @@ fn brokers_with_similar_addresses_have_series_of_their_own() {
         MetadataRecord::from(broker)
     };
     let records = [broker(1, "11.0.0.1"), broker(11, "1.0.0.1")];
-    let image = Image::from_records(&records, Provenance::default()).expect("fits");
+    let image =
+        Image::from_records(&records, Provenance::default()).expect("records should be valid");
     let metrics = Metrics::new();
     metrics.gauges.set_brokers(&image, true);
     for expected in [
@@ -157,11 +159,11 @@ fn brokers_with_similar_addresses_have_series_of_their_own() {
         assert_eq!(line(&metrics, expected).as_deref(), Some(expected));
     }
     metrics.gauges.set_brokers(&image, false);
-    assert_eq!(line(&metrics, "kafka_broker"), None, "another node reports them");
+    assert_eq!(line(&metrics, "kafka_broker"), None, "only the controller reports brokers");
 }
 
 #[test]
-fn software_with_similar_names_has_series_of_its_own() {
+fn software_labels_do_not_collide() {
     let metrics = Metrics::new();
     let connections = [("client", "11.0"), ("client1", "1.0")].map(Arc::new);
     for connection in &connections {
@@ -189,7 +191,7 @@ const LOG: LogState = LogState {
 };
 
 #[test]
-fn gauges_report_what_the_image_contains() {
+fn computes_gauges_from_image() {
     let topic_id = Uuid([7; 16]);
     let partition = |partition_id, leader, replicas: &[i32], isr: &[i32]| {
         MetadataRecord::from(PartitionRecord {
@@ -218,7 +220,8 @@ fn gauges_report_what_the_image_contains() {
         }
         .into(),
     ];
-    let image = Image::from_records(&records, Provenance::default()).expect("fits");
+    let image =
+        Image::from_records(&records, Provenance::default()).expect("records should be valid");
     let metrics = Metrics::new();
     let log = |number| LogState { bytes: 10 * i64::from(number), ..LOG };
     metrics.gauges.set_image(1, &image, |_| 2, |_, number| (number != 3).then(|| log(number)));
@@ -251,10 +254,10 @@ fn gauges_report_what_the_image_contains() {
     assert_eq!(
         line(&metrics, "kafka_topic_partition_leader{partition=\"1\""),
         None,
-        "not led here"
+        "only the leader should report this series"
     );
     metrics.gauges.set_brokers(&image, false);
-    assert_eq!(line(&metrics, "kafka_brokers "), None, "another node reports them");
+    assert_eq!(line(&metrics, "kafka_brokers "), None, "only the controller reports brokers");
 }
 
 #[test]
@@ -286,17 +289,17 @@ fn offline_log_reports_size_but_no_offsets() {
 }
 
 #[test]
-fn clients_with_a_quota_have_the_series_of_apache_kafka() {
-    let of = |user: &str, client_id: &str| {
+fn quota_series_match_kafka() {
+    let usage = |user: &str, client_id: &str| {
         let (user, client_id) = (user.to_owned(), client_id.to_owned());
         vec![QuotaUse { user, client_id, rate: 12.5, throttle_ms: 250.0 }]
     };
     let metrics = Metrics::new();
     assert_eq!(line(&metrics, "kafka_server_produce_"), None);
     metrics.quotas.set(QuotaUses {
-        produced: [of("app", ""), of("", "app")].concat(),
-        fetched: of("a\"} 1\nb\\", "app"),
-        busy: of("ann", "app"),
+        produced: [usage("app", ""), usage("", "app")].concat(),
+        fetched: usage("a\"} 1\nb\\", "app"),
+        busy: usage("ann", "app"),
     });
     for expected in [
         r#"kafka_server_produce_byte_rate{client_id="",user="app"} 12.5"#,

@@ -78,8 +78,8 @@ impl TopicMetrics {
     #[must_use]
     pub fn topic(&self, name: &str) -> Arc<TopicCounters> {
         let mut topics = self.topics.lock().unpoisoned();
-        if let Some(known) = topics.get(name) {
-            return Arc::clone(known);
+        if let Some(cached) = topics.get(name) {
+            return Arc::clone(cached);
         }
         if topics.len() >= MAX_TOPICS {
             return Arc::clone(&self.other);
@@ -147,16 +147,16 @@ impl TopicCounters {
 
 impl Families {
     fn counters(&self, topic: &str, all: Option<Arc<TopicCounters>>) -> TopicCounters {
-        let of = |family: &IntCounterVec| family.with_label_values(&[topic]);
+        let counter = |family: &IntCounterVec| family.with_label_values(&[topic]);
         TopicCounters {
-            messages_in: of(&self.messages_in),
-            bytes_in: of(&self.bytes_in),
-            bytes_out: of(&self.bytes_out),
-            produce_requests: of(&self.produce_requests),
-            fetch_requests: of(&self.fetch_requests),
-            failed_produce_requests: of(&self.failed_produce_requests),
-            failed_fetch_requests: of(&self.failed_fetch_requests),
-            bytes_rejected: of(&self.bytes_rejected),
+            messages_in: counter(&self.messages_in),
+            bytes_in: counter(&self.bytes_in),
+            bytes_out: counter(&self.bytes_out),
+            produce_requests: counter(&self.produce_requests),
+            fetch_requests: counter(&self.fetch_requests),
+            failed_produce_requests: counter(&self.failed_produce_requests),
+            failed_fetch_requests: counter(&self.failed_fetch_requests),
+            bytes_rejected: counter(&self.bytes_rejected),
             all,
         }
     }

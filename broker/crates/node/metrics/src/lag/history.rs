@@ -30,7 +30,7 @@ impl History {
             _ => self.0.push(Sample { from_ms: now_ms, until_ms: now_ms, end }),
         }
         if self.0.len() > SAMPLES_MAX {
-            self.thin(now_ms);
+            self.downsample(now_ms);
         }
     }
 
@@ -53,16 +53,16 @@ impl History {
     }
 
     /// Drops the sample whose neighbours are closest relative to its age. Keeps the first and last.
-    fn thin(&mut self, now_ms: i64) {
+    fn downsample(&mut self, now_ms: i64) {
         let gap = |index: &usize| {
             let (before, after) = (self.0[index - 1], self.0[index + 1]);
             let age_ms = (now_ms - self.0[*index].until_ms).max(1);
             (after.from_ms - before.until_ms) as f64 / age_ms as f64
         };
         let inner = 1..self.0.len() - 1;
-        let least = inner.min_by(|a, b| gap(a).total_cmp(&gap(b)));
-        if let Some(least) = least {
-            self.0.remove(least);
+        let densest = inner.min_by(|a, b| gap(a).total_cmp(&gap(b)));
+        if let Some(densest) = densest {
+            self.0.remove(densest);
         }
     }
 }
@@ -77,7 +77,7 @@ mod tests {
         for (now_ms, end) in [(10, 200), (20, 200), (30, 200), (40, 300)] {
             history.note(now_ms, end);
         }
-        assert_eq!(history.age_ms(300, 50), 0, "nothing is there yet");
+        assert_eq!(history.age_ms(300, 50), 0, "unwritten offset should have age 0");
         assert_eq!(history.age_ms(250, 50), 15);
         assert_eq!(history.age_ms(200, 50), 20, "appended after the pause");
         assert_eq!(history.age_ms(150, 50), 45);

@@ -16,8 +16,8 @@ const SERIES_BYTES: usize = 80;
 
 pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
     let summed = fitting(groups.iter(), SUMS_BYTES_MAX, sums_bytes);
-    let known = summed.iter().copied().filter(|group| !group.is_omitted);
-    let detailed = fitting(known, PARTITIONS_BYTES_MAX, partitions_bytes);
+    let collected = summed.iter().copied().filter(|group| !group.is_omitted);
+    let detailed = fitting(collected, PARTITIONS_BYTES_MAX, partitions_bytes);
     by_partition(text, &detailed, "lag", "Records that a group has not read.", |it| it.lag);
     by_partition(text, &detailed, "current_offset", "The next offset that a group reads.", |it| {
         Some(it.offset)
@@ -32,15 +32,19 @@ pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
     by_topic(text, &summed, "lag_seconds", "Age of the oldest unread record, s.", |it| {
         it.age_ms.map(|ms| ms / 1_000)
     });
-    head(text, "members", "Members of a group.");
+    write_header(text, "members", "Members of a group.");
     for group in &summed {
         let name = escaped(&group.group);
         line(text, "members", format_args!("consumergroup=\"{name}\""), group.members);
     }
-    head(text, "groups_without_partitions", "Groups whose per-partition series were omitted.");
-    let left_out = groups.len() - detailed.len();
+    write_header(
+        text,
+        "groups_without_partitions",
+        "Groups whose per-partition series were omitted.",
+    );
+    let omitted = groups.len() - detailed.len();
     // Writing to a String does not fail, here and below.
-    let _ = writeln!(text, "kafka_consumergroup_groups_without_partitions {left_out}");
+    let _ = writeln!(text, "kafka_consumergroup_groups_without_partitions {omitted}");
 }
 
 /// Selects the groups that fit in `bytes_max`.
@@ -77,18 +81,18 @@ fn by_partition(
     help: &str,
     value: impl Fn(&PartitionLag) -> Option<i64>,
 ) {
-    head(text, name, help);
+    write_header(text, name, help);
     for group in groups {
         let id = escaped(&group.group);
         for topic in &group.topics {
-            let of = escaped(&topic.topic);
+            let label = escaped(&topic.topic);
             for partition in &topic.partitions {
                 let Some(value) = value(partition) else { continue };
                 let number = partition.partition;
                 line(
                     text,
                     name,
-                    format_args!("consumergroup=\"{id}\",topic=\"{of}\",partition=\"{number}\""),
+                    format_args!("consumergroup=\"{id}\",topic=\"{label}\",partition=\"{number}\""),
                     value,
                 );
             }
@@ -103,7 +107,7 @@ fn by_topic(
     help: &str,
     value: impl Fn(&TopicLag) -> Option<i64>,
 ) {
-    head(text, name, help);
+    write_header(text, name, help);
     for group in groups {
         let id = escaped(&group.group);
         for topic in &group.topics {
@@ -114,7 +118,7 @@ fn by_topic(
     }
 }
 
-fn head(text: &mut String, name: &str, help: &str) {
+fn write_header(text: &mut String, name: &str, help: &str) {
     let name = format!("kafka_consumergroup_{name}");
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge");
 }
@@ -158,12 +162,12 @@ mod tests {
     }
 
     #[test]
-    fn groups_have_the_names_of_kafka_exporter() {
+    fn names_match_kafka_exporter() {
         let mut unknown = group("new", 1);
         unknown.topics[0].partitions[0].lag = None;
         unknown.topics[0].age_ms = None;
         let text = text(&[group("g", 2), unknown]);
-        let of = |start: &str| text.lines().filter(|line| line.starts_with(start)).count();
+        let count_lines = |start: &str| text.lines().filter(|line| line.starts_with(start)).count();
         for expected in [
             "kafka_consumergroup_lag{consumergroup=\"g\",topic=\"t\",partition=\"1\"} 3",
             "kafka_consumergroup_current_offset{consumergroup=\"g\",topic=\"t\",partition=\"1\"} 7",
@@ -175,7 +179,10 @@ mod tests {
         ] {
             assert!(text.lines().any(|line| line == expected), "{expected}");
         }
-        assert_eq!((of("kafka_consumergroup_lag{"), of("kafka_consumergroup_lag_sum{")), (2, 1));
+        assert_eq!(
+            (count_lines("kafka_consumergroup_lag{"), count_lines("kafka_consumergroup_lag_sum{")),
+            (2, 1)
+        );
     }
 
     #[test]
@@ -197,9 +204,9 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_was_left_out_is_counted() {
-        let left_out = GroupLag { topics: Vec::new(), is_omitted: true, ..group("many", 0) };
-        let text = text(&[group("g", 1), left_out]);
+    fn counts_omitted_groups() {
+        let omitted = GroupLag { topics: Vec::new(), is_omitted: true, ..group("many", 0) };
+        let text = text(&[group("g", 1), omitted]);
         for expected in [
             "kafka_consumergroup_members{consumergroup=\"many\"} 2",
             "kafka_consumergroup_groups_without_partitions 1",
@@ -210,11 +217,11 @@ mod tests {
 
     #[test]
     fn budget_uses_escaped_length() {
-        let needs_too_much = |name: &str| {
+        let exceeds_budget = |name: &str| {
             let text = text(&[group(&name.repeat(8_000), 1_000)]);
             text.ends_with("kafka_consumergroup_groups_without_partitions 1\n")
         };
-        assert!(!needs_too_much("g"));
-        assert!(needs_too_much("\""), "each becomes two characters");
+        assert!(!exceeds_budget("g"));
+        assert!(exceeds_budget("\""), "escaping should double the length");
     }
 }
