@@ -296,7 +296,7 @@ mod tests {
                         }
                     }
                 }
-                name if logs(&path.join("src")) => {
+                name if path.is_dir() && logs(&path.join("src")) => {
                     found.insert(format!("barnabas_{}", name.replace('-', "_")));
                 }
                 _ => {}
