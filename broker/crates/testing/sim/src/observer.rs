@@ -26,6 +26,7 @@ pub use progress::{Exemptions, RecoveryGoal};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_server::Node;
@@ -65,6 +66,8 @@ pub struct Observer {
     strays: StrayChecker,
     decisions: AclChecker,
     newest: Arc<Image>,
+    /// The images of the nodes that were running at the previous sample.
+    published: Vec<Arc<ArcSwap<Image>>>,
     /// Ids of topics that were deleted.
     deleted: BTreeSet<[u8; 16]>,
 }
@@ -82,6 +85,8 @@ impl Observer {
         for (id, node) in &nodes {
             self.image(*id, node, &mut findings);
         }
+        let published = nodes.iter().map(|(_, node)| Arc::clone(&node.cluster.image));
+        self.track_published(published.collect(), &mut findings);
         // A controller that was replaced still responds from its own, older image.
         let is_placeable =
             |node: &Node| placement::accepts_topics(&before, &node.cluster.image.load());
@@ -191,6 +196,19 @@ impl Observer {
         findings.extend(self.images.observe(id, &image));
         findings.extend(self.durability.observe(id, &image));
         findings.extend(self.decisions.observe(id, &image, node.security.authorizer.as_ref()));
+        self.advance(image, findings);
+    }
+
+    /// Reads the last images of nodes that have stopped since the previous sample. A controller can
+    /// commit an ISR change, respond to the leader and stop before any other node fetches it.
+    fn track_published(&mut self, running: Vec<Arc<ArcSwap<Image>>>, findings: &mut Vec<Finding>) {
+        for published in std::mem::replace(&mut self.published, running) {
+            self.advance(published.load_full(), findings);
+        }
+    }
+
+    /// Checks and adopts `image` if it is newer than all images so far.
+    fn advance(&mut self, image: Arc<Image>, findings: &mut Vec<Finding>) {
         if image.provenance.end_offset() <= self.newest.provenance.end_offset() {
             return;
         }

@@ -497,3 +497,14 @@ mod acl_checks {
         }
     }
 }
+
+#[test]
+fn adopts_last_image_of_stopped_node() {
+    let (mut observer, mut findings) = (Observer::default(), Vec::new());
+    let published = Arc::new(ArcSwap::from_pointee(image_of(&[], 1)));
+    observer.track_published(vec![Arc::clone(&published)], &mut findings);
+    published.store(Arc::new(image_of(&[], 2)));
+    observer.track_published(Vec::new(), &mut findings);
+    assert_eq!(observer.newest().provenance.offset, 2);
+    assert_eq!(findings, []);
+}
