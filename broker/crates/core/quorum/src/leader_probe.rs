@@ -32,7 +32,7 @@ impl LeaderProbe {
     /// The first probe of a new leader.
     #[must_use]
     pub fn first(timeouts: &Timeouts) -> Self {
-        let limit = share(timeouts, TIMEOUT_PERCENT);
+        let limit = percent_of_fetch_timeout(timeouts, TIMEOUT_PERCENT);
         Self { after: Duration::ZERO, first_limit: limit, interval: INTERVAL, limit }
     }
 
@@ -41,7 +41,10 @@ impl LeaderProbe {
     #[must_use]
     pub fn retry(timeouts: &Timeouts, timed_out: bool) -> Self {
         if timed_out {
-            Self { first_limit: share(timeouts, RETRY_TIMEOUT_PERCENT), ..Self::first(timeouts) }
+            Self {
+                first_limit: percent_of_fetch_timeout(timeouts, RETRY_TIMEOUT_PERCENT),
+                ..Self::first(timeouts)
+            }
         } else {
             Self { after: BACKOFF, ..Self::first(timeouts) }
         }
@@ -49,7 +52,7 @@ impl LeaderProbe {
 }
 
 /// A share of the fetch timeout. A timeout below the default does not make probes stricter.
-fn share(timeouts: &Timeouts, percent: u32) -> Duration {
+fn percent_of_fetch_timeout(timeouts: &Timeouts, percent: u32) -> Duration {
     Duration::from_millis(timeouts.fetch_ms.max(Timeouts::default().fetch_ms)) * percent / 100
 }
 
@@ -60,21 +63,21 @@ mod tests {
     #[test]
     fn retries_immediately_with_shorter_timeout() {
         let timeouts = Timeouts::default();
-        let (first, again) = (LeaderProbe::first(&timeouts), LeaderProbe::retry(&timeouts, true));
-        assert!(again.after.is_zero() && again.first_limit < first.first_limit);
-        assert_eq!(again.limit, first.limit, "normal timeout after a response");
+        let (first, retry) = (LeaderProbe::first(&timeouts), LeaderProbe::retry(&timeouts, true));
+        assert!(retry.after.is_zero() && retry.first_limit < first.first_limit);
+        assert_eq!(retry.limit, first.limit, "later probes should use the normal timeout");
     }
 
     #[test]
     fn backs_off_after_a_broken_connection() {
         let timeouts = Timeouts::default();
-        let again = LeaderProbe::retry(&timeouts, false);
-        assert!(!again.after.is_zero());
-        assert_eq!(LeaderProbe { after: Duration::ZERO, ..again }, LeaderProbe::first(&timeouts));
+        let retry = LeaderProbe::retry(&timeouts, false);
+        assert!(!retry.after.is_zero());
+        assert_eq!(LeaderProbe { after: Duration::ZERO, ..retry }, LeaderProbe::first(&timeouts));
     }
 
     #[test]
-    fn the_limits_grow_with_the_fetch_timeout() {
+    fn scales_limits_with_fetch_timeout() {
         let limits_ms = |fetch_ms| {
             let probe = LeaderProbe::retry(&Timeouts { fetch_ms, ..Timeouts::default() }, true);
             (probe.first_limit.as_millis(), probe.limit.as_millis())

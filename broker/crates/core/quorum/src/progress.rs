@@ -32,7 +32,7 @@ impl Replica {
     }
 }
 
-/// All replicas but the leader.
+/// The progress of all replicas except the leader.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicaTracker {
     replicas: BTreeMap<ReplicaKey, Replica>,
@@ -62,11 +62,11 @@ impl ReplicaTracker {
             .unwrap_or_default()
     }
 
-    /// The replica with that id that fetched last.
+    /// The key of the replica that most recently fetched with this node id.
     pub(crate) fn latest(&self, id: NodeId) -> Option<ReplicaKey> {
         let any = |id| ReplicaKey { id, directory: None };
-        let known = self.replicas.range(any(id)..any(NodeId(id.0.saturating_add(1))));
-        known.max_by_key(|(_, replica)| replica.last_fetch_ms).map(|(key, _)| *key)
+        let candidates = self.replicas.range(any(id)..any(NodeId(id.0.saturating_add(1))));
+        candidates.max_by_key(|(_, replica)| replica.last_fetch_ms).map(|(key, _)| *key)
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -164,7 +164,7 @@ impl Raft {
         voted.filter(|_| epoch == self.epoch).map(|voted| voted.id)
     }
 
-    /// Records below are committed; absent until known.
+    /// The high watermark, if known.
     #[must_use]
     pub fn high_watermark(&self) -> Option<i64> {
         self.high_watermark

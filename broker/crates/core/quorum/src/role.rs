@@ -165,11 +165,11 @@ pub(crate) struct Votes {
 impl Votes {
     /// Starts an election with the candidate's own vote, if it is a voter.
     pub(crate) fn new(voters: &VoterSet, candidate: &ReplicaKey) -> Self {
-        let own = voters.contains(candidate);
+        let is_voter = voters.contains(candidate);
         let votes = voters
             .iter()
             .map(|voter| {
-                let vote = (own && voter.key.id == candidate.id).then_some(true);
+                let vote = (is_voter && voter.key.id == candidate.id).then_some(true);
                 (voter.key.id, (voter.key, vote))
             })
             .collect();

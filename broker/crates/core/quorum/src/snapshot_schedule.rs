@@ -12,7 +12,7 @@ pub struct SnapshotSchedule {
 }
 
 impl SnapshotSchedule {
-    /// A schedule that takes `now_ms` for the time of the last snapshot.
+    /// Creates a schedule as if the last snapshot was taken at `now_ms`.
     #[must_use]
     pub fn new(bytes_max: u64, interval_ms: u64, now_ms: u64) -> Self {
         Self { bytes_max, interval_ms, bytes: 0, last_ms: now_ms }

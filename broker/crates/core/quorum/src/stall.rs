@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn heartbeats_without_metadata_are_a_stall_until_the_broker_has_caught_up() {
+    fn reports_fetch_stall_until_caught_up() {
         let mut broker = Broker::healthy();
         assert_eq!(broker.run(TICKS - 1, heartbeat), None);
         assert_eq!(broker.run(1, heartbeat), Some(Stall::Fetch));
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_outage_is_not_a_stall() {
+    fn ignores_controller_outage() {
         let mut broker = Broker::healthy();
         assert_eq!(broker.run(100, |_| {}), None);
         assert!(broker.detector.is_out_of_contact());
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_start_is_loading_and_ends_with_the_first_image() {
+    fn reports_loading_until_first_image() {
         for is_responsive in [false, true] {
             let fetch = FetchProgress { published: 5, ..FetchProgress::default() };
             let now = Observation { fetch, is_responsive, applied: -1, ..Observation::default() };
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_transfer_or_a_large_image_is_not_a_stall_while_it_makes_progress() {
+    fn tolerates_slow_progress() {
         let mut broker = Broker::healthy();
         assert_eq!(broker.run(100, transfer), None);
         let open = |now: &mut Observation| {
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blocked_thread_is_a_stall_even_without_heartbeats() {
+    fn detects_blocked_thread_without_heartbeats() {
         assert_eq!(
             Broker::healthy().run(TICKS, |now| now.is_responsive = false),
             Some(Stall::Blocked)

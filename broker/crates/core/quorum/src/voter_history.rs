@@ -69,8 +69,8 @@ impl VoterHistory {
     /// The kraft.version in effect at the end of a snapshot.
     #[must_use]
     pub fn kraft_version_at(&self, end_offset: i64) -> i16 {
-        let known = self.versions.range(..end_offset).next_back();
-        known.map_or(self.initial_version, |(_, version)| *version)
+        let entry = self.versions.range(..end_offset).next_back();
+        entry.map_or(self.initial_version, |(_, version)| *version)
     }
 
     /// The finalized kraft.version.

@@ -1,5 +1,5 @@
-//! Whole quorums in one thread: drops, partitions, crashes that lose what was not flushed, and
-//! snapshots, with the safety of Raft checked after every step.
+//! Single-threaded quorum simulation with message loss, partitions, crashes and snapshots. Raft's
+//! safety properties are checked after every step.
 
 #![allow(clippy::expect_used, clippy::unwrap_used, reason = "a broken simulation must stop")]
 
@@ -27,7 +27,7 @@ fn five_nodes_survive_faults() {
 }
 
 #[test]
-fn late_responses_and_broken_connections_lose_nothing() {
+fn survives_late_responses_and_broken_connections() {
     for seed in 0..SEEDS / 2 {
         let mut cluster = Cluster::with_voters(4, 3, seed, Faults::with_late_responses());
         cluster.run_ms(40_000);
@@ -36,7 +36,7 @@ fn late_responses_and_broken_connections_lose_nothing() {
 }
 
 #[test]
-fn static_voters_move_into_the_log_under_faults() {
+fn upgrades_static_quorum_under_faults() {
     let mut early = 0;
     for seed in 0..SEEDS {
         let mut cluster = Cluster::new(3, seed, Faults::none());
@@ -59,7 +59,7 @@ fn static_voters_move_into_the_log_under_faults() {
 }
 
 #[test]
-fn one_node_alone_upgrades_at_once() {
+fn single_voter_upgrades_immediately() {
     let mut cluster = Cluster::new(1, 1, Faults::none());
     cluster.run_ms(10);
     cluster.upgrade();
@@ -71,7 +71,7 @@ fn one_node_alone_upgrades_at_once() {
 }
 
 #[test]
-fn one_node_leads_at_once_and_needs_no_timer() {
+fn single_voter_elects_itself_without_timer() {
     let mut cluster = Cluster::new(1, 1, Faults::none());
     cluster.run_ms(1);
     assert_eq!(cluster.leaders(), 1);
@@ -100,7 +100,7 @@ fn controllers_join_a_long_running_sole_voter() {
 }
 
 #[test]
-fn one_node_that_restarts_leads_a_new_epoch() {
+fn single_voter_bumps_epoch_on_restart() {
     let mut cluster = Cluster::new(1, 1, Faults::none());
     cluster.run_ms(1);
     let before = cluster.epoch(0);
@@ -111,31 +111,31 @@ fn one_node_that_restarts_leads_a_new_epoch() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn simulation_is_deterministic() {
     assert_eq!(run(7, 3), run(7, 3));
     assert_ne!(run(7, 3), run(8, 3));
 }
 
 #[test]
-fn an_isolated_node_does_not_disturb_the_leader_when_it_returns() {
+fn rejoining_node_does_not_disrupt_leader() {
     let mut cluster = Cluster::new(3, 3, Faults::none());
     cluster.run_ms(5_000);
-    let leader = cluster.leader().expect("a leader");
+    let leader = cluster.leader().expect("a leader should be elected");
     let epoch = cluster.epoch(leader);
     let other = (leader + 1) % 3;
     cluster.isolate(other);
     cluster.run_ms(20_000);
     cluster.heal();
     cluster.run_ms(5_000);
-    assert_eq!(cluster.leader(), Some(leader), "pre-vote keeps the epoch of the cut-off node");
+    assert_eq!(cluster.leader(), Some(leader), "pre-vote should prevent a new election");
     assert_eq!(cluster.epoch(other), epoch);
 }
 
 #[test]
-fn an_isolated_leader_steps_down_and_another_takes_over() {
+fn replaces_isolated_leader() {
     let mut cluster = Cluster::new(3, 5, Faults::none());
     cluster.run_ms(5_000);
-    let leader = cluster.leader().expect("a leader");
+    let leader = cluster.leader().expect("a leader should be elected");
     cluster.isolate(leader);
     cluster.run_ms(6_000);
     assert_eq!(cluster.leaders(), 1, "check quorum makes the isolated leader resign");
@@ -143,13 +143,13 @@ fn an_isolated_leader_steps_down_and_another_takes_over() {
 }
 
 #[test]
-fn a_graceful_shutdown_hands_over_within_an_election_back_off() {
+fn graceful_shutdown_transfers_leadership_promptly() {
     let mut cluster = Cluster::new(3, 9, Faults::none());
     cluster.run_ms(5_000);
-    let leader = cluster.leader().expect("a leader");
+    let leader = cluster.leader().expect("a leader should be elected");
     cluster.shut_down(leader);
     cluster.run_ms(300);
-    let next = cluster.leader().expect("a successor");
+    let next = cluster.leader().expect("a successor should be elected");
     assert_ne!(next, leader);
 }
 

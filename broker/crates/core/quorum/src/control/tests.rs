@@ -41,7 +41,7 @@ fn every_record_round_trips() {
 }
 
 #[test]
-fn a_leader_change_has_kafkas_bytes() {
+fn leader_change_encoding_matches_kafka() {
     let change =
         LeaderChange { leader: NodeId(3), voters: vec![NodeId(3)], granting: vec![NodeId(3)] };
     let record = ControlRecord::LeaderChange(change);

@@ -41,11 +41,11 @@ impl Raft {
     pub fn describe(&self, now_ms: u64, log: &impl LogView) -> Option<QuorumView> {
         let Role::Leader(leader) = &self.role else { return None };
         let voters = self.history.voters();
-        let own = self.key();
+        let local_key = self.key();
         let view_of_voter = |voter: &Voter| {
-            if voter.key.id == own.id {
+            if voter.key.id == local_key.id {
                 return ReplicaView {
-                    key: own,
+                    key: local_key,
                     end_offset: Some(log.end().offset),
                     last_fetch_ms: Some(now_ms),
                     last_caught_up_ms: Some(now_ms),
@@ -55,7 +55,7 @@ impl Raft {
         };
         let observers = leader.progress.observers(voters).map(|(key, replica)| view(*key, replica));
         Some(QuorumView {
-            leader: own.id,
+            leader: local_key.id,
             epoch: self.epoch,
             high_watermark: leader.established.then_some(self.high_watermark).flatten(),
             voters: voters.iter().map(view_of_voter).collect(),

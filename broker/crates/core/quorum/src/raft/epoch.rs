@@ -51,19 +51,21 @@ impl Raft {
     /// Schedules an election: immediately for the preferred successor, with a backoff for the
     /// others.
     fn schedule_succession(&mut self, now_ms: u64, leader: NodeId, successors: &[ReplicaKey]) {
-        let own = self.key();
+        let local_key = self.key();
         let cap = self.config.timeouts.election_backoff_max_ms;
         let Role::Follower(role) = &mut self.role else { return };
         if role.leader != leader {
             return;
         }
         let position = successors.iter().position(|key| {
-            key.id == own.id && (key.directory.is_none() || key.directory == own.directory)
+            key.id == local_key.id
+                && (key.directory.is_none() || key.directory == local_key.directory)
         });
         let backoff_ms = match position {
             Some(0) => 0,
             Some(position) => {
-                // Halved for every further successor, doubled for every position.
+                // The base backoff halves with each additional successor, then doubles per
+                // position.
                 let shifted = cap.checked_shr(shift(successors.len() - 1)).unwrap_or(0).max(1);
                 shifted.checked_shl(shift(position - 1)).unwrap_or(cap).min(cap)
             }

@@ -57,9 +57,9 @@ impl Raft {
 
     /// Truncates the log to the point where it diverges from the leader's.
     fn truncate_to(&mut self, log: &impl LogView, end: LogPosition) {
-        let own = log.end_for_epoch(end.epoch);
+        let local = log.end_for_epoch(end.epoch);
         let end_offset =
-            if own.epoch == end.epoch { own.offset.min(end.offset) } else { own.offset };
+            if local.epoch == end.epoch { local.offset.min(end.offset) } else { local.offset };
         if let Some(high_watermark) = self.high_watermark
             && end_offset < high_watermark
         {
@@ -99,7 +99,7 @@ impl Raft {
     fn follow_high_watermark(&mut self, log: &impl LogView, leader: i64) {
         self.note_leader_high_watermark(leader);
         let offset = leader.min(log.end().offset);
-        if offset >= 0 && self.high_watermark.is_none_or(|known| offset > known) {
+        if offset >= 0 && self.high_watermark.is_none_or(|current| offset > current) {
             self.high_watermark = Some(offset);
             self.out.push(Action::HighWatermark { offset });
         }
@@ -211,7 +211,7 @@ impl Raft {
     }
 
     fn discovery_peers(&self, except: Option<NodeId>) -> Vec<(Peer, Endpoint)> {
-        let own = self.config.own_endpoint();
+        let local = self.config.own_endpoint();
         let voters = self.history.voters().iter().filter_map(|voter| {
             let id = voter.key.id;
             let endpoint = voter.endpoint(&self.config.listener)?.clone();
@@ -226,7 +226,7 @@ impl Raft {
         };
         let bootstrap = self.config.bootstrap.iter().enumerate().filter(|(_, endpoint)| {
             let is_same = |it: &Endpoint| it.host == endpoint.host && it.port == endpoint.port;
-            !own.is_some_and(is_same) && !leader.is_some_and(is_same)
+            !local.is_some_and(is_same) && !leader.is_some_and(is_same)
         });
         let bootstrap = bootstrap.map(|(n, endpoint)| (Peer::Bootstrap(n), endpoint.clone()));
         voters.chain(bootstrap).collect()

@@ -70,7 +70,7 @@ impl Raft {
         let committed =
             leader.progress.committed(voters, self.config.node, self.flushed_end_offset);
         let advanced = committed > leader.epoch_start_offset
-            && self.high_watermark.is_none_or(|known| committed > known);
+            && self.high_watermark.is_none_or(|current| committed > current);
         if !advanced {
             return;
         }
@@ -100,12 +100,12 @@ impl Raft {
         if !voters.contains(&key) {
             return;
         }
-        let own = usize::from(voters.contains(&self.config.key()));
+        let leader_count = usize::from(voters.contains(&self.config.key()));
         let majority = voters.majority();
         let timeout = self.check_quorum_ms();
         let Role::Leader(leader) = &mut self.role else { return };
         leader.fetched_voters.insert(key.id);
-        if leader.fetched_voters.len() + own >= majority {
+        if leader.fetched_voters.len() + leader_count >= majority {
             leader.fetched_voters.clear();
             leader.check_quorum_at_ms = now_ms + timeout;
         }

@@ -41,8 +41,9 @@ impl Raft {
     ) {
         let error = self.change_error(request.cluster_id.as_ref()).or_else(|| {
             let voters = self.history.voters();
-            let known = voters.by_id(request.key.id).is_some_and(|voter| voter.key == request.key);
-            (!known || voters.len() == 1).then_some(ErrorCode::VOTER_NOT_FOUND)
+            let registered =
+                voters.by_id(request.key.id).is_some_and(|voter| voter.key == request.key);
+            (!registered || voters.len() == 1).then_some(ErrorCode::VOTER_NOT_FOUND)
         });
         if let Some(error) = error {
             let response = Response::RemoveVoter(self.change_response(error));
@@ -78,8 +79,8 @@ impl Raft {
             .or_else(|| self.change_error(None))
             .or_else(|| self.range_error(&request.voter))
             .or_else(|| {
-                let known = self.history.voters().contains(&request.voter.key);
-                (!known).then_some(ErrorCode::VOTER_NOT_FOUND)
+                let registered = self.history.voters().contains(&request.voter.key);
+                (!registered).then_some(ErrorCode::VOTER_NOT_FOUND)
             });
         if error.is_none() {
             self.record_contact(now_ms, request.voter.key);
@@ -138,8 +139,8 @@ impl Raft {
         let version = self.history.kraft_version();
         let supported = (voter.kraft_version_min..=voter.kraft_version_max).contains(&version);
         let reachable = voter.endpoint(&self.config.listener).is_some();
-        let named = voter.key.directory.is_some() && voter.key.id.0 >= 0;
-        (!supported || !reachable || !named).then_some(ErrorCode::INVALID_REQUEST)
+        let has_valid_key = voter.key.directory.is_some() && voter.key.id.0 >= 0;
+        (!supported || !reachable || !has_valid_key).then_some(ErrorCode::INVALID_REQUEST)
     }
 
     fn change_response(&self, error: ErrorCode) -> VoterChangeResponse {
@@ -216,30 +217,36 @@ impl Raft {
             return None;
         }
         let cluster_id = Some(self.config.cluster_id.clone());
-        let own = self.own_voter();
+        let local_voter = self.own_voter();
         if self.history.kraft_version() == 0 {
             let reported = !matches!(&self.role, Role::Follower(role) if !role.reported);
-            let skip =
-                reported || !self.is_voter() || own.endpoint(&self.config.listener).is_none();
+            let skip = reported
+                || !self.is_voter()
+                || local_voter.endpoint(&self.config.listener).is_none();
             let epoch = self.epoch;
-            let report = UpdateVoterRequest { cluster_id, epoch, voter: own };
+            let report = UpdateVoterRequest { cluster_id, epoch, voter: local_voter };
             return (!skip).then_some(Request::UpdateVoter(report));
         }
         match self.history.voters().by_id(self.config.node) {
-            Some(known) if known.key == own.key => (*known != own).then(|| {
-                let epoch = self.epoch;
-                Request::UpdateVoter(UpdateVoterRequest { cluster_id, epoch, voter: own })
-            }),
+            Some(registered) if registered.key == local_voter.key => (*registered != local_voter)
+                .then(|| {
+                    let epoch = self.epoch;
+                    Request::UpdateVoter(UpdateVoterRequest {
+                        cluster_id,
+                        epoch,
+                        voter: local_voter,
+                    })
+                }),
             _ if !self.config.auto_join || now_ms < self.rejoin_at_ms => None,
             // Same node id with a new directory id: remove the stale entry first.
-            Some(known) => {
-                let key = known.key;
+            Some(registered) => {
+                let key = registered.key;
                 Some(Request::RemoveVoter(RemoveVoterRequest { cluster_id, key }))
             }
             None => Some(Request::AddVoter(AddVoterRequest {
                 cluster_id,
                 timeout_ms: i32::try_from(self.config.timeouts.request_ms).unwrap_or(i32::MAX),
-                voter: own,
+                voter: local_voter,
                 ack_when_committed: false,
             })),
         }

@@ -140,7 +140,7 @@ impl Raft {
         let error = response.error();
         let leadership = response.leadership().clone();
         let before = self.epoch;
-        let known = self.leader().is_some();
+        let had_leader = self.leader().is_some();
         match error {
             ErrorCode::INVALID_REQUEST => {
                 self.fail(RaftFault::RejectedAsInvalid { peer });
@@ -154,14 +154,14 @@ impl Raft {
         if leadership.epoch > before || has_leader {
             self.maybe_transition(now_ms, leadership.epoch, leadership.leader, leadership.endpoint);
         }
-        let moved = self.epoch != before || known != self.leader().is_some();
+        let leadership_changed = self.epoch != before || had_leader != self.leader().is_some();
         match error {
             _ if self.epoch > before => ResponseHandling::Done,
             ErrorCode::NONE | ErrorCode::SNAPSHOT_NOT_FOUND | ErrorCode::INVALID_VOTER_KEY => {
                 ResponseHandling::Process
             }
             ErrorCode::POSITION_OUT_OF_RANGE => ResponseHandling::Process,
-            _ if moved => ResponseHandling::Done,
+            _ if leadership_changed => ResponseHandling::Done,
             _ => ResponseHandling::BackOff,
         }
     }

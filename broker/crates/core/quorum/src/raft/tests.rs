@@ -14,7 +14,7 @@ use crate::{
     RequestId, Response, Timeouts, Token, VoteRequest, VoteResponse, Voter,
 };
 
-/// A log of which only the ends of its epochs matter.
+/// A mock log that stores only the end offset of each epoch.
 #[derive(Clone, Default)]
 struct Log {
     /// Epoch and end offset, ascending.
@@ -34,8 +34,8 @@ impl LogView for Log {
     }
 
     fn end_for_epoch(&self, epoch: Epoch) -> LogPosition {
-        let known = self.epochs.iter().rfind(|(known, _)| *known <= epoch.0);
-        let (epoch, offset) = known.copied().unwrap_or((epoch.0, self.start));
+        let entry = self.epochs.iter().rfind(|(entry, _)| *entry <= epoch.0);
+        let (epoch, offset) = entry.copied().unwrap_or((epoch.0, self.start));
         LogPosition { offset, epoch: Epoch(epoch) }
     }
 
@@ -150,7 +150,7 @@ impl Fixture {
         };
         match self.send(Request::Vote(request)) {
             Some(Response::Vote(response)) => response,
-            other => panic!("no vote: {other:?}"),
+            other => panic!("expected a Vote response, got {other:?}"),
         }
     }
 
@@ -193,19 +193,20 @@ fn fetch_request(from: i32, epoch: i32, offset: i64, last_epoch: i32) -> FetchRe
 }
 
 #[test]
-fn the_first_role_follows_from_the_stored_election() {
+fn restores_role_from_election_state() {
     assert_eq!(Fixture::unattached().raft.role(), RoleName::Unattached);
     assert_eq!(Fixture::follower().raft.role(), RoleName::Follower);
     assert_eq!(Fixture::candidate().raft.role(), RoleName::Candidate);
-    let led = ElectionState { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
-    assert_eq!(Fixture::with(led).raft.role(), RoleName::Resigned);
+    let former_leader =
+        ElectionState { epoch: Epoch(5), leader: Some(NodeId(1)), voted: Some(key(1)) };
+    assert_eq!(Fixture::with(former_leader).raft.role(), RoleName::Resigned);
     let old =
         Fixture::with(ElectionState { epoch: Epoch(3), leader: Some(NodeId(2)), voted: None });
     assert_eq!((old.raft.role(), old.raft.epoch()), (RoleName::Unattached, Epoch(4)));
 }
 
 #[test]
-fn a_vote_needs_an_up_to_date_log() {
+fn grants_vote_only_to_up_to_date_log() {
     for (last, granted) in [((10, 4), true), ((11, 4), true), ((1, 5), true), ((9, 4), false)] {
         assert_eq!(Fixture::unattached().vote(false, 6, last).granted, granted, "{last:?}");
         assert_eq!(Fixture::unattached().vote(true, 5, last).granted, granted, "{last:?}");
@@ -213,7 +214,7 @@ fn a_vote_needs_an_up_to_date_log() {
 }
 
 #[test]
-fn a_vote_is_stored_before_it_is_sent() {
+fn persists_vote_before_responding() {
     let mut fixture = Fixture::unattached();
     let request = Request::Vote(VoteRequest {
         cluster_id: None,
@@ -235,21 +236,24 @@ fn one_vote_per_epoch() {
     assert!(!Fixture::with(voted).vote(false, 5, (10, 4)).granted);
     let voted = ElectionState { voted: Some(key(3)), ..voted };
     assert!(Fixture::with(voted).vote(false, 5, (10, 4)).granted);
-    let elsewhere = ReplicaKey::new(NodeId(3), Uuid([9; 16]));
-    let voted = ElectionState { voted: Some(elsewhere), ..voted };
+    let other_directory = ReplicaKey::new(NodeId(3), Uuid([9; 16]));
+    let voted = ElectionState { voted: Some(other_directory), ..voted };
     assert!(!Fixture::with(voted).vote(false, 5, (10, 4)).granted);
 }
 
 #[test]
 fn votes_by_role() {
     assert!(!Fixture::follower().vote(false, 5, (10, 4)).granted);
-    assert!(Fixture::follower().vote(true, 5, (10, 4)).granted, "not fetched yet");
+    assert!(
+        Fixture::follower().vote(true, 5, (10, 4)).granted,
+        "should grant before the first Fetch"
+    );
     assert!(Fixture::candidate().vote(true, 5, (10, 4)).granted);
     assert!(!Fixture::candidate().vote(false, 5, (10, 4)).granted);
     assert!(!Fixture::leader().vote(true, 5, (20, 5)).granted);
     let mut follower = Fixture::follower();
     follower.fetched(-1, FetchBody::Records(Bytes::new()));
-    assert!(!follower.vote(true, 5, (10, 4)).granted, "it has fetched from its leader");
+    assert!(!follower.vote(true, 5, (10, 4)).granted, "should reject after a successful Fetch");
 }
 
 #[test]
@@ -270,8 +274,8 @@ fn rejects_invalid_votes_in_kafkas_order() {
     let other = fixture.send(Request::Vote(request.clone()));
     assert_eq!(other.unwrap().error(), ErrorCode::INCONSISTENT_CLUSTER_ID);
     let request = VoteRequest { cluster_id: None, voter: key(2), ..request };
-    let misled = fixture.send(Request::Vote(request));
-    assert_eq!(misled.unwrap().error(), ErrorCode::INVALID_VOTER_KEY);
+    let wrong_voter = fixture.send(Request::Vote(request));
+    assert_eq!(wrong_voter.unwrap().error(), ErrorCode::INVALID_VOTER_KEY);
     assert_eq!(fixture.raft.epoch(), Epoch(6), "the epoch advances despite the invalid key");
 }
 
@@ -284,7 +288,7 @@ fn higher_epoch_makes_every_role_unattached() {
 }
 
 #[test]
-fn a_new_leader_is_followed_and_a_second_one_is_fatal() {
+fn fails_on_second_leader_in_same_epoch() {
     let begin = |leader| {
         Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
             cluster_id: None,
@@ -317,17 +321,17 @@ fn successor_backoff_depends_on_position() {
             _ => None,
         }
     };
-    assert_eq!(timeout_of(vec![key(1), key(3)]), None, "no backoff for the first");
+    assert_eq!(timeout_of(vec![key(1), key(3)]), None, "first successor should not back off");
     assert_eq!(timeout_of(vec![key(3), key(1)]), Some(500));
     assert_eq!(timeout_of(vec![key(3)]), Some(1000));
 }
 
 #[test]
-fn only_a_majority_commits_and_only_with_a_record_of_the_epoch() {
+fn commit_requires_majority_in_current_epoch() {
     let mut fixture = Fixture::leader();
     assert_eq!(fixture.raft.high_watermark(), None);
     fixture.fetch(2, 10, 4);
-    assert_eq!(fixture.raft.high_watermark(), None, "records of older epochs alone");
+    assert_eq!(fixture.raft.high_watermark(), None, "older epochs alone should not commit");
     let actions = fixture.fetch(2, 11, 5);
     assert!(actions.contains(&Action::HighWatermark { offset: 11 }));
     assert!(actions.contains(&Action::LeadershipEstablished { epoch: Epoch(5) }));
@@ -409,7 +413,7 @@ fn voter_flushes_before_next_fetch() {
 }
 
 #[test]
-fn snapshot_requests_are_checked() {
+fn validates_fetch_snapshot_requests() {
     let mut fixture = Fixture::leader();
     let snapshot = LogPosition { offset: 8, epoch: Epoch(4) };
     fixture.log.snapshot = Some(snapshot);
@@ -431,7 +435,7 @@ fn snapshot_requests_are_checked() {
 }
 
 #[test]
-fn the_newest_voters_count_until_they_are_truncated() {
+fn truncation_restores_previous_voter_set() {
     let mut fixture = Fixture::follower();
     let more = fixture.raft.voters().clone().with(voter(4));
     fixture.log.epochs = vec![(4, 11)];
@@ -444,7 +448,7 @@ fn the_newest_voters_count_until_they_are_truncated() {
 }
 
 #[test]
-fn a_leader_without_a_majority_steps_down() {
+fn leader_resigns_without_majority() {
     let mut fixture = Fixture::leader();
     fixture.now = 2_999;
     fixture.fetch(2, 11, 5);
@@ -470,7 +474,7 @@ fn stalled_leader_is_replaced_before_fetch_timeout() {
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
     fixture.now = 1_900;
     fixture.step(Event::Unresponsive { node: NodeId(3) });
-    assert_eq!(election_at(&fixture), Some(3_000), "not the leader");
+    assert_eq!(election_at(&fixture), Some(3_000), "non-leader probes should be ignored");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
     fixture.step(Event::Unresponsive { node: NodeId(2) });
     assert_eq!(election_at(&fixture), Some(2_030), "two fetch waits after last contact");
@@ -496,7 +500,7 @@ fn ignores_probe_timeout_while_fetches_succeed() {
     fixture.now = 1_900;
     fixture.step(Event::Unresponsive { node: NodeId(2) });
     fixture.fetched(-1, FetchBody::Records(Bytes::new()));
-    assert_eq!(election_at(&fixture), Some(3_900), "the response was only late");
+    assert_eq!(election_at(&fixture), Some(3_900), "a late response should reset the timer");
     assert!(!fixture.vote(true, 5, (10, 4)).granted);
 }
 

@@ -187,8 +187,8 @@ impl Raft {
             return Vec::new();
         }
         let mut voters = self.history.voters().clone();
-        let own = voters.by_id(self.config.node).cloned();
-        let moved = own.filter(|voter| {
+        let local = voters.by_id(self.config.node).cloned();
+        let moved = local.filter(|voter| {
             !self.config.endpoints.is_empty() && voter.endpoints != self.config.endpoints
         });
         if moved.is_none() && self.history.voters_offset().is_some() {
@@ -258,8 +258,8 @@ impl Raft {
     }
 
     pub(super) fn other_voters(&self) -> BTreeSet<NodeId> {
-        let own = self.config.node;
-        self.history.voters().iter().map(|voter| voter.key.id).filter(|id| *id != own).collect()
+        let local = self.config.node;
+        self.history.voters().iter().map(|voter| voter.key.id).filter(|id| *id != local).collect()
     }
 
     pub(super) fn voter_endpoint(&self, id: NodeId) -> Option<Endpoint> {
@@ -277,7 +277,7 @@ impl Raft {
 
     fn enter(&mut self, epoch: Epoch, role: Role) {
         let before = (self.epoch, self.leader());
-        let left = std::mem::replace(&mut self.role, role);
+        let previous_role = std::mem::replace(&mut self.role, role);
         if epoch != self.epoch {
             self.durable.voted = None;
         }
@@ -285,7 +285,7 @@ impl Raft {
         self.leader_high_watermark = None;
         self.connections.reset();
         self.persist();
-        if let Role::Leader(leader) = left {
+        if let Role::Leader(leader) = previous_role {
             self.fail_parked(leader.parked);
             if let Some(change) = leader.change {
                 self.respond_to_change(change, ErrorCode::NOT_LEADER_OR_FOLLOWER);

@@ -69,13 +69,13 @@ impl Raft {
         if !missing.is_empty() {
             return Err(UpgradeError::Missing(missing));
         }
-        let unable = |id: &NodeId| {
+        let unsupported = |id: &NodeId| {
             self.reported(*id).is_some_and(|voter| {
                 !(voter.kraft_version_min..=voter.kraft_version_max).contains(&version)
             })
         };
-        let unable: Vec<NodeId> = voters().filter(unable).collect();
-        if unable.is_empty() { Ok(true) } else { Err(UpgradeError::Unsupported(unable)) }
+        let unsupported: Vec<NodeId> = voters().filter(unsupported).collect();
+        if unsupported.is_empty() { Ok(true) } else { Err(UpgradeError::Unsupported(unsupported)) }
     }
 
     /// Appends the version and the voters as one batch, so that no log has one without the other.
@@ -101,8 +101,8 @@ impl Raft {
             .or_else(|| self.leader_error(request.epoch))
             .or_else(|| self.range_error(voter))
             .or_else(|| {
-                let known = self.history.voters().contains(&voter.key);
-                (!known).then_some(ErrorCode::VOTER_NOT_FOUND)
+                let is_voter = self.history.voters().contains(&voter.key);
+                (!is_voter).then_some(ErrorCode::VOTER_NOT_FOUND)
             });
         let Role::Leader(leader) = &mut self.role else {
             return error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER);

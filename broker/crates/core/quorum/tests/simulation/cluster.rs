@@ -65,7 +65,7 @@ pub(crate) struct Cluster {
     nodes: Vec<Node>,
     /// Number of statically configured voters, starting from node 0.
     static_voters: usize,
-    /// By time of arrival and order of sending.
+    /// In-flight messages, keyed by arrival time and send order.
     messages: BTreeMap<(u64, u64), Message>,
     sent: u64,
     tokens: BTreeMap<u64, (usize, RequestId, u64, usize)>,
@@ -146,7 +146,7 @@ impl Cluster {
         self.nodes.iter().all(|node| node.high_watermark == self.committed.len() as i64)
     }
 
-    /// How many nodes have the voters in their log, all the same and each with its directory.
+    /// The number of nodes at kraft.version 1 with a complete voter set.
     pub(crate) fn upgraded(&self) -> usize {
         let complete = |raft: &Raft| {
             raft.history().kraft_version() == 1
@@ -322,7 +322,7 @@ impl Cluster {
         }));
         let config = Config {
             node: NodeId(n as i32),
-            directory: key(n).directory.expect("a directory"),
+            directory: key(n).directory.expect("key should have a directory id"),
             cluster_id: "cluster".into(),
             listener: "CONTROLLER".into(),
             endpoints: vec![endpoint(n)],
@@ -395,7 +395,8 @@ impl Cluster {
             }
             Action::RespondSnapshot { token, read } => {
                 let snapshots = &self.nodes[n].disk.snapshots;
-                let (_, bytes) = snapshots.iter().find(|(id, _)| *id == read.id).expect("known");
+                let (_, bytes) =
+                    snapshots.iter().find(|(id, _)| *id == read.id).expect("snapshot should exist");
                 let from = read.position as usize;
                 let to = bytes.len().min(from + read.max_bytes as usize);
                 let response = FetchSnapshotResponse {
@@ -445,7 +446,7 @@ impl Cluster {
                 self.append(n, entries, events);
             }
             Action::Truncate { end_offset } => {
-                self.check_kept(n, end_offset);
+                self.check_truncation(n, end_offset);
                 self.nodes[n].disk.truncate(end_offset);
                 events.push(Event::LogChanged { control: Vec::new() });
             }
@@ -459,16 +460,17 @@ impl Cluster {
                 if position == 0 {
                     disk.partial = Some((id, BytesMut::new()));
                 }
-                let (_, partial) = disk.partial.as_mut().expect("a snapshot in progress");
+                let (_, partial) =
+                    disk.partial.as_mut().expect("a snapshot transfer should be in progress");
                 assert_eq!(partial.len() as u64, position);
                 partial.extend_from_slice(&bytes);
             }
             Action::InstallSnapshot { id } => {
-                self.check_kept(n, id.offset);
+                self.check_truncation(n, id.offset);
                 let control = self.nodes[n].disk.install(id);
                 events.push(Event::SnapshotInstalled { control });
             }
-            other => panic!("not a change of the disk: {other:?}"),
+            other => panic!("expected a storage action, got {other:?}"),
         }
     }
 
@@ -483,22 +485,26 @@ impl Cluster {
     }
 
     /// Checks that truncating to `end_offset` drops no committed record.
-    fn check_kept(&self, n: usize, end_offset: i64) {
-        let own = self.nodes[n].disk.entries.iter();
-        let held = own.zip(&self.committed).take_while(|(own, committed)| own == committed).count();
-        assert!(held as i64 <= end_offset, "node {n} drops committed records {end_offset}..{held}");
+    fn check_truncation(&self, n: usize, end_offset: i64) {
+        let local = self.nodes[n].disk.entries.iter();
+        let matched =
+            local.zip(&self.committed).take_while(|(local, committed)| local == committed).count();
+        assert!(
+            matched as i64 <= end_offset,
+            "node {n} drops committed records {end_offset}..{matched}"
+        );
     }
 
     /// Checks that the node's committed records agree with those of all other nodes.
     fn check_committed(&mut self, n: usize, offset: i64) {
         let node = &mut self.nodes[n];
-        assert!(offset > node.high_watermark, "the high watermark of {n} went back");
+        assert!(offset > node.high_watermark, "high watermark of node {n} should increase");
         assert!(offset <= node.disk.end_offset());
         node.high_watermark = offset;
-        let own = &node.disk.entries[..offset as usize];
-        let shared = own.len().min(self.committed.len());
-        assert_eq!(own[..shared], self.committed[..shared], "committed records differ");
-        self.committed.extend_from_slice(&own[shared..]);
+        let local = &node.disk.entries[..offset as usize];
+        let shared = local.len().min(self.committed.len());
+        assert_eq!(local[..shared], self.committed[..shared], "committed records differ");
+        self.committed.extend_from_slice(&local[shared..]);
     }
 
     fn send(&mut self, n: usize, id: RequestId, to: Peer, request: Request) {

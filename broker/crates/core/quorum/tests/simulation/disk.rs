@@ -32,7 +32,8 @@ impl Entry {
         if key.is_empty() {
             return Self { epoch, data, control: None };
         }
-        let control = Some(ControlRecord::decode(&key, &data).expect("a control record"));
+        let control =
+            Some(ControlRecord::decode(&key, &data).expect("control record should decode"));
         Self { epoch, data: Bytes::new(), control }
     }
 }
@@ -54,7 +55,7 @@ pub(crate) fn decode(mut bytes: Bytes) -> Vec<Entry> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
     pub election: ElectionState,
-    /// All entries from offset 0, those below the start only for the checks.
+    /// All entries from offset 0. Entries below the log start offset serve only the safety checks.
     pub entries: Vec<Entry>,
     pub start: i64,
     pub flushed: i64,
@@ -78,7 +79,7 @@ impl Disk {
         self.flushed = self.flushed.min(end);
     }
 
-    /// A snapshot of everything below the offset; the log then starts there.
+    /// Takes a snapshot at `end` and advances the log start offset to it.
     pub(crate) fn snapshot(&mut self, end: i64) {
         let epoch = self.entries[end as usize - 1].epoch;
         let bytes = encode(&self.entries[..end as usize]);
@@ -91,11 +92,11 @@ impl Disk {
     }
 
     pub(crate) fn install(&mut self, id: LogPosition) -> Vec<ControlRecord> {
-        let (partial, bytes) = self.partial.take().expect("a fetched snapshot");
+        let (partial, bytes) = self.partial.take().expect("a snapshot should have been fetched");
         assert_eq!(partial, id);
         let bytes = bytes.freeze();
         self.entries = decode(bytes.clone());
-        assert_eq!(self.end_offset(), id.offset, "a snapshot is complete");
+        assert_eq!(self.end_offset(), id.offset, "snapshot should be complete");
         self.start = id.offset;
         self.flushed = id.offset;
         self.snapshots = vec![(id, bytes)];
@@ -130,6 +131,9 @@ impl LogView for Disk {
     }
 
     fn snapshot_size(&self, id: LogPosition) -> Option<u64> {
-        self.snapshots.iter().find(|(known, _)| *known == id).map(|(_, bytes)| bytes.len() as u64)
+        self.snapshots
+            .iter()
+            .find(|(snapshot_id, _)| *snapshot_id == id)
+            .map(|(_, bytes)| bytes.len() as u64)
     }
 }

@@ -30,7 +30,7 @@ impl Fixture {
         self.step(Event::Response { id, response: Response::Fetch(response) })
     }
 
-    /// The first bytes of [`SNAPSHOT`], which has 100.
+    /// Responds with the first chunk of [`SNAPSHOT`], whose size is 100 bytes.
     fn respond_chunk(&mut self, id: RequestId, bytes: &'static [u8]) -> Vec<Action> {
         let response = FetchSnapshotResponse {
             error: ErrorCode::NONE,
@@ -73,7 +73,7 @@ impl Fixture {
 fn position(actions: &[Action]) -> i64 {
     match sent(actions) {
         Some((_, _, Request::FetchSnapshot(request))) => request.position,
-        other => panic!("no FetchSnapshot: {other:?}"),
+        other => panic!("expected a FetchSnapshot request, got {other:?}"),
     }
 }
 
@@ -89,7 +89,7 @@ fn only_one_fetch_is_in_flight_across_peers() {
 }
 
 #[test]
-fn a_voter_retries_the_leader_before_it_waits_for_another_peer() {
+fn voter_retries_leader_before_other_peers() {
     let mut fixture = Fixture::follower();
     let id = fixture.in_flight();
     assert_eq!(sent(&fixture.step(Event::Unreachable { id })), None);
@@ -121,7 +121,7 @@ fn observer_skips_failed_leader_in_bootstrap_servers() {
 }
 
 #[test]
-fn a_response_after_the_timeout_changes_nothing() {
+fn ignores_response_after_timeout() {
     for body in [DIVERGING, FetchBody::Snapshot(SNAPSHOT)] {
         let mut fixture = Fixture::follower();
         fixture.raft.config.timeouts.request_ms = 100;
@@ -136,7 +136,7 @@ fn a_response_after_the_timeout_changes_nothing() {
 }
 
 #[test]
-fn a_response_from_before_a_role_change_changes_nothing() {
+fn ignores_response_after_role_change() {
     for body in [DIVERGING, FetchBody::Snapshot(SNAPSHOT)] {
         let mut fixture = Fixture::follower();
         let late = fixture.in_flight();
@@ -149,7 +149,7 @@ fn a_response_from_before_a_role_change_changes_nothing() {
 }
 
 #[test]
-fn a_snapshot_never_replaces_records_that_are_committed() {
+fn rejects_snapshot_below_high_watermark() {
     let mut fixture = Fixture::follower();
     fixture.fetched(9, FetchBody::Records(Bytes::new()));
     let actions = fixture.fetched(9, FetchBody::Snapshot(LogPosition { offset: 8, ..SNAPSHOT }));
@@ -157,7 +157,7 @@ fn a_snapshot_never_replaces_records_that_are_committed() {
 }
 
 #[test]
-fn a_transfer_resumes_after_a_failed_request_and_after_a_lost_pre_vote() {
+fn resumes_transfer_after_failed_request_or_pre_vote() {
     let (mut fixture, id) = Fixture::amid_snapshot(0);
     let id = fixture.fetch_from_bootstrap(id);
     fixture.now += 20;
@@ -169,7 +169,7 @@ fn a_transfer_resumes_after_a_failed_request_and_after_a_lost_pre_vote() {
 }
 
 #[test]
-fn an_empty_chunk_ends_the_transfer() {
+fn aborts_transfer_on_empty_chunk() {
     let mut fixture = Fixture::follower();
     let (id, ..) = sent(&fixture.fetched(-1, FetchBody::Snapshot(SNAPSHOT))).unwrap();
     assert_eq!(fixture.respond_chunk(id, b""), []);
@@ -199,10 +199,10 @@ fn longer_fetch_timeout_tolerates_longer_stall() {
 }
 
 #[test]
-fn a_fetch_that_times_out_is_retried_with_fewer_bytes() {
+fn reduces_fetch_size_after_timeout() {
     let size = |actions: Vec<Action>| match sent(&actions) {
         Some((id, _, Request::Fetch(request))) => (id, request.max_bytes),
-        other => panic!("no Fetch: {other:?}"),
+        other => panic!("expected a Fetch request, got {other:?}"),
     };
     let mut fixture = Fixture::follower();
     fixture.raft.config.timeouts.request_ms = 100;

@@ -52,7 +52,7 @@ fn append(fixture: &mut Fixture, actions: &[Action]) -> Vec<Action> {
         Action::AppendControl { records, .. } => Some(records.clone()),
         _ => None,
     });
-    let records = records.expect("the voters are appended");
+    let records = records.expect("leader should append a voters record");
     fixture.log.epochs.pop();
     fixture.log.epochs.push((5, 12));
     let control = records.into_iter().map(|record| (11, record)).collect();
@@ -69,9 +69,16 @@ fn adding_a_voter_requires_catch_up_and_commit() {
     fetch(&mut fixture, 4, 11);
     let actions = fixture.step(Event::Request { token: Token(7), request: add(4) });
     let appended = append(&mut fixture, &actions);
-    assert!(fixture.raft.voters().by_id(NodeId(4)).is_some(), "in force before it is committed");
+    assert!(
+        fixture.raft.voters().by_id(NodeId(4)).is_some(),
+        "voter set should apply before commit"
+    );
     assert!(!appended.iter().any(|action| matches!(action, Action::Respond { .. })));
-    assert_eq!(error(fixture.send(add(5))), Some(ErrorCode::REQUEST_TIMED_OUT), "one at a time");
+    assert_eq!(
+        error(fixture.send(add(5))),
+        Some(ErrorCode::REQUEST_TIMED_OUT),
+        "concurrent changes should be rejected"
+    );
     fetch(&mut fixture, 2, 12);
     // Two of four voters are not a majority.
     assert_eq!(fixture.raft.high_watermark(), Some(11));
@@ -152,7 +159,7 @@ fn request_to_leader(fixture: &mut Fixture) -> RequestId {
         Action::Send { id, to: Peer::Node(NodeId(2)), .. } => Some(id),
         _ => None,
     });
-    sent.expect("a Fetch is sent")
+    sent.expect("node should send a request to the leader")
 }
 
 #[test]
@@ -182,7 +189,7 @@ fn broken_connection_does_not_trigger_election() {
 }
 
 #[test]
-fn a_voter_without_pre_votes_does_not_block_the_election() {
+fn skips_pre_vote_if_unsupported() {
     let mut fixture = Fixture::follower();
     fixture.now = 60_000;
     fixture.raft.connections.reset();

@@ -5,12 +5,12 @@ use crate::UpdateVoterRequest;
 
 /// Statically configured voters 1 to 3.
 fn static_voters() -> VoterHistory {
-    let named = |id| Voter {
+    let static_voter = |id| Voter {
         key: ReplicaKey { id: NodeId(id), directory: None },
         endpoints: vec![endpoint(id)],
         ..Voter::default()
     };
-    VoterHistory::new(VoterSet::new([named(1), named(2), named(3)]), 0)
+    VoterHistory::new(VoterSet::new([static_voter(1), static_voter(2), static_voter(3)]), 0)
 }
 
 /// A leader of static voters, which has committed a record of its epoch.
@@ -76,16 +76,16 @@ fn upgrade_requires_all_directory_ids() {
 }
 
 #[test]
-fn an_upgrade_puts_version_and_voters_into_the_log_together() {
+fn upgrade_appends_version_and_voters_atomically() {
     let mut fixture = leader();
     for id in [2, 3] {
         assert_eq!(report(&mut fixture, voter(id)), ErrorCode::NONE);
     }
-    let records = upgrade(&mut fixture).expect("all voters reported");
+    let records = upgrade(&mut fixture).expect("upgrade should append control records");
     let voters = VoterSet::new([voter(1), voter(2), voter(3)]);
     let expected = [ControlRecord::KraftVersion(1), ControlRecord::Voters(voters.clone())];
     assert_eq!(records, expected);
-    assert_eq!(upgrade(&mut fixture), None, "once");
+    assert_eq!(upgrade(&mut fixture), None, "a repeated upgrade should append nothing");
     append(&mut fixture, records);
     assert_eq!((fixture.raft.history().kraft_version(), fixture.raft.voters()), (1, &voters));
     fixture.fetch(2, 13, 5);
@@ -117,14 +117,14 @@ fn voter_must_report_a_new_directory_id() {
     report(&mut fixture, voter(2));
     report(&mut fixture, voter(3));
     let mut fetch = fetch_request(3, 5, 11, 5);
-    let elsewhere = ReplicaKey::new(NodeId(3), Uuid([99; 16]));
-    fetch.replica = Some(elsewhere);
+    let new_key = ReplicaKey::new(NodeId(3), Uuid([99; 16]));
+    fetch.replica = Some(new_key);
     fixture.now += 1;
     fixture.step(Event::Request { token: Token(8), request: Request::Fetch(fetch) });
     assert_eq!(fixture.raft.check_upgrade(1), Err(UpgradeError::Missing(vec![NodeId(3)])));
-    assert_eq!(report(&mut fixture, Voter { key: elsewhere, ..voter(3) }), ErrorCode::NONE);
-    let records = upgrade(&mut fixture).expect("all voters reported");
-    assert!(matches!(&records[1], ControlRecord::Voters(voters) if voters.contains(&elsewhere)));
+    assert_eq!(report(&mut fixture, Voter { key: new_key, ..voter(3) }), ErrorCode::NONE);
+    let records = upgrade(&mut fixture).expect("upgrade should append control records");
+    assert!(matches!(&records[1], ControlRecord::Voters(voters) if voters.contains(&new_key)));
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn reports_at(fixture: &mut Fixture, now: u64, error: ErrorCode) -> Option<Voter
 }
 
 #[test]
-fn a_static_voter_reports_to_each_leader_once() {
+fn static_voter_reports_once_per_leader() {
     let mut fixture = follower();
     assert_eq!(reports_at(&mut fixture, 100, ErrorCode::NONE), None);
     // Errors are retried and are not fatal.
