@@ -379,8 +379,8 @@ impl Driver {
             } else if let Some(pending) = self.pending.pop_front() {
                 let PendingBatch { base_offset, epoch, timestamp_ms, bytes, records } = pending;
                 self.snapshot_schedule.committed(bytes);
-                let kept = records.len() - usize::from(is_seeded(Bug::LoseRecordOfImage));
-                self.loader.load(base_offset, epoch, timestamp_ms, &records[..kept])?;
+                let record_count = records.len() - usize::from(is_seeded(Bug::LoseRecordOfImage));
+                self.loader.load(base_offset, epoch, timestamp_ms, &records[..record_count])?;
                 self.applied = base_offset + records.len() as i64;
             }
         }

@@ -71,9 +71,9 @@ async fn watch(
             Ok(probe) => probe.monitor(next.interval, next.limit).await,
             Err(error) => error,
         };
-        let was_silent = matches!(error, PeerError::Timeout(_));
-        next = LeaderProbe::retry(timeouts, was_silent);
-        if !was_silent {
+        let timed_out = matches!(error, PeerError::Timeout(_));
+        next = LeaderProbe::retry(timeouts, timed_out);
+        if !timed_out {
             continue;
         }
         let Some(commands) = commands.upgrade() else { return };
@@ -118,7 +118,7 @@ mod tests {
         Leadership { epoch: Epoch(1), leader: Some(NodeId(id)), endpoint: Some(endpoint) }
     }
 
-    fn silent(command: Option<Command>) -> i32 {
+    fn unresponsive_node(command: Option<Command>) -> i32 {
         match command {
             Some(Command::PeerEvent(Event::Unresponsive { node })) => node.0,
             other => panic!("{other:?}"),
@@ -131,19 +131,19 @@ mod tests {
         let dialer: Arc<dyn Dialer> = Arc::new(MockDialer { accepted: Some(accepted) });
         let (commands, mut receiver) = mpsc::channel(8);
         let (lead, leadership) = watch::channel(led_by(2));
-        let silence = LeaderProbe::first(&Timeouts::default()).limit;
+        let probe_timeout = LeaderProbe::first(&Timeouts::default()).limit;
         let started = Instant::now();
         start(&dialer, NodeId(1), Timeouts::default(), leadership, commands.downgrade());
-        assert_eq!(silent(receiver.recv().await), 2);
-        assert!(started.elapsed() >= silence && started.elapsed() < silence * 2);
-        let again = Instant::now();
-        assert_eq!(silent(receiver.recv().await), 2);
-        assert!(again.elapsed() < silence);
+        assert_eq!(unresponsive_node(receiver.recv().await), 2);
+        assert!(started.elapsed() >= probe_timeout && started.elapsed() < probe_timeout * 2);
+        let retry_started = Instant::now();
+        assert_eq!(unresponsive_node(receiver.recv().await), 2);
+        assert!(retry_started.elapsed() < probe_timeout);
         lead.send_replace(led_by(3));
-        assert_eq!(silent(receiver.recv().await), 3);
+        assert_eq!(unresponsive_node(receiver.recv().await), 3);
         lead.send_replace(led_by(1));
-        let waited = timeout(silence * 10, receiver.recv()).await;
-        assert!(waited.is_err(), "this node leads");
+        let waited = timeout(probe_timeout * 10, receiver.recv()).await;
+        assert!(waited.is_err(), "the leader should not probe itself");
     }
 
     #[tokio::test(start_paused = true)]

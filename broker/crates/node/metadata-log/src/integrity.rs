@@ -94,9 +94,9 @@ impl Segments {
             return Err(MetadataLoss::NoSnapshot { file, start });
         }
         let end = self.end.offset.max(snapshot_end);
-        let required = watermark.map_or(0, |known| known.required_end(epoch, self.bytes));
+        let required = watermark.map_or(0, |stored| stored.required_end(epoch, self.bytes));
         // Only a current watermark shows that the records above it were never synced.
-        let is_unknown = watermark.is_none_or(|known| known.is_stale(self.bytes));
+        let is_unknown = watermark.is_none_or(|stored| stored.is_stale(self.bytes));
         let is_corrupt = |invalid: &InvalidBatch| invalid.is_corruption && is_unknown;
         match &self.invalid {
             Some(invalid) if end < required || is_corrupt(invalid) => Err(MetadataLoss::Corrupt {
@@ -144,7 +144,7 @@ impl Segments {
         Ok(())
     }
 
-    /// The checksum covers neither the offset nor the epoch of a batch.
+    /// Validates the next batch, including its offset and epoch, which the checksum does not cover.
     fn next_batch(&self, bytes: &Bytes, newest: Option<Epoch>) -> Result<BatchHeader, BatchError> {
         let batch = RecordBatch::parse(bytes)?;
         batch.verify()?;

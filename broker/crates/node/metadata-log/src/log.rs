@@ -49,7 +49,7 @@ impl MetadataLog {
             }
         }
         let newest = snapshots.last().map(|(id, _)| *id);
-        let known = check(options, &dir, newest)?;
+        let stored = check(options, &dir, newest)?;
         let log = Log::open(&disk, open_options(options, &dir))?;
         let end = end_of(&log, newest);
         if let Some(newest) = newest
@@ -62,9 +62,9 @@ impl MetadataLog {
         let synced = end_of(&log, newest);
         log.flush(synced.offset)?;
         // Later updates are not synced, so this watermark must cover the entire current log.
-        let known = Watermark { committed: known.committed, synced, closed_bytes: 0 };
+        let stored = Watermark { committed: stored.committed, synced, closed_bytes: 0 };
         let directory = options.quorum.directory;
-        let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, known)?;
+        let watermark = WatermarkFile::create(disk.as_ref(), &options.dir, directory, stored)?;
         let mut metadata = Self { disk, dir, log, snapshots, incoming: None, watermark };
         metadata.remove_obsolete_snapshots()?;
         Ok(metadata)
@@ -227,7 +227,7 @@ impl MetadataLog {
     /// Registers a newly written snapshot.
     pub(super) fn add_snapshot(&mut self, id: LogPosition) -> Result<(), MetadataError> {
         let size = size_of(self.disk.as_ref(), &self.dir, id)?;
-        self.snapshots.retain(|(known, _)| *known != id);
+        self.snapshots.retain(|(stored, _)| *stored != id);
         self.snapshots.push((id, size));
         self.snapshots.sort_unstable_by_key(|(id, _)| (id.offset, id.epoch));
         // A fetched snapshot may have been installed while this one was written.
@@ -326,7 +326,7 @@ fn open_options(options: &MetadataOptions, dir: &Path) -> OpenOptions {
     }
 }
 
-/// The metadata log has no gaps, unlike a compacted one, and no checksum covers a batch's offset.
+/// Rejects offset gaps. The metadata log is not compacted, and checksums do not cover offsets.
 fn check_contiguous(records: &Bytes, mut end: i64) -> Result<(), AppendError> {
     if is_seeded(Bug::FetchMetadataTwice) {
         return Ok(());
@@ -391,6 +391,6 @@ impl LogView for MetadataLog {
     }
 
     fn snapshot_size(&self, id: LogPosition) -> Option<u64> {
-        self.snapshots.iter().find(|(known, _)| *known == id).map(|(_, size)| *size)
+        self.snapshots.iter().find(|(stored, _)| *stored == id).map(|(_, size)| *size)
     }
 }

@@ -64,13 +64,17 @@ impl QuorumClient {
             Request::Fetch(request) => {
                 let request = fetch::request(request);
                 let response = self
-                    .bounded(to, self.fetches.call_in(to, fetch::VERSIONS, request, limit))
+                    .with_fetch_timeout(
+                        to,
+                        self.fetches.call_in(to, fetch::VERSIONS, request, limit),
+                    )
                     .await;
                 response.map(|response| fetch::response(response, &self.listener))
             }
             Request::FetchSnapshot(request) => {
                 let request = fetch_snapshot::request(request);
-                let response = self.bounded(to, self.fetches.call(to, request, limit)).await;
+                let response =
+                    self.with_fetch_timeout(to, self.fetches.call(to, request, limit)).await;
                 response.map(|response| fetch_snapshot::response(response, &self.listener))
             }
             Request::AddVoter(request) => {
@@ -91,7 +95,7 @@ impl QuorumClient {
 
     /// Applies the request timeout to a fetch. The core then retries with a smaller fetch, so the
     /// connection is closed to keep the retry from queuing behind the abandoned response.
-    async fn bounded<T>(
+    async fn with_fetch_timeout<T>(
         &self,
         to: &PeerAddress,
         call: impl Future<Output = Result<T, PeerError>>,

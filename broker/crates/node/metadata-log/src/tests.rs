@@ -38,7 +38,7 @@ fn registration(incarnation: u8) -> Request {
     features.extend(
         barnabas_metadata::feature::FEATURES
             .iter()
-            .map(|known| feature(known.name, known.min_level, known.max_level)),
+            .map(|supported| feature(supported.name, supported.min_level, supported.max_level)),
     );
     Request::BrokerRegistration(BrokerRegistrationRequest {
         broker_id: 1,
@@ -137,7 +137,7 @@ fn real(dir: &tempfile::TempDir) -> (Arc<dyn Disk>, PathBuf) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn metadata_survives_restarts_and_the_epoch_grows() {
+async fn restart_keeps_metadata_and_bumps_epoch() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     let running = RunningNode::start(options(Arc::clone(&disk), &path), 1).await;
@@ -171,7 +171,7 @@ async fn restarts_from_snapshot() {
         let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         names.filter(|name| name.ends_with(".checkpoint")).collect()
     };
-    assert!(!names().is_empty(), "a snapshot was written");
+    assert!(!names().is_empty(), "a snapshot should be written");
     let running = RunningNode::start(small(disk), 2).await;
     assert_eq!(running.stop().await.len(), 200);
 }
@@ -194,7 +194,7 @@ async fn busy_broker_does_not_block_quorum() {
         seen.extend(published.changes.topics.into_keys());
         topics = published.image.topics.len();
     }
-    assert_eq!(seen.len(), 200, "no change is left out");
+    assert_eq!(seen.len(), 200, "every change should be published");
     link.shut_down().await;
 }
 
@@ -268,7 +268,7 @@ fn bootstrap_checkpoint_round_trips() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bootstrap_snapshot_without_voters_keeps_the_static_voters_and_supplies_the_records() {
+async fn keeps_static_voters_if_bootstrap_snapshot_has_none() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     let records = bootstrap_records(MetadataVersion::LATEST_PRODUCTION);
@@ -282,7 +282,7 @@ async fn a_bootstrap_snapshot_without_voters_keeps_the_static_voters_and_supplie
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dynamic_quorum_of_one_starts_from_its_formatted_voters() {
+async fn starts_dynamic_quorum_from_formatted_voters() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     let mut dynamic = options(Arc::clone(&disk), &path);

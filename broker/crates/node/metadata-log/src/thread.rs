@@ -485,10 +485,10 @@ impl ThreadState {
         let next_offset = self.driver.log.end().offset + i64::from(open);
         let image = self.driver.image().as_ref().clone();
         // A registration from before startup belongs to a previous incarnation.
-        let ended = self.options.local_broker.filter(|id| {
+        let restarted_broker = self.options.local_broker.filter(|id| {
             image.cluster.broker(*id).is_some_and(|broker| broker.epoch < self.first_offset)
         });
-        let mut controller = Controller::new(config, image, next_offset, now_ms, ended);
+        let mut controller = Controller::new(config, image, next_offset, now_ms, restarted_broker);
         let records = controller.activate()?;
         self.controller = Some(controller);
         self.report_active(true);
@@ -606,10 +606,10 @@ async fn written(
     }
 }
 
-fn send_if_changed<T: PartialEq>(shown: &watch::Sender<T>, now: T) {
-    shown.send_if_modified(|shown| {
-        let changed = *shown != now;
-        *shown = now;
+fn send_if_changed<T: PartialEq>(sender: &watch::Sender<T>, now: T) {
+    sender.send_if_modified(|value| {
+        let changed = *value != now;
+        *value = now;
         changed
     });
 }

@@ -76,11 +76,11 @@ impl Watermark {
         watermark
     }
 
-    /// Whether `content` can be a mix of two lines of this directory.
+    /// Whether `content` could be a partially overwritten watermark of this directory.
     fn is_torn(content: &[u8], directory: Uuid) -> bool {
         let line = Self::default().render(directory);
-        let fits = |(found, usual): (&u8, u8)| {
-            *found == usual || (found.is_ascii_hexdigit() && usual.is_ascii_hexdigit())
+        let fits = |(found, expected): (&u8, u8)| {
+            *found == expected || (found.is_ascii_hexdigit() && expected.is_ascii_hexdigit())
         };
         content.len() == line.len()
             && content.starts_with(format!("0 {directory} ").as_bytes())

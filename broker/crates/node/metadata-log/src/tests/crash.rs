@@ -52,7 +52,7 @@ async fn submit_with_retry(link: &MetadataLink, request: Request) -> Option<Cont
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_acknowledged_topic_survives_a_power_cut_at_any_step() {
+async fn acknowledged_topics_survive_power_loss() {
     let baseline = SimDisk::new(1);
     let all = workload(&baseline, u64::MAX).await;
     assert_eq!(all.len(), 5);
@@ -69,11 +69,11 @@ async fn an_acknowledged_topic_survives_a_power_cut_at_any_step() {
         }
         lost_something |= found.len() < all.len();
     }
-    assert!(lost_something, "the crashes hit the workload");
+    assert!(lost_something, "at least one crash should interrupt the workload");
 }
 
 #[test]
-fn a_fetched_snapshot_replaces_a_longer_log_of_an_earlier_epoch() {
+fn fetched_snapshot_replaces_divergent_log() {
     let disk = SimDisk::new(1);
     let options = options(Arc::new(disk.clone()), Path::new("/metadata"));
     let mut log = MetadataLog::open(&options).unwrap();

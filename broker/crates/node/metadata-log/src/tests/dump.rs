@@ -5,7 +5,7 @@ use std::process::Command;
 use super::*;
 
 fn dump(file: &Path) -> String {
-    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS is the directory of Kafka's jars");
+    let libs = std::env::var("KAFKA_LIBS").expect("KAFKA_LIBS should name Kafka's jar directory");
     let output = Command::new("java")
         .args(["-cp", &format!("{libs}/*"), "org.apache.kafka.tools.DumpLogSegments"])
         .args(["--cluster-metadata-decoder", "--files"])
@@ -19,7 +19,7 @@ fn dump(file: &Path) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Java and the jars of Apache Kafka"]
-async fn kafka_reads_our_log_and_our_snapshots() {
+async fn kafka_reads_log_and_snapshots() {
     let dir = tempfile::tempdir().unwrap();
     let (disk, path) = real(&dir);
     write_bootstrap(disk.as_ref(), &path, bootstrap_records(MetadataVersion::LATEST_PRODUCTION))

@@ -50,7 +50,7 @@ impl Follower {
         }))
     }
 
-    /// The first 10 bytes of a snapshot.
+    /// Responds with the first 10 bytes of a snapshot.
     fn fetched_chunk(&mut self, epoch: i32) {
         let bytes = snapshot_bytes(at(20, 1));
         let response = FetchSnapshotResponse {
@@ -70,7 +70,7 @@ fn leadership(epoch: i32) -> Leadership {
 }
 
 #[test]
-fn a_failed_append_of_fetched_records_is_fatal() {
+fn fails_on_follower_append_error() {
     for kind in [FaultKind::Io, FaultKind::Full] {
         let mut follower = Follower::start();
         follower.disk.inject(Fault { operation: "write", path: ".log", after: 0, times: 1, kind });
@@ -80,7 +80,7 @@ fn a_failed_append_of_fetched_records_is_fatal() {
 }
 
 #[test]
-fn an_invalid_batch_is_fetched_again() {
+fn refetches_invalid_batch() {
     let mut follower = Follower::start();
     let mut corrupt = one_batch(0, 1).to_vec();
     corrupt[30] ^= 1;
@@ -93,7 +93,7 @@ fn an_invalid_batch_is_fetched_again() {
 }
 
 #[test]
-fn an_abandoned_transfer_leaves_no_file() {
+fn deletes_abandoned_partial_snapshot() {
     let mut follower = Follower::start();
     follower.fetched(1, FetchBody::Snapshot(at(20, 1))).unwrap();
     follower.fetched_chunk(1);

@@ -43,14 +43,14 @@ pub(super) fn files(disk: &SimDisk, suffix: &str) -> Vec<PathBuf> {
     names.filter(|name| name.ends_with(suffix)).map(|name| dir.join(name)).collect()
 }
 
-/// Segments hold ten batches.
-fn small(disk: &SimDisk) -> MetadataOptions {
+/// Options with ten batches per segment.
+fn small_segments(disk: &SimDisk) -> MetadataOptions {
     let segment_bytes = 10 * one_batch(0, 1).len() as u64;
     MetadataOptions { segment_bytes, ..options(Arc::new(disk.clone()), Path::new(ROOT)) }
 }
 
 fn open(disk: &SimDisk) -> Result<MetadataLog, MetadataError> {
-    MetadataLog::open(&small(disk))
+    MetadataLog::open(&small_segments(disk))
 }
 
 fn enter_epoch(log: &MetadataLog, epoch: i32) -> Result<(), MetadataError> {
@@ -84,7 +84,7 @@ fn synced(count: i64) -> (SimDisk, MetadataLog) {
     (disk, log)
 }
 
-fn rejection(disk: &SimDisk) -> String {
+fn open_error(disk: &SimDisk) -> String {
     let error = open(disk).unwrap_err();
     assert!(matches!(error, MetadataError::Lost { .. }), "{error}");
     error.to_string()
@@ -134,7 +134,7 @@ fn workload(disk: &SimDisk, committed: &mut i64) -> Result<(), MetadataError> {
 }
 
 #[test]
-fn every_state_that_a_crash_leaves_is_recovered() {
+fn recovers_from_every_crash_point() {
     let baseline = SimDisk::new(0);
     workload(&baseline, &mut 0).unwrap();
     for crash_at in 1..baseline.operations() {
@@ -151,14 +151,14 @@ fn every_state_that_a_crash_leaves_is_recovered() {
 }
 
 #[test]
-fn a_log_whose_start_no_snapshot_covers_is_rejected() {
+fn rejects_log_start_without_snapshot() {
     let (disk, mut log) = synced(25);
     take_snapshot(&mut log, at(5, 1)).unwrap();
     take_snapshot(&mut log, at(22, 1)).unwrap();
     log.clean(0, -1, 1).unwrap();
     remove_watermark(&disk);
     disk.remove_file(&files(&disk, ".checkpoint")[0]).unwrap();
-    let message = rejection(&disk);
+    let message = open_error(&disk);
     assert!(message.contains("00000000000000000020.log"), "{message}");
     assert!(message.contains("docs/metadata-recovery.md"), "{message}");
 }
@@ -171,7 +171,7 @@ fn rejects_bit_flip_in_synced_records_without_truncating() {
         let segment = files(&disk, ".log").remove(0);
         // The lowest bit could turn the first batch's epoch into an equally plausible one.
         disk.flip_bit(&segment, position, 1);
-        let message = rejection(&disk);
+        let message = open_error(&disk);
         assert!(message.contains("00000000000000000000.log is corrupt"), "{message}");
         assert_eq!(disk.metadata(&segment).unwrap().unwrap().size, size);
     }
@@ -183,7 +183,7 @@ fn rejects_corrupt_uncommitted_tail_after_clean_shutdown() {
     enter_epoch(&log, 2).unwrap();
     log.close(Some(1)).unwrap();
     disk.flip_bit(&files(&disk, ".log")[0], log.size() - 1, 0);
-    assert!(rejection(&disk).contains("offset 2"));
+    assert!(open_error(&disk).contains("offset 2"));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn distinguishes_corruption_from_torn_write_without_watermark() {
     let segment = files(&disk, ".log").remove(0);
     let second = one_batch(0, 1).len();
     disk.flip_bit(&segment, second as u64 + 30, 0);
-    assert!(rejection(&disk).contains("offset 1"));
+    assert!(open_error(&disk).contains("offset 1"));
     let file = disk.open(&segment, OpenMode::Write).unwrap();
     file.write_at(&[IoSlice::new(&vec![0; 512 - second])], second as u64).unwrap();
     assert_eq!(open(&disk).unwrap().end().offset, 1);
@@ -227,16 +227,16 @@ fn ignores_unreadable_or_foreign_watermark() {
         assert_eq!(open(&disk).unwrap().end().offset, 8);
         inject(&disk);
         corrupt_batch(&disk, 1);
-        assert!(rejection(&disk).contains("offset 1"));
+        assert!(open_error(&disk).contains("offset 1"));
     }
 }
 
 #[test]
-fn a_torn_watermark_lets_a_torn_tail_be_truncated() {
+fn truncates_torn_tail_with_torn_watermark() {
     let (disk, log) = synced(3);
     append(&log, 3, 1).unwrap();
     corrupt_batch(&disk, 4);
-    // A digit of the committed offset that the checksum does not match.
+    // Change a digit of the committed offset to invalidate the checksum.
     overwrite_watermark(&disk, 30, b"7");
     assert_eq!(open(&disk).unwrap().end().offset, 4);
 }
@@ -252,7 +252,7 @@ fn stale_watermark_does_not_hide_corruption() {
     assert_eq!(open(&disk.restart(CrashKind::Kill, 0)).unwrap().end().offset, 8);
     let disk = disk.restart(CrashKind::Kill, 0);
     corrupt_batch(&disk, 5);
-    assert!(rejection(&disk).contains("offset 5"));
+    assert!(open_error(&disk).contains("offset 5"));
 }
 
 #[test]
@@ -263,43 +263,46 @@ fn startup_watermark_survives_power_loss() {
         let _log = open(&disk).unwrap();
         let disk = disk.restart(CrashKind::Power, seed);
         corrupt_batch(&disk, 7);
-        assert!(rejection(&disk).contains("offset 7"), "{seed}");
+        assert!(open_error(&disk).contains("offset 7"), "{seed}");
     }
 }
 
 #[test]
-fn a_missing_segment_is_rejected() {
+fn rejects_missing_segment() {
     for missing in 0..3 {
         let (disk, _) = synced(25);
         disk.remove_file(&files(&disk, ".log")[missing]).unwrap();
-        assert!(rejection(&disk).contains(METADATA_DIR));
+        assert!(open_error(&disk).contains(METADATA_DIR));
     }
 }
 
 #[test]
-fn only_a_broker_starts_over_when_the_whole_log_is_gone() {
+fn allows_deleted_log_only_on_broker() {
     let (disk, log) = synced(3);
     disk.remove_dir(&log.dir).unwrap();
-    assert!(rejection(&disk).contains("was synced up to offset 3"));
-    let mut broker = small(&disk);
+    assert!(open_error(&disk).contains("was synced up to offset 3"));
+    let mut broker = small_segments(&disk);
     broker.quorum.is_controller = false;
     assert_eq!(MetadataLog::open(&broker).unwrap().end().offset, 0);
 }
 
 #[test]
-fn only_a_voter_among_several_needs_its_quorum_state() {
+fn requires_quorum_state_only_with_multiple_voters() {
     let (disk, _) = synced(3);
     disk.remove_file(&files(&disk, "quorum-state")[0]).unwrap();
-    let mut several = small(&disk);
+    let mut multi_voter = small_segments(&disk);
     let other = Voter { key: ReplicaKey { id: NodeId(2), directory: None }, ..Voter::default() };
-    several.static_voters = several.static_voters.with(other);
-    let message = Driver::start(&mut several, None).unwrap_err().to_string();
+    multi_voter.static_voters = multi_voter.static_voters.with(other);
+    let message = Driver::start(&mut multi_voter, None).unwrap_err().to_string();
     assert!(message.contains("quorum-state is missing"), "{message}");
-    assert_eq!(Driver::start(&mut small(&disk), None).unwrap().raft.leading(), Some(Epoch(2)));
+    assert_eq!(
+        Driver::start(&mut small_segments(&disk), None).unwrap().raft.leading(),
+        Some(Epoch(2))
+    );
 }
 
 #[test]
-fn a_snapshot_that_is_installed_twice_stays() {
+fn snapshot_install_is_idempotent() {
     let (disk, mut log) = synced(3);
     install(&mut log, at(20, 1)).unwrap();
     install(&mut log, at(20, 1)).unwrap();
@@ -318,7 +321,7 @@ fn discards_corrupt_fetched_snapshot() {
 }
 
 #[test]
-fn a_snapshot_that_finishes_after_a_newer_one_was_installed_is_deleted() {
+fn deletes_snapshot_superseded_during_write() {
     let (disk, mut log) = synced(8);
     install(&mut log, at(20, 1)).unwrap();
     take_snapshot(&mut log, at(8, 1)).unwrap();
@@ -341,7 +344,7 @@ fn retention_reads_only_snapshot_header_and_tolerates_corruption() {
 }
 
 #[test]
-fn a_snapshot_that_cannot_be_written_leaves_no_file() {
+fn deletes_partial_snapshot_after_write_error() {
     let (disk, mut log) = synced(8);
     let kind = FaultKind::Full;
     disk.inject(Fault { operation: "write", path: ".part", after: 1, times: 1, kind });
