@@ -114,7 +114,7 @@ impl Decoder {
         let pieces = bytes.utf8_chunks().flat_map(|chunk| {
             [chunk.valid(), if chunk.invalid().is_empty() { "" } else { REPLACEMENT }]
         });
-        // The text may be sent back, so it must not outgrow what a message can carry.
+        // The text may be echoed in a response, so cap it at the maximum string length.
         let size = pieces.clone().map(str::len).sum::<usize>().min(MAX_STRING);
         self.charge(size)?;
         let mut text = String::with_capacity(size);

@@ -17,7 +17,7 @@ impl ErrorCounts {
             self.successes += 1;
             return;
         }
-        match self.failures.iter_mut().find(|(known, _)| *known == code) {
+        match self.failures.iter_mut().find(|(existing, _)| *existing == code) {
             Some((_, count)) => *count += 1,
             None => self.failures.push((code, 1)),
         }

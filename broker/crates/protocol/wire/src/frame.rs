@@ -114,6 +114,6 @@ fn finish(mut encoder: Encoder) -> Result<Frame, EncodeError> {
     let size = encoder.total_len() - 4;
     let size = i32::try_from(size).map_err(|_| EncodeError::Length(size))?;
     encoder.patch_i32(0, size);
-    let (bytes, cuts) = encoder.into_parts();
-    Ok(Frame { bytes, gaps: cuts })
+    let (bytes, gaps) = encoder.into_parts();
+    Ok(Frame { bytes, gaps })
 }

@@ -62,7 +62,7 @@ impl FrameBuffer {
 
     /// Returns the next complete frame, without its size prefix.
     pub fn next_frame(&mut self) -> Result<Option<Bytes>, FrameError> {
-        let Some(size) = self.announced()? else {
+        let Some(size) = self.announced_size()? else {
             return Ok(None);
         };
         if self.buffer.len() < 4 + size {
@@ -74,7 +74,7 @@ impl FrameBuffer {
 
     /// Whether [`FrameBuffer::next_frame`] has something to return.
     pub fn has_frame(&self) -> bool {
-        match self.announced() {
+        match self.announced_size() {
             Ok(size) => size.is_some_and(|size| self.buffer.len() >= 4 + size),
             Err(_) => true,
         }
@@ -92,12 +92,12 @@ impl FrameBuffer {
 
     /// Size of the frame that is arriving, if that is known and allowed.
     pub fn frame_size(&self) -> Option<usize> {
-        self.announced().ok().flatten()
+        self.announced_size().ok().flatten()
     }
 
     /// The spare capacity for the next read.
     pub fn spare_capacity(&mut self) -> impl BufMut {
-        let (missing, limit) = match self.announced() {
+        let (missing, limit) = match self.announced_size() {
             Ok(Some(size)) => {
                 let missing = (4 + size).saturating_sub(self.buffer.len()).max(1);
                 // Stop at the end of a large frame, so that its buffer is freed with it.
@@ -121,7 +121,7 @@ impl FrameBuffer {
         }
     }
 
-    fn announced(&self) -> Result<Option<usize>, FrameError> {
+    fn announced_size(&self) -> Result<Option<usize>, FrameError> {
         let Some(size) = self.buffer.first_chunk::<4>() else {
             return Ok(None);
         };
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_come_out_whole_and_in_order() {
+    fn returns_complete_frames_in_order() {
         let mut buffer = buffer(b"\0\0\0\x08abcdefgh\0\0\0\x09123456789\0\0");
         assert_eq!(buffer.next_frame(), Ok(Some(Bytes::from_static(b"abcdefgh"))));
         assert_eq!(buffer.next_frame(), Ok(Some(Bytes::from_static(b"123456789"))));
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announced_frame_reserves_little() {
+    fn bounds_preallocation_for_large_frame() {
         let mut buffer = FrameBuffer::for_requests(200 << 20, false);
         buffer.buffer.extend_from_slice(&(100i32 << 20).to_be_bytes());
         for _ in 0..10 {
@@ -196,7 +196,7 @@ mod tests {
             fill(&mut buffer, &mut arriving);
             if let Some(frame) = buffer.next_frame().unwrap() {
                 assert_eq!(frame.len(), 1 << 20);
-                assert!(!buffer.is_partial(), "the next frame shares the buffer");
+                assert!(!buffer.is_partial(), "the next frame should not share the buffer");
                 frames += 1;
             }
         }

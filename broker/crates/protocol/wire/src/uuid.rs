@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn text_reads_back() {
+    fn text_round_trips() {
         for bytes in [[0; 16], [0xff; 16], [0x5a; 16], *b"0123456789abcdef"] {
             assert_eq!(Uuid(bytes).to_string().parse(), Ok(Uuid(bytes)));
         }

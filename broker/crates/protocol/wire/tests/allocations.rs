@@ -56,11 +56,11 @@ fn decode_frame<R: Request>(version: i16, request: &R) -> (R, usize) {
         let request = R::decode(&mut decoder, header.api_version).unwrap();
         (request, count(&region))
     };
-    (decode().0, least(|| decode().1))
+    (decode().0, min_allocations(|| decode().1))
 }
 
 fn encode_frame<M: Message>(key: ApiKey, version: i16, response: &M) -> usize {
-    least(|| {
+    min_allocations(|| {
         let region = Region::new(ALLOCATOR);
         let frame = encode_response(key, version, 1, response).unwrap();
         let allocations = count(&region);
@@ -69,8 +69,8 @@ fn encode_frame<M: Message>(key: ApiKey, version: i16, response: &M) -> usize {
     })
 }
 
-/// Other threads of the test harness allocate now and then.
-fn least(measure: impl Fn() -> usize) -> usize {
+/// The minimum of ten measurements, because test harness threads occasionally allocate too.
+fn min_allocations(measure: impl Fn() -> usize) -> usize {
     (0..10).map(|_| measure()).min().unwrap()
 }
 

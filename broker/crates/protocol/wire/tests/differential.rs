@@ -52,8 +52,8 @@ macro_rules! compare {
     (StreamsGroupDescribeRequest) => {};
     (StreamsGroupHeartbeatRequest) => {};
     ($request:ident) => {
-        agree::<api::$request, peer::$request>();
-        agree::<
+        assert_codecs_agree::<api::$request, peer::$request>();
+        assert_codecs_agree::<
             <api::$request as Request>::Response,
             <peer::$request as peer_protocol::Request>::Response,
         >();
@@ -63,11 +63,17 @@ macro_rules! compare {
 #[test]
 fn messages_match_independent_codec() {
     barnabas_wire::for_each_request!(visit);
-    agree::<consumer_protocol::ConsumerProtocolSubscription, peer::ConsumerProtocolSubscription>();
-    agree::<consumer_protocol::ConsumerProtocolAssignment, peer::ConsumerProtocolAssignment>();
+    assert_codecs_agree::<
+        consumer_protocol::ConsumerProtocolSubscription,
+        peer::ConsumerProtocolSubscription,
+    >();
+    assert_codecs_agree::<
+        consumer_protocol::ConsumerProtocolAssignment,
+        peer::ConsumerProtocolAssignment,
+    >();
 }
 
-fn agree<M, P>()
+fn assert_codecs_agree<M, P>()
 where
     M: Message + Arbitrary + PartialEq + Debug,
     P: peer_protocol::Message + peer_protocol::Encodable + peer_protocol::Decodable + Debug,
@@ -84,10 +90,14 @@ where
             let mut rest = bytes.clone();
             let theirs = P::decode(&mut rest, version).expect(&context);
             assert!(rest.is_empty(), "{} bytes left: {context}", rest.len());
-            let mut again = BytesMut::new();
-            theirs.encode(&mut again, version).expect(&context);
-            assert_eq!(bytes, again, "{context}\n{theirs:?}");
-            assert_eq!(decode::<M>(again.freeze(), version).as_ref(), Ok(&message), "{context}");
+            let mut reencoded = BytesMut::new();
+            theirs.encode(&mut reencoded, version).expect(&context);
+            assert_eq!(bytes, reencoded, "{context}\n{theirs:?}");
+            assert_eq!(
+                decode::<M>(reencoded.freeze(), version).as_ref(),
+                Ok(&message),
+                "{context}"
+            );
         }
     }
 }
@@ -116,9 +126,9 @@ fn request_header(header: &RequestHeader, header_version: i16) {
     let ours = bytes.clone();
     let theirs = peer::RequestHeader::decode(&mut bytes, header_version).unwrap();
     assert!(bytes.is_empty(), "{header:?}");
-    let mut again = BytesMut::new();
-    theirs.encode(&mut again, header_version).unwrap();
-    assert_eq!(ours, again);
+    let mut reencoded = BytesMut::new();
+    theirs.encode(&mut reencoded, header_version).unwrap();
+    assert_eq!(ours, reencoded);
 }
 
 fn response_header(key: ApiKey, version: i16, header_version: i16) {

@@ -82,14 +82,14 @@ fn invalid_utf8_is_replaced_in_text_and_rejected_in_names() {
         };
         let mut encoder = Encoder::new();
         header.encode(&mut encoder).unwrap();
-        replaced(&encoder.into_bytes())
+        with_invalid_utf8(&encoder.into_bytes())
     };
     for version in [4, 18] {
         let header = RequestHeader::decode(&mut Decoder::new(latin(version))).unwrap();
         assert_eq!(header.client_id.as_deref(), Some("K\u{fffd}ln"));
     }
     let rack = FetchRequest { rack_id: "K*ln".into(), ..FetchRequest::default() };
-    let rack: FetchRequest = decode(replaced(&encode(&rack, 13)), 13).unwrap();
+    let rack: FetchRequest = decode(with_invalid_utf8(&encode(&rack, 13)), 13).unwrap();
     assert_eq!(rack.rack_id, "K\u{fffd}ln");
     let partition = offset_commit::OffsetCommitRequestPartition {
         committed_metadata: Some("K*ln".into()),
@@ -100,25 +100,25 @@ fn invalid_utf8_is_replaced_in_text_and_rejected_in_names() {
         ..Default::default()
     };
     let commit = OffsetCommitRequest { topics: vec![topic], ..Default::default() };
-    let commit: OffsetCommitRequest = decode(replaced(&encode(&commit, 8)), 8).unwrap();
+    let commit: OffsetCommitRequest = decode(with_invalid_utf8(&encode(&commit, 8)), 8).unwrap();
     let note = commit.topics[0].partitions[0].committed_metadata.as_deref();
     assert_eq!(note, Some("K\u{fffd}ln"));
     let topic = fetch::FetchTopic { topic: "K*ln".into(), ..Default::default() };
     let topic = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
-    let rejected = decode::<FetchRequest>(replaced(&encode(&topic, 12)), 12);
+    let rejected = decode::<FetchRequest>(with_invalid_utf8(&encode(&topic, 12)), 12);
     assert_eq!(rejected, Err(DecodeError::Utf8));
 }
 
 #[test]
-fn replaced_text_can_be_sent_back() {
+fn replaced_text_fits_string_limit() {
     let long = FetchRequest { rack_id: "*".repeat(32_767), ..FetchRequest::default() };
-    let long: FetchRequest = decode(replaced(&encode(&long, 13)), 13).unwrap();
-    assert_eq!(long.rack_id.len(), 32_766, "whole characters");
+    let long: FetchRequest = decode(with_invalid_utf8(&encode(&long, 13)), 13).unwrap();
+    assert_eq!(long.rack_id.len(), 32_766, "should truncate at a character boundary");
     encode(&long, 13);
 }
 
 /// Replaces every `*` with a Latin-1 letter that is invalid in UTF-8.
-fn replaced(bytes: &[u8]) -> Bytes {
+fn with_invalid_utf8(bytes: &[u8]) -> Bytes {
     bytes.iter().map(|byte| if *byte == b'*' { 0xf6 } else { *byte }).collect()
 }
 
@@ -155,7 +155,7 @@ fn rejects_null_in_non_nullable_version() {
     let expected = EncodeError::Null { message: "MetadataRequestTopic", field: "name", version: 9 };
     assert_eq!(request.encode(&mut Encoder::new(), 9), Err(expected));
     assert_eq!(request.encode(&mut Encoder::new(), 12), Ok(()));
-    // Name of the only topic null, in version 9 (compact: 0).
+    // A version 9 request with one topic whose name is null (compact length 0).
     let bytes = Bytes::from_static(&[2, 0, 0, 0, 0, 0, 0]);
     assert_eq!(decode::<MetadataRequest>(bytes, 9), Err(DecodeError::Null));
 }
@@ -202,7 +202,7 @@ fn rejects_tagged_field_with_wrong_size() {
 }
 
 #[test]
-fn large_tagged_values_get_the_size_they_need() {
+fn round_trips_large_tagged_fields() {
     let node = |host: usize| fetch::NodeEndpoint { host: "h".repeat(host), ..Default::default() };
     for host in [100, 114, 115, 116, 117, 118, 120, 127, 128, 129, 20_000] {
         let response =

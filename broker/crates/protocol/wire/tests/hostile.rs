@@ -36,7 +36,7 @@ macro_rules! visit {
 }
 
 #[test]
-fn hostile_bytes_neither_panic_nor_fill_memory() {
+fn decodes_malformed_input_with_bounded_memory() {
     barnabas_wire::for_each_request!(visit);
     attack::<ConsumerProtocolSubscription>();
     attack::<ConsumerProtocolAssignment>();
@@ -61,7 +61,7 @@ fn attack<M: Message + Arbitrary + PartialEq + Debug>() {
     }
 }
 
-/// No message is a proper prefix of another.
+/// Checks that every truncation of a message is rejected.
 fn truncate<M: Message + PartialEq + Debug>(bytes: &Bytes, version: i16) {
     for length in 0..bytes.len() {
         let result = measured(bytes.slice(..length), |bytes| decode::<M>(bytes, version));
@@ -87,13 +87,13 @@ fn flip(bytes: &[u8], source: &mut Source) -> Bytes {
 /// Checks that any accepted message round-trips.
 fn check<M: Message + PartialEq + Debug>(bytes: Bytes, version: i16, seed: u64) {
     if let Ok(message) = measured(bytes, |bytes| decode::<M>(bytes, version)) {
-        let again = encode(&message, version);
+        let reencoded = encode(&message, version);
         let context = format!("{} {version}, seed {seed}", M::NAME);
-        assert_eq!(decode::<M>(again, version).as_ref(), Ok(&message), "{context}");
+        assert_eq!(decode::<M>(reencoded, version).as_ref(), Ok(&message), "{context}");
     }
 }
 
-/// Long arrays of the smallest elements, at every place where an array can be.
+/// Decodes large frames with a huge array length at various positions.
 fn fill_frame<M: Message + PartialEq + Debug>(fill: u8, version: i16) {
     let mut frame = BytesMut::from(Bytes::from(vec![fill; LARGE]));
     let length = (LARGE as u32 / 16).to_be_bytes();

@@ -1,4 +1,4 @@
-//! Every message in every version reads back as it was written.
+//! Round-trip tests for every message version.
 
 #![allow(clippy::unwrap_used, reason = "test helpers")]
 
@@ -20,7 +20,7 @@ macro_rules! visit {
 }
 
 #[test]
-fn every_version_reads_back() {
+fn round_trips_all_versions() {
     barnabas_wire::for_each_request!(visit);
     round_trip::<ConsumerProtocolSubscription>();
     round_trip::<ConsumerProtocolAssignment>();
@@ -31,10 +31,10 @@ fn round_trip<M: Message + Arbitrary + PartialEq + Debug>() {
         for seed in 0..ROUNDS {
             let message = M::arbitrary(&mut Source::new(seed), M::version(version));
             let bytes = encode(&message, version);
-            let again = decode::<M>(bytes.clone(), version);
+            let decoded = decode::<M>(bytes.clone(), version);
             let context = format!("{} {version}, seed {seed}", M::NAME);
-            assert_eq!(again.as_ref(), Ok(&message), "{context}");
-            assert_eq!(encode(&again.unwrap(), version), bytes, "{context}");
+            assert_eq!(decoded.as_ref(), Ok(&message), "{context}");
+            assert_eq!(encode(&decoded.unwrap(), version), bytes, "{context}");
         }
     }
 }
@@ -44,7 +44,7 @@ macro_rules! check_table {
 }
 
 #[test]
-fn messages_agree_with_the_table_of_apis() {
+fn messages_match_api_table() {
     barnabas_wire::for_each_request!(check_table);
 }
 
@@ -53,7 +53,7 @@ macro_rules! count {
 }
 
 #[test]
-fn no_request_is_left_out() {
+fn visits_all_request_types() {
     let modules = include_str!("../src/api/mod.rs").matches("\npub mod ").count();
     assert_eq!(barnabas_wire::for_each_request!(count), modules);
 }

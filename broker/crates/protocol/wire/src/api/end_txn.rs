@@ -8,7 +8,7 @@ pub struct EndTxnRequest {
     pub transactional_id: String,
     pub producer_id: i64,
     pub producer_epoch: i16,
-    /// Whether the transaction is to be committed, or else aborted.
+    /// True to commit the transaction, false to abort it.
     pub committed: bool,
 }
 

@@ -1,4 +1,4 @@
-//! RemoveRaftVoter (key 81): takes a voter out of the metadata quorum (KIP-853).
+//! RemoveRaftVoter (key 81): removes a voter from the metadata quorum (KIP-853).
 
 use crate::{ApiKey, ErrorCode, Message, Request, Uuid};
 

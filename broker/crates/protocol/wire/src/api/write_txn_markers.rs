@@ -17,16 +17,16 @@ impl Request for WriteTxnMarkersRequest {
 pub struct WritableTxnMarker {
     pub producer_id: i64,
     pub producer_epoch: i16,
-    /// Whether the transaction is committed, or else aborted.
+    /// True to commit the transaction, false to abort it.
     pub transaction_result: bool,
     pub topics: Vec<WritableTxnMarkerTopic>,
     pub coordinator_epoch: i32,
     #[field(versions = "2+", ignorable)]
     pub transaction_version: i8,
-    /// Barnabas only: ascends with each request of a coordinator; -1 for none.
+    /// Barnabas extension: increases with each request from a coordinator; -1 if absent.
     #[field(versions = "1+", tag = 10000, default = -1, ignorable)]
     pub sequence: i64,
-    /// Barnabas only: the leaderships for which a marker with a sequence is valid.
+    /// Barnabas extension: the partitions and leader epochs for which a sequenced marker is valid.
     #[field(versions = "1+", tag = 10001, ignorable)]
     pub targets: Vec<MarkerTarget>,
 }
