@@ -27,11 +27,11 @@ impl Controller {
         request: &AlterClientQuotasRequest,
     ) -> ControllerResult<AlterClientQuotasResponse> {
         let mut budget = RecordBudget::default();
-        let named: Vec<_> = request.entries.iter().map(|entry| entity(&entry.entity)).collect();
-        let duplicated = duplicates(named.iter().flatten());
-        let mut entries = Vec::with_capacity(named.len());
-        for (entry, named) in request.entries.iter().zip(&named) {
-            let result = match named {
+        let parsed: Vec<_> = request.entries.iter().map(|entry| entity(&entry.entity)).collect();
+        let duplicated = duplicates(parsed.iter().flatten());
+        let mut entries = Vec::with_capacity(parsed.len());
+        for (entry, parsed) in request.entries.iter().zip(&parsed) {
+            let result = match parsed {
                 Ok(entity) if duplicated.contains(entity) => {
                     Err(invalid("duplicate entity in the request"))
                 }
@@ -52,10 +52,10 @@ impl Controller {
         ops: &[OpData],
     ) -> Result<Vec<MetadataRecord>, ApiError> {
         let current = self.state.quotas.get(entity);
-        let mut named = BTreeSet::new();
+        let mut seen_keys = BTreeSet::new();
         let mut records = Vec::new();
         for op in ops {
-            if !named.insert(&op.key) {
+            if !seen_keys.insert(&op.key) {
                 return Err(invalid(format!("duplicate quota key {} for one entity", op.key)));
             }
             if !op.remove {
@@ -75,8 +75,8 @@ fn entity(parts: &[EntityData]) -> Result<QuotaEntity, ApiError> {
     let mut entity = QuotaEntity::new();
     for EntityData { entity_type, entity_name } in parts {
         if ![quota::USER, quota::CLIENT_ID, quota::IP].contains(&entity_type.as_str()) {
-            let known = "the entity type must be user, client-id or ip";
-            return Err(invalid(format!("{known}, not {entity_type:?}")));
+            let allowed = "the entity type must be user, client-id or ip";
+            return Err(invalid(format!("{allowed}, not {entity_type:?}")));
         }
         if entity_name.as_ref().is_some_and(String::is_empty) {
             let message = format!("the name of a {entity_type} is empty: null means the default");
@@ -110,10 +110,10 @@ fn check(entity: &QuotaEntity, op: &OpData) -> Result<(), ApiError> {
         quota::REQUEST_PERCENTAGE,
         quota::CONTROLLER_MUTATION_RATE,
     ];
-    let known: &[&str] = if entity.contains_key(quota::IP) { ip_keys } else { client_keys };
-    if !known.contains(&key.as_str()) {
-        let known = known.join(", ");
-        return Err(invalid(format!("this entity cannot have the quota {key:?}, only: {known}")));
+    let allowed: &[&str] = if entity.contains_key(quota::IP) { ip_keys } else { client_keys };
+    if !allowed.contains(&key.as_str()) {
+        let allowed = allowed.join(", ");
+        return Err(invalid(format!("this entity cannot have the quota {key:?}, only: {allowed}")));
     }
     let max = match key.as_str() {
         quota::PRODUCER_BYTE_RATE | quota::CONSUMER_BYTE_RATE => i64::MAX as f64,

@@ -89,9 +89,10 @@ impl Controller {
                     return Err(invalid_request("duplicate resource in the request"));
                 }
                 let stored = self.state.configs.get(&resource_id).cloned().unwrap_or_default();
-                let named: BTreeSet<&str> =
+                let config_names: BTreeSet<&str> =
                     resource.configs.iter().map(|change| change.name.as_str()).collect();
-                let omitted = stored.keys().map(String::as_str).filter(|key| !named.contains(key));
+                let omitted =
+                    stored.keys().map(String::as_str).filter(|key| !config_names.contains(key));
                 let mut operations: Vec<Operation<'_>> = resource
                     .configs
                     .iter()
@@ -120,10 +121,10 @@ impl Controller {
         self.check_exists(resource)?;
         let stored = self.state.configs.get(resource).cloned().unwrap_or_default();
         let mut after = ResourceConfigs::clone(&stored);
-        let mut named = BTreeSet::new();
+        let mut config_names = BTreeSet::new();
         let mut records = Vec::with_capacity(operations.len());
         for (name, op, value) in operations {
-            if !named.insert(*name) {
+            if !config_names.insert(*name) {
                 return Err(invalid_request(&format!("duplicate config {name} for one resource")));
             }
             let value = self.alter_one(resource, (*name, *op, *value), &stored)?;
@@ -220,16 +221,16 @@ impl Controller {
         let topics = self.state.topics.iter();
         let cleared = topics.filter(|topic| topic_name.is_empty() || *topic.name == *topic_name);
         let minimum = minimum.and_then(|text| text.trim().parse::<usize>().ok());
-        let kept = cleared.flat_map(|topic| {
-            let own = ConfigResource::topic(&*topic.name);
-            let has_own = self.state.configs.value(&own, MIN_ISR).is_some();
+        let restored = cleared.flat_map(|topic| {
+            let topic_level = ConfigResource::topic(&*topic.name);
+            let has_override = self.state.configs.value(&topic_level, MIN_ISR).is_some();
             let old = self.min_isr(&self.state, &topic.name);
-            let is_unchanged = topic_name.is_empty() && has_own;
+            let is_unchanged = topic_name.is_empty() && has_override;
             // Without a value the cluster-wide default applies, which may be 1.
             let min_isr = if is_unchanged { old } else { minimum.unwrap_or(1) };
             let leaderless = topic.partitions.iter().filter(|(_, partition)| {
-                let is_known = !partition.elr.is_empty() || !partition.last_known_elr.is_empty();
-                partition.isr.is_empty() && is_known
+                let has_elr = !partition.elr.is_empty() || !partition.last_known_elr.is_empty();
+                partition.isr.is_empty() && has_elr
             });
             leaderless.map(move |(partition_id, partition)| PartitionChangeRecord {
                 partition_id: *partition_id,
@@ -239,9 +240,9 @@ impl Controller {
                 ..PartitionChangeRecord::default()
             })
         });
-        let kept: Vec<MetadataRecord> = kept.map(Into::into).collect();
+        let restored: Vec<MetadataRecord> = restored.map(Into::into).collect();
         records.push(ClearElrRecord { topic_name }.into());
-        records.extend(kept);
+        records.extend(restored);
     }
 
     fn check_exists(&self, resource: &ConfigResource) -> Result<(), ApiError> {
@@ -329,8 +330,8 @@ fn still_eligible(partition: &PartitionImage, min_isr: usize) -> Vec<i32> {
 
 /// The topic override, or else the cluster-wide default.
 fn effective<'a>(image: &'a Image, topic: &str, name: &str) -> Option<&'a str> {
-    let own = image.configs.value(&ConfigResource::topic(topic), name);
-    own.or_else(|| image.configs.value(&ConfigResource::default_broker(), name))
+    let topic_level = image.configs.value(&ConfigResource::topic(topic), name);
+    topic_level.or_else(|| image.configs.value(&ConfigResource::default_broker(), name))
 }
 
 fn resource_of(resource_type: i8, name: &str) -> Result<ConfigResource, ApiError> {

@@ -1,4 +1,4 @@
-//! Request errors and internal controller faults.
+//! Request errors and fatal controller errors.
 
 use barnabas_metadata::image::ReplayError;
 use barnabas_wire::ErrorCode;

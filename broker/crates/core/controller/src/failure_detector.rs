@@ -200,8 +200,8 @@ mod tests {
     fn reports_broker_after_two_refused_connections() {
         let mut detector = leading();
         let (mut probe, _) = detector.watch(2, 7);
-        let attend = ProbeAction::Poll { interval: INTERVAL, limit: TIMEOUT };
-        assert_eq!(detector.step(&mut probe, ProbeEvent::Responded), attend);
+        let poll = ProbeAction::Poll { interval: INTERVAL, limit: TIMEOUT };
+        assert_eq!(detector.step(&mut probe, ProbeEvent::Responded), poll);
         assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(NOW, TIMEOUT));
         let refused = detector.step(&mut probe, ProbeEvent::Refused);
         assert_eq!(refused, connect(REFUSED_BACKOFF, TIMEOUT));
@@ -216,8 +216,8 @@ mod tests {
         let (mut probe, _) = detector.watch(2, 7);
         assert_eq!(detector.step(&mut probe, ProbeEvent::Lost), connect(BACKOFF, STARTUP_TIMEOUT));
         detector.step(&mut probe, ProbeEvent::Responded);
-        let silent = detector.step(&mut probe, ProbeEvent::TimedOut);
-        assert_eq!(silent, ProbeAction::Report { refused: false });
+        let timed_out = detector.step(&mut probe, ProbeEvent::TimedOut);
+        assert_eq!(timed_out, ProbeAction::Report { refused: false });
     }
 
     #[test]

@@ -33,9 +33,9 @@ pub fn prepare_retry(mut request: Request, before: &Image) -> Request {
             });
         }
         for topic in &mut request.topics {
-            let named = topic.name.as_deref().and_then(|name| before.topics.by_name(name));
-            if let Some(known) = named {
-                topic.topic_id = known.id;
+            let existing = topic.name.as_deref().and_then(|name| before.topics.by_name(name));
+            if let Some(current) = existing {
+                topic.topic_id = current.id;
                 topic.name = None;
             }
         }
@@ -188,8 +188,8 @@ fn adjust_delete_topics(
     now: &Image,
 ) -> DeleteTopicsResponse {
     let by_name = |name: &str| {
-        let named = request.topics.iter().filter_map(|topic| topic.name.as_deref());
-        named
+        let names = request.topics.iter().filter_map(|topic| topic.name.as_deref());
+        names
             .chain(request.topic_names.iter().map(String::as_str))
             .any(|requested| requested == name)
     };

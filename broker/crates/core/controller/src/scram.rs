@@ -185,13 +185,13 @@ mod tests {
         let none = |user: &str| vec![(user.to_owned(), ErrorCode::NONE)];
         assert_eq!(alter(&mut cluster, &[], &[("alice", 1, 4096)]), none("alice"));
         assert_eq!(alter(&mut cluster, &[], &[("alice", 1, 8192)]), none("alice"));
-        let known = cluster.controller.state().scram.get(1, "alice").cloned().unwrap();
-        assert_eq!((known.iterations, &known.salt[..]), (8192, &b"salt"[..]));
-        assert_eq!(known.stored_key.len(), 32);
+        let stored = cluster.controller.state().scram.get(1, "alice").cloned().unwrap();
+        assert_eq!((stored.iterations, &stored.salt[..]), (8192, &b"salt"[..]));
+        assert_eq!(stored.stored_key.len(), 32);
         assert_eq!(alter(&mut cluster, &[("alice", 1)], &[]), none("alice"));
         assert_eq!(cluster.controller.state().scram.get(1, "alice"), None);
-        let again = alter(&mut cluster, &[("alice", 1)], &[]);
-        assert_eq!(again, [("alice".to_owned(), ErrorCode::RESOURCE_NOT_FOUND)]);
+        let repeated = alter(&mut cluster, &[("alice", 1)], &[]);
+        assert_eq!(repeated, [("alice".to_owned(), ErrorCode::RESOURCE_NOT_FOUND)]);
     }
 
     #[test]

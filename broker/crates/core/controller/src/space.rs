@@ -33,8 +33,8 @@ impl SpaceReports {
         let earlier = self.brokers.remove(&request.broker_id);
         let earlier = earlier.filter(|report| report.broker_epoch == request.broker_epoch);
         let since = |dir: &Uuid| {
-            let known = earlier.as_ref().and_then(|report| report.full_since_ms.get(dir));
-            (*dir, known.copied().unwrap_or(now_ms))
+            let since_ms = earlier.as_ref().and_then(|report| report.full_since_ms.get(dir));
+            (*dir, since_ms.copied().unwrap_or(now_ms))
         };
         let report = Report {
             broker_epoch: request.broker_epoch,

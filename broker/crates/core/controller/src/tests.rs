@@ -102,7 +102,7 @@ impl Cluster {
     pub(crate) fn configure(
         &mut self,
         resource_type: i8,
-        of: &str,
+        target: &str,
         name: &str,
         value: Option<&str>,
     ) {
@@ -113,7 +113,7 @@ impl Cluster {
         };
         let resource = AlterConfigsResource {
             resource_type,
-            resource_name: of.to_owned(),
+            resource_name: target.to_owned(),
             configs: vec![config],
         };
         let request =

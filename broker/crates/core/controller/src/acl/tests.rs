@@ -21,7 +21,7 @@ fn grant(user: &str) -> AclCreation {
     }
 }
 
-fn everything() -> DeleteAclsFilter {
+fn match_all() -> DeleteAclsFilter {
     DeleteAclsFilter {
         resource_type_filter: 1,
         resource_name_filter: None,
@@ -88,15 +88,15 @@ fn rejects_invalid_acl_and_creates_the_others() {
 fn deletes_and_returns_matching_acls() {
     let mut cluster = Cluster::new(1);
     create(&mut cluster, vec![grant("a"), grant("b"), grant("c")]);
-    let of_a = DeleteAclsFilter { principal_filter: Some("User:a".to_owned()), ..everything() };
-    let of_topic = DeleteAclsFilter {
+    let by_user = DeleteAclsFilter { principal_filter: Some("User:a".to_owned()), ..match_all() };
+    let by_topic = DeleteAclsFilter {
         resource_type_filter: 2,
         resource_name_filter: Some("t".to_owned()),
         principal_filter: Some("User:b".to_owned()),
-        ..everything()
+        ..match_all()
     };
-    let unknown = DeleteAclsFilter { operation: 0, ..everything() };
-    let results = delete(&mut cluster, vec![of_a.clone(), of_topic, of_a, unknown]);
+    let unknown = DeleteAclsFilter { operation: 0, ..match_all() };
+    let results = delete(&mut cluster, vec![by_user.clone(), by_topic, by_user, unknown]);
     let principals = |result: &DeleteAclsFilterResult| -> Vec<_> {
         result.matching_acls.iter().map(|acl| acl.principal.clone()).collect()
     };
@@ -106,7 +106,7 @@ fn deletes_and_returns_matching_acls() {
     assert_eq!(cluster.records.len(), 2);
     let is_removal = |it: &_| matches!(it, MetadataRecord::RemoveAccessControlEntry(_));
     assert!(cluster.records.iter().all(is_removal));
-    assert_eq!(delete(&mut cluster, vec![everything()])[0].matching_acls.len(), 1);
+    assert_eq!(delete(&mut cluster, vec![match_all()])[0].matching_acls.len(), 1);
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn rejects_whole_request_with_too_many_acls() {
         create(&mut cluster, part.to_vec());
         assert_eq!(cluster.records.len(), half);
     }
-    let results = delete(&mut cluster, vec![everything(), everything()]);
+    let results = delete(&mut cluster, vec![match_all(), match_all()]);
     let codes: Vec<_> = results.iter().map(|result| result.error_code).collect();
     assert_eq!(codes, [ErrorCode::INVALID_REQUEST; 2]);
     assert_eq!(cluster.records, []);

@@ -50,9 +50,9 @@ fn same_incarnation_keeps_its_epoch() {
 fn replaces_fenced_incarnation_immediately() {
     let mut cluster = Cluster::new(1);
     cluster.register(5, 1);
-    let mut again = registration(5, 2);
-    again.log_dirs = vec![Uuid([130; 16])];
-    let rejected = cluster.register_with(again).error_code;
+    let mut restarted = registration(5, 2);
+    restarted.log_dirs = vec![Uuid([130; 16])];
+    let rejected = cluster.register_with(restarted).error_code;
     assert_eq!(rejected, ErrorCode::DUPLICATE_BROKER_REGISTRATION, "different directories");
     let epoch = cluster.register_with(registration(5, 2)).broker_epoch;
     assert_eq!(cluster.broker(5).epoch, epoch);
@@ -62,7 +62,7 @@ fn replaces_fenced_incarnation_immediately() {
 }
 
 #[test]
-fn a_broker_is_unfenced_when_it_has_seen_its_registration() {
+fn unfences_broker_once_caught_up() {
     let mut cluster = Cluster::new(0);
     let epoch = cluster.register(0, 1).broker_epoch;
     let mut request = heartbeat(0, epoch);
@@ -166,7 +166,7 @@ fn broker_registers_immediately_after_clean_shutdown() {
 }
 
 #[test]
-fn a_shutdown_waits_for_its_own_records_only() {
+fn shutdown_waits_only_for_its_leader_changes() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     let mut stop = heartbeat(0, cluster.broker(0).epoch);

@@ -122,7 +122,7 @@ fn changing_min_isr_clears_elr() {
 }
 
 #[test]
-fn the_legacy_call_replaces_everything() {
+fn legacy_alter_resets_omitted_configs() {
     let mut cluster = with_topic();
     alter(&mut cluster, (TOPIC, "t"), ("retention.ms", 0, Some("5")));
     let resources = vec![legacy::AlterConfigsResource {
@@ -158,9 +158,10 @@ fn rejects_resources_beyond_the_batch_size_limit() {
     else {
         panic!("unexpected response")
     };
-    let taken = response.responses.iter().take_while(|it| it.error_code == ErrorCode::NONE).count();
-    assert_eq!(taken, crate::record_budget::BYTES_PER_OPERATION_MAX / 30_064);
-    assert_eq!(cluster.records.len(), taken);
+    let accepted =
+        response.responses.iter().take_while(|it| it.error_code == ErrorCode::NONE).count();
+    assert_eq!(accepted, crate::record_budget::BYTES_PER_OPERATION_MAX / 30_064);
+    assert_eq!(cluster.records.len(), accepted);
     assert_eq!(response.responses[299].error_code, ErrorCode::POLICY_VIOLATION);
 }
 

@@ -67,7 +67,7 @@ fn upgrades_kraft_version_unless_blocked() {
         let feature_updates = feature_updates.to_vec();
         let request = UpdateFeaturesRequest { feature_updates, validate_only, timeout_ms: 0 };
         let outcome = cluster.controller.handle(0, &Request::UpdateFeatures(request));
-        let outcome = outcome.expect("no fault");
+        let outcome = outcome.expect("records should replay");
         let Response::UpdateFeatures(response) = outcome.response else {
             panic!("unexpected response")
         };
@@ -80,8 +80,8 @@ fn upgrades_kraft_version_unless_blocked() {
     assert_eq!((raised, response.error_code), (None, ErrorCode::NONE), "only validated");
     let (raised, response) = send(&mut cluster, false);
     assert_eq!((raised, response.error_code), (Some(1), ErrorCode::NONE));
-    let obstacle = Some("voter 3 is missing".to_owned());
-    cluster.controller.set_quorum(Quorum { upgrade_blocker: obstacle, ..static_voters });
+    let blocker = Some("voter 3 is missing".to_owned());
+    cluster.controller.set_quorum(Quorum { upgrade_blocker: blocker, ..static_voters });
     for validate_only in [true, false] {
         let (raised, response) = send(&mut cluster, validate_only);
         assert_eq!((raised, response.error_code), (None, ErrorCode::INVALID_UPDATE_VERSION));
@@ -103,7 +103,7 @@ fn updates_are_atomic() {
 }
 
 #[test]
-fn every_broker_and_every_voter_has_to_support_a_level() {
+fn upgrade_requires_support_from_all_nodes() {
     let mut cluster = Cluster::new(1);
     assert_eq!(update(&mut cluster, &[("group.version", 0, SAFE)], false), ErrorCode::NONE);
     let mut old = registration(1, 1);

@@ -136,7 +136,7 @@ impl Controller {
                 _ if level == current => Ok(false),
                 // There is no way back to voters without directory ids.
                 _ if level < current => Err(format!("it cannot be downgraded from {current}")),
-                Some(obstacle) => Err(obstacle.clone()),
+                Some(blocker) => Err(blocker.clone()),
                 None => Ok(true),
             };
         }
@@ -161,9 +161,9 @@ impl Controller {
                 None => format!("{node} does not support this feature"),
             })
         };
-        let own = supported_range(name);
-        check(&format!("controller {}", self.config.node_id), own)?;
-        if own.is_none() {
+        let local_range = supported_range(name);
+        check(&format!("controller {}", self.config.node_id), local_range)?;
+        if local_range.is_none() {
             return Err("there is no such feature".to_owned());
         }
         for broker in self.state.cluster.brokers() {
@@ -203,12 +203,12 @@ impl Controller {
             let value = self.config.min_insync_replicas.to_string();
             records.push(record(&all, Some(value)).into());
         }
-        let own = self.state.configs.iter().filter(|(resource, configs)| {
+        let overrides = self.state.configs.iter().filter(|(resource, configs)| {
             resource.resource_type == ConfigResourceType::Broker
                 && !resource.name.is_empty()
                 && configs.contains_key(MIN_ISR)
         });
-        records.extend(own.map(|(resource, _)| record(resource, None).into()));
+        records.extend(overrides.map(|(resource, _)| record(resource, None).into()));
         records
     }
 }

@@ -183,8 +183,8 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// Computes the ELR: replicas that leave the ISR while it is below the minimum still have all
     /// committed records.
     fn choose_elr(&mut self) {
-        let settled = self.target_replicas.len().saturating_sub(self.target_adding.len());
-        let min_isr = self.rules.min_isr.min(settled);
+        let original_count = self.target_replicas.len().saturating_sub(self.target_adding.len());
+        let min_isr = self.rules.min_isr.min(original_count);
         if !self.rules.elr_enabled || self.target_isr.len() >= min_isr {
             self.target_elr.clear();
             return;
@@ -294,16 +294,16 @@ impl<'a> PartitionChangeBuilder<'a> {
     }
 
     fn last_known(&self, leader: i32) -> Option<Vec<i32>> {
-        let known = &self.partition.last_known_elr;
+        let last_known_elr = &self.partition.last_known_elr;
         if !self.rules.elr_enabled {
-            return (!known.is_empty()).then(Vec::new);
+            return (!last_known_elr.is_empty()).then(Vec::new);
         }
         let leaderless = match leader {
             NO_LEADER_CHANGE => !self.partition.has_leader(),
             leader => leader == NO_LEADER,
         };
         if !leaderless {
-            return (!known.is_empty()).then(Vec::new);
+            return (!last_known_elr.is_empty()).then(Vec::new);
         }
         (self.partition.has_leader()).then(|| vec![self.partition.leader])
     }

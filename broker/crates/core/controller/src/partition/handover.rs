@@ -34,8 +34,9 @@ impl Controller {
                 if successors.is_empty() {
                     continue;
                 }
-                // With fewer, the new leader would take records that cannot be committed, and
-                // reject transaction markers once the full replicas have left the ISR.
+                // With fewer successors than the minimum ISR, the new leader would accept records
+                // that cannot be committed, and reject transaction markers once the full replicas
+                // have left the ISR.
                 let rules = self.rules(&self.state, &topic.name);
                 if successors.len() < partition.min_isr(rules.min_isr) {
                     continue;

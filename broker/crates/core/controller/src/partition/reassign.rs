@@ -132,8 +132,8 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
         }
-        let up = replicas.iter().find(|broker| is_acceptable(&self.state, partition, **broker));
-        let first = up.or(replicas.first()).copied();
+        let online = replicas.iter().find(|broker| is_acceptable(&self.state, partition, **broker));
+        let first = online.or(replicas.first()).copied();
         Ok(change
             .isr(first.into_iter().collect())
             .recovery(LeaderRecoveryState::Recovering)
@@ -171,8 +171,8 @@ impl Controller {
         replicas: &[i32],
     ) -> Vec<(i32, barnabas_wire::Uuid)> {
         let directory = |broker: i32| {
-            let known = partition.directory(broker);
-            known.unwrap_or_else(|| default_directory(&self.state, broker))
+            let current = partition.directory(broker);
+            current.unwrap_or_else(|| default_directory(&self.state, broker))
         };
         replicas.iter().map(|broker| (*broker, directory(*broker))).collect()
     }

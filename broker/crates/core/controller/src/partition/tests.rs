@@ -33,7 +33,7 @@ fn replicas_leaving_isr_below_minimum_join_elr() {
     assert_eq!(cluster.controller.take_eligible_elections(), 1);
     let partition = cluster.partition("t");
     assert_eq!((partition.leader, &partition.isr[..], &partition.elr[..]), (1, &[1][..], &[2][..]));
-    assert_eq!(partition.leader_recovery_state.value(), 0, "nothing can be lost");
+    assert_eq!(partition.leader_recovery_state.value(), 0, "election from the ELR should be clean");
     assert!(partition.last_known_elr.is_empty());
 }
 
@@ -55,7 +55,7 @@ fn changing_min_isr_keeps_elr_of_leaderless_partitions() {
 }
 
 #[test]
-fn a_replica_that_crashed_is_not_eligible() {
+fn unclean_shutdown_removes_replica_from_elr() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     set(&mut cluster, "t", "min.insync.replicas", "2");
@@ -70,7 +70,7 @@ fn a_replica_that_crashed_is_not_eligible() {
 }
 
 #[test]
-fn the_last_leader_leads_again_after_a_crash_and_has_to_recover() {
+fn elects_last_known_leader_as_recovering() {
     let mut cluster = Cluster::new(1);
     cluster.create_on("t", &[0]);
     cluster.expire_session(0);
@@ -81,7 +81,7 @@ fn the_last_leader_leads_again_after_a_crash_and_has_to_recover() {
 }
 
 #[test]
-fn unclean_elections_have_to_be_allowed() {
+fn unclean_election_requires_config() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     cluster.expire_session(1);
@@ -91,12 +91,16 @@ fn unclean_elections_have_to_be_allowed() {
     set(&mut cluster, "t", "unclean.leader.election.enable", "true");
     cluster.controller.tick(cluster.now).unwrap();
     let partition = cluster.partition("t");
-    assert_eq!((partition.leader, &partition.isr[..]), (1, &[1][..]), "on the next tick");
+    assert_eq!(
+        (partition.leader, &partition.isr[..]),
+        (1, &[1][..]),
+        "the next tick should elect broker 1"
+    );
     assert_eq!(partition.leader_recovery_state.value(), 1);
 }
 
 #[test]
-fn preferred_leaders_get_their_partitions_back() {
+fn periodically_elects_preferred_leaders() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     cluster.expire_session(0);
@@ -176,7 +180,7 @@ fn validates_isr_changes() {
 }
 
 #[test]
-fn a_late_attempt_of_a_rejected_expansion_does_not_add_the_replica() {
+fn rejects_delayed_retry_of_rejected_isr_expansion() {
     let mut cluster = Cluster::new(2);
     let id = cluster.create_on("t", &[0, 1]);
     cluster.expire_session(1);

@@ -71,8 +71,8 @@ fn topic_created_by_another_client_remains_an_error() {
 
 #[test]
 fn retried_deletion_uses_the_topic_id() {
-    let named = DeleteTopicState { name: Some("t".into()), topic_id: Uuid::ZERO };
-    let request = DeleteTopicsRequest { topics: vec![named], ..DeleteTopicsRequest::default() };
+    let by_name = DeleteTopicState { name: Some("t".into()), topic_id: Uuid::ZERO };
+    let request = DeleteTopicsRequest { topics: vec![by_name], ..DeleteTopicsRequest::default() };
     let first = Request::DeleteTopics(request);
     let Request::DeleteTopics(second) = prepare_retry(first.clone(), &image(1)) else {
         unreachable!()
@@ -85,12 +85,12 @@ fn retried_deletion_uses_the_topic_id() {
     };
     let response = DeleteTopicsResponse { responses: vec![gone], ..Default::default() };
     let response = Response::DeleteTopics(response);
-    let Response::DeleteTopics(settled) = adjust_response(&first, response, &image(1), &image(0))
+    let Response::DeleteTopics(adjusted) = adjust_response(&first, response, &image(1), &image(0))
     else {
         unreachable!()
     };
-    assert_eq!(settled.responses[0].error_code, ErrorCode::NONE);
-    assert_eq!(settled.responses[0].name.as_deref(), Some("t"));
+    assert_eq!(adjusted.responses[0].error_code, ErrorCode::NONE);
+    assert_eq!(adjusted.responses[0].name.as_deref(), Some("t"));
 }
 
 #[test]

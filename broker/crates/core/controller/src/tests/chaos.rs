@@ -48,7 +48,7 @@ enum ChaosOp {
     FailOver,
 }
 
-fn steps() -> impl Strategy<Value = ChaosOp> {
+fn ops() -> impl Strategy<Value = ChaosOp> {
     let broker = 0..BROKERS;
     let topic_index = 0..TOPICS.len();
     let replicas =
@@ -133,8 +133,8 @@ impl Fixture {
         self.send(&Request::BrokerRegistration(request));
     }
 
-    fn run(&mut self, step: &ChaosOp) {
-        match step {
+    fn run(&mut self, op: &ChaosOp) {
+        match op {
             ChaosOp::Heartbeat { broker, stop, fence, behind } => {
                 let Some(epoch) = self.epoch(*broker) else { return };
                 let mut request = heartbeat(*broker, epoch);
@@ -351,18 +351,18 @@ impl Fixture {
         }
         assert!(!partition.isr.iter().any(|broker| partition.elr.contains(broker)), "{context}");
         let elr_on = self.cluster.controller.elr_enabled();
-        let settled = partition.isr.len() >= min_isr.min(partition.replicas.len());
-        assert!(!elr_on || !settled || partition.elr.is_empty(), "{context}");
+        let meets_min_isr = partition.isr.len() >= min_isr.min(partition.replicas.len());
+        assert!(!elr_on || !meets_min_isr || partition.elr.is_empty(), "{context}");
         let active = |id: &i32| image.cluster.broker(*id).is_some_and(|broker| broker.is_active());
         if partition.leader == NO_LEADER {
-            let holder = |id: &&i32| {
+            let is_candidate = |id: &&i32| {
                 partition.isr.contains(id)
                     || (elr_on && partition.isr.is_empty() && partition.elr.contains(id))
             };
             let electable = partition
                 .replicas
                 .iter()
-                .filter(holder)
+                .filter(is_candidate)
                 .find(|id| crate::partition::is_acceptable(image, partition, **id));
             assert_eq!(electable, None, "leaderless despite an electable replica: {context}");
         } else {
@@ -389,9 +389,9 @@ fn check_change(old: &PartitionImage, new: &PartitionImage) {
     // A reassignment completes with the ISR reported by the leader; any member may be elected.
     let completed = old.is_reassigning() && !new.is_reassigning() && old.isr.contains(&old.leader);
     let elected = new.leader != NO_LEADER && new.leader != old.leader && !completed;
-    let held_everything = old.isr.contains(&new.leader)
+    let had_all_records = old.isr.contains(&new.leader)
         || (old.elr.contains(&new.leader) && !old.isr.iter().any(|id| new.isr.contains(id)));
-    if elected && !held_everything {
+    if elected && !had_all_records {
         assert_eq!(new.leader_recovery_state, LeaderRecoveryState::Recovering, "{context}");
         assert_eq!(new.isr, [new.leader], "{context}");
     }
@@ -400,10 +400,10 @@ fn check_change(old: &PartitionImage, new: &PartitionImage) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
     #[test]
-    fn invariants_hold(steps in proptest::collection::vec(steps(), 1..120)) {
+    fn invariants_hold(ops in proptest::collection::vec(ops(), 1..120)) {
         let mut fixture = Fixture::new();
-        for step in &steps {
-            fixture.run(step);
+        for op in &ops {
+            fixture.run(op);
         }
     }
 }
@@ -411,14 +411,14 @@ proptest! {
 #[test]
 fn reenabling_elr_clears_stale_members() {
     let mut fixture = Fixture::new();
-    for step in [
+    for op in [
         ChaosOp::MinIsr { topic: 1, value: 3 },
         ChaosOp::AlterIsr { topic: 1, members: 0 },
         ChaosOp::Elr(false),
         ChaosOp::MinIsr { topic: 1, value: 1 },
         ChaosOp::Elr(true),
     ] {
-        fixture.run(&step);
+        fixture.run(&op);
     }
 }
 

@@ -22,7 +22,7 @@ fn cluster() -> Cluster {
     cluster
 }
 
-fn by<R>(user: &str, request: R) -> WithPrincipal<R> {
+fn as_user<R>(user: &str, request: R) -> WithPrincipal<R> {
     WithPrincipal { user: Principal::user(user), request }
 }
 
@@ -31,7 +31,7 @@ fn create(
     user: &str,
     request: CreateDelegationTokenRequest,
 ) -> CreateDelegationTokenResponse {
-    match cluster.send(&Request::CreateDelegationToken(by(user, request))) {
+    match cluster.send(&Request::CreateDelegationToken(as_user(user, request))) {
         Response::CreateDelegationToken(response) => response,
         other => panic!("{other:?}"),
     }
@@ -56,7 +56,7 @@ fn renew(
     renew_period_ms: i64,
 ) -> (ErrorCode, i64) {
     let request = RenewDelegationTokenRequest { hmac: hmac.clone(), renew_period_ms };
-    match cluster.send(&Request::RenewDelegationToken(by(user, request))) {
+    match cluster.send(&Request::RenewDelegationToken(as_user(user, request))) {
         Response::RenewDelegationToken(response) => {
             (response.error_code, response.expiry_timestamp_ms)
         }
@@ -71,7 +71,7 @@ fn expire(
     expiry_time_period_ms: i64,
 ) -> (ErrorCode, i64) {
     let request = ExpireDelegationTokenRequest { hmac: hmac.clone(), expiry_time_period_ms };
-    match cluster.send(&Request::ExpireDelegationToken(by(user, request))) {
+    match cluster.send(&Request::ExpireDelegationToken(as_user(user, request))) {
         Response::ExpireDelegationToken(response) => {
             (response.error_code, response.expiry_timestamp_ms)
         }
@@ -172,7 +172,7 @@ fn expired_tokens_are_removed_every_hour() {
     let mut cluster = cluster();
     let short = CreateDelegationTokenRequest { max_lifetime_ms: 1, ..renewable_by(&[]) };
     create(&mut cluster, "ann", short.clone());
-    let kept = create(&mut cluster, "ann", renewable_by(&[])).token_id;
+    let live_token = create(&mut cluster, "ann", renewable_by(&[])).token_id;
     cluster.controller.set_wall_ms(START_MS + HOUR_MS);
     let hour_ms = HOUR_MS.unsigned_abs();
     cluster.controller.tick(hour_ms - 1).unwrap();
@@ -181,7 +181,7 @@ fn expired_tokens_are_removed_every_hour() {
     let is_removal = |record: &&MetadataRecord| record.name() == "RemoveDelegationTokenRecord";
     assert_eq!(batches.iter().flatten().filter(is_removal).count(), 1);
     let left: Vec<_> = cluster.controller.state().tokens.iter().map(|it| &it.token_id).collect();
-    assert_eq!(left, [&kept]);
+    assert_eq!(left, [&live_token]);
     // The next check is an hour later.
     create(&mut cluster, "ann", short);
     cluster.controller.set_wall_ms(START_MS + 2 * HOUR_MS);
@@ -218,7 +218,7 @@ fn rejects_invalid_token_requests() {
 #[test]
 fn one_owner_cannot_exhaust_the_token_limit() {
     let mut cluster = cluster();
-    let mut own = |owner: &str, count: usize| {
+    let mut create_with_existing = |owner: &str, count: usize| {
         let token = |number| DelegationTokenRecord {
             owner: format!("User:{owner}"),
             requester: format!("User:{owner}"),
@@ -232,11 +232,11 @@ fn one_owner_cannot_exhaust_the_token_limit() {
         cluster.controller.apply(&records).unwrap();
         create(&mut cluster, owner, renewable_by(&[])).error_code
     };
-    assert_eq!(own("ann", TOKENS_MAX / 2 - 1), ErrorCode::NONE);
-    assert_eq!(own("ann", 0), ErrorCode::POLICY_VIOLATION);
-    assert_eq!(own("bob", TOKENS_MAX / 4 - 1), ErrorCode::NONE);
-    assert_eq!(own("bob", 0), ErrorCode::POLICY_VIOLATION);
-    assert_eq!(own("eve", 0), ErrorCode::NONE);
+    assert_eq!(create_with_existing("ann", TOKENS_MAX / 2 - 1), ErrorCode::NONE);
+    assert_eq!(create_with_existing("ann", 0), ErrorCode::POLICY_VIOLATION);
+    assert_eq!(create_with_existing("bob", TOKENS_MAX / 4 - 1), ErrorCode::NONE);
+    assert_eq!(create_with_existing("bob", 0), ErrorCode::POLICY_VIOLATION);
+    assert_eq!(create_with_existing("eve", 0), ErrorCode::NONE);
 }
 
 #[test]

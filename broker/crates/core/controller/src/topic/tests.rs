@@ -146,7 +146,7 @@ fn rejects_duplicates_in_delete_topics_and_create_partitions() {
 }
 
 #[test]
-fn validation_alone_writes_nothing() {
+fn validate_only_writes_no_records() {
     let mut cluster = Cluster::new(1);
     assert_eq!(create(&mut cluster, vec![topic("t", 1, 1)], true), [ErrorCode::NONE]);
     assert_eq!(cluster.records, []);
@@ -154,7 +154,7 @@ fn validation_alone_writes_nothing() {
 }
 
 #[test]
-fn a_thousand_topics_in_one_request_are_one_batch() {
+fn creates_many_topics_in_one_batch() {
     let mut cluster = Cluster::new(1);
     let topics = (0..1_000).map(|n| topic(&format!("topic_{n}"), 3, 1)).collect();
     let codes = create(&mut cluster, topics, false);
@@ -163,7 +163,7 @@ fn a_thousand_topics_in_one_request_are_one_batch() {
 }
 
 #[test]
-fn topics_are_deleted_by_name_or_by_id_with_their_configs() {
+fn deletes_topics_by_name_or_id() {
     let mut cluster = Cluster::new(1);
     let one = cluster.create(topic("one", 1, 1)).topic_id;
     cluster.create(topic("two", 1, 1));
@@ -237,14 +237,14 @@ fn rejects_topics_beyond_the_batch_size_limit() {
 }
 
 #[test]
-fn a_broker_gets_new_replicas_again_once_its_controlled_shutdown_is_over() {
+fn places_replicas_on_broker_after_controlled_shutdown() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("led", &[2, 0, 1]);
     let mut leaving = heartbeat(2, cluster.broker(2).epoch);
     leaving.want_shut_down = true;
     assert!(!cluster.heartbeat(leaving.clone()).should_shut_down);
     let rejected = cluster.create(topic("t", 1, 3)).error_code;
-    assert_eq!(rejected, ErrorCode::INVALID_REPLICATION_FACTOR, "it is still shutting down");
+    assert_eq!(rejected, ErrorCode::INVALID_REPLICATION_FACTOR, "broker 2 is still shutting down");
     assert!(cluster.heartbeat(leaving).should_shut_down);
     assert!(cluster.broker(2).in_controlled_shutdown && cluster.broker(2).fenced);
 

@@ -96,7 +96,7 @@ fn replica_in_failed_directory_loses_isr_and_leadership() {
 }
 
 #[test]
-fn only_replicas_that_exist_are_assigned() {
+fn rejects_assignment_of_unknown_replica() {
     let mut cluster = cluster();
     let id = cluster.create_on("t", &[0]);
     assert_eq!(assign(&mut cluster, 1, FIRST, id), ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -105,7 +105,7 @@ fn only_replicas_that_exist_are_assigned() {
 }
 
 #[test]
-fn a_replica_whose_failed_directory_was_removed_is_not_elected() {
+fn does_not_elect_replica_from_removed_directory() {
     let (mut cluster, id) = replicated();
     fail_first_directory(&mut cluster);
     assert_eq!(cluster.partition("t").elr, [1]);
@@ -120,7 +120,7 @@ fn a_replica_whose_failed_directory_was_removed_is_not_elected() {
 }
 
 #[test]
-fn a_replica_that_replaces_one_in_an_offline_directory_leaves_the_elr() {
+fn replacement_replica_leaves_elr() {
     let (mut cluster, id) = replicated();
     fail_first_directory(&mut cluster);
     cluster.expire_session(0);
@@ -130,7 +130,7 @@ fn a_replica_that_replaces_one_in_an_offline_directory_leaves_the_elr() {
 }
 
 #[test]
-fn a_replica_that_moves_between_online_directories_stays_in_the_elr() {
+fn move_between_online_directories_keeps_elr() {
     let (mut cluster, id) = replicated();
     restart(&mut cluster, &[FIRST, SECOND]);
     assert_eq!(assign(&mut cluster, 1, SECOND, id), ErrorCode::NONE);
@@ -138,7 +138,7 @@ fn a_replica_that_moves_between_online_directories_stays_in_the_elr() {
 }
 
 #[test]
-fn a_lost_replica_is_not_elected_as_eligible_or_as_last_known_leader() {
+fn does_not_elect_lost_replica() {
     let (mut cluster, id) = replicated();
     cluster.expire_session(0);
     restart(&mut cluster, &[FIRST, SECOND]);
@@ -156,7 +156,7 @@ fn a_lost_replica_is_not_elected_as_eligible_or_as_last_known_leader() {
 }
 
 #[test]
-fn a_replica_in_an_offline_directory_cannot_join_the_isr() {
+fn offline_replica_cannot_join_isr() {
     let (mut cluster, _) = replicated();
     fail_first_directory(&mut cluster);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::INELIGIBLE_REPLICA);

@@ -21,7 +21,7 @@ fn elect(cluster: &mut Cluster, election_type: i8, partitions: Option<&[i32]>) -
 }
 
 #[test]
-fn the_preferred_replica_leads_again_when_it_is_in_sync() {
+fn elects_preferred_replica_once_in_sync() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     assert_eq!(elect(&mut cluster, 0, Some(&[0])), [ErrorCode::ELECTION_NOT_NEEDED]);

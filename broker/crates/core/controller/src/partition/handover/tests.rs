@@ -41,7 +41,7 @@ fn settle(cluster: &mut Cluster, spaces: [Space; 3]) -> i32 {
 }
 
 #[test]
-fn a_full_leader_hands_over_to_an_in_sync_replica_with_space() {
+fn moves_leadership_off_full_log_dir() {
     let mut cluster = cluster();
     assert_eq!(settle(&mut cluster, [Full, Unreported, Ample]), 2);
     let partition = cluster.partition("t");
@@ -49,7 +49,7 @@ fn a_full_leader_hands_over_to_an_in_sync_replica_with_space() {
 }
 
 #[test]
-fn a_full_leader_stays_if_no_in_sync_replica_has_space() {
+fn keeps_leader_if_no_isr_member_has_space() {
     let mut cluster = cluster();
     assert_eq!(report(&mut cluster, [Ample; 3]), 0);
     assert_eq!(settle(&mut cluster, [Full; 3]), 0, "the earlier reports are outdated");
@@ -61,7 +61,7 @@ fn a_full_leader_stays_if_no_in_sync_replica_has_space() {
 }
 
 #[test]
-fn a_full_leader_stays_unless_enough_replicas_have_space_to_commit_records() {
+fn handover_requires_min_isr_replicas_with_space() {
     let mut cluster = cluster();
     cluster.configure(2, "t", "min.insync.replicas", Some("2"));
     assert_eq!(settle(&mut cluster, [Full, Full, Ample]), 0);
@@ -69,7 +69,7 @@ fn a_full_leader_stays_unless_enough_replicas_have_space_to_commit_records() {
 }
 
 #[test]
-fn the_preferred_replica_is_not_elected_while_it_is_full() {
+fn skips_full_preferred_replica() {
     let mut cluster = cluster();
     assert_eq!(settle(&mut cluster, [Full, Ample, Ample]), 1);
     assert_eq!(cluster.elect_preferred(), 1);
@@ -81,7 +81,7 @@ fn the_preferred_replica_is_not_elected_while_it_is_full() {
 }
 
 #[test]
-fn a_full_replica_leads_if_no_other_can() {
+fn elects_full_replica_as_last_resort() {
     let mut cluster = cluster();
     assert_eq!(settle(&mut cluster, [Full, Ample, Full]), 1);
     cluster.expire_session(1);

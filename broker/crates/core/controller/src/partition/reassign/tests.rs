@@ -117,11 +117,11 @@ fn cancellation_restores_original_replicas() {
     let partition = cluster.partition("t");
     assert_eq!((&partition.replicas[..], &partition.isr[..]), (&[0, 1][..], &[0, 1][..]));
     assert!(!partition.is_reassigning());
-    assert_eq!(partition.leader_epoch, 1, "3 is fenced off");
+    assert_eq!(partition.leader_epoch, 1, "removed replica 3 should be fenced");
 }
 
 #[test]
-fn another_target_replaces_the_first() {
+fn new_target_replaces_ongoing_reassignment() {
     let mut cluster = Cluster::new(6);
     cluster.create_on("t", &[0, 1]);
     assert_eq!(reassign(&mut cluster, Some(&[2, 3])), ErrorCode::NONE);
@@ -229,7 +229,7 @@ fn rejects_duplicate_partition() {
 }
 
 #[test]
-fn a_broker_that_is_down_can_be_a_target() {
+fn accepts_fenced_broker_as_target() {
     let mut cluster = Cluster::new(3);
     cluster.create_on("t", &[0, 1]);
     cluster.expire_session(2);
