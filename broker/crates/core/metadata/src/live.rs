@@ -30,11 +30,11 @@ impl LiveConfig {
     /// Returns a copy with the dynamic configs of `image`.
     #[must_use]
     pub fn with_image(&self, node_id: i32, image: &Image) -> Self {
-        let of = |configs: &ConfigsImage, resource| configs.get(&resource).cloned();
+        let lookup = |configs: &ConfigsImage, resource| configs.get(&resource).cloned();
         Self {
             file: Arc::clone(&self.file),
-            broker: of(&image.configs, ConfigResource::broker(node_id)).unwrap_or_default(),
-            default_broker: of(&image.configs, ConfigResource::default_broker())
+            broker: lookup(&image.configs, ConfigResource::broker(node_id)).unwrap_or_default(),
+            default_broker: lookup(&image.configs, ConfigResource::default_broker())
                 .unwrap_or_default(),
         }
     }

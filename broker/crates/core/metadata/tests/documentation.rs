@@ -18,7 +18,8 @@ fn config_reference_is_up_to_date() {
     let (old, after) = rest.split_once(END).expect("the page marks where the tables end");
     let new = tables();
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        std::fs::write(&page, format!("{before}{BEGIN}{new}{END}{after}")).expect("writable");
+        std::fs::write(&page, format!("{before}{BEGIN}{new}{END}{after}"))
+            .expect("page should be writable");
         return;
     }
     let first = old.lines().zip(new.lines()).find(|(old, new)| old != new);

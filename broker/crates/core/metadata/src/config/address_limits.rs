@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_address_has_its_count() {
+    fn parses_per_address_limits() {
         let limits = address_limits("10.0.0.1:5, ::1 : 7,::ffff:10.0.0.2:0,").unwrap();
         let expected = [("10.0.0.1", 5), ("10.0.0.2", 0), ("::1", 7)]
             .map(|(address, count)| (address.parse::<IpAddr>().unwrap(), count));

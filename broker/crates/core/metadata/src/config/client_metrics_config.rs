@@ -53,8 +53,9 @@ impl ClientMetricsConfig {
     pub fn new(overrides: &ResourceConfigs) -> Result<Self, ConfigError> {
         let value = |name: &str| {
             let definition = definition(Scope::ClientMetrics, name)?;
-            let own = overrides.get(name).and_then(|text| definition.config_type.parse(text));
-            own.or_else(|| definition.config_type.parse(definition.default?))
+            let configured =
+                overrides.get(name).and_then(|text| definition.config_type.parse(text));
+            configured.or_else(|| definition.config_type.parse(definition.default?))
         };
         let list = |name: &str| match value(name) {
             Some(Value::List(items)) => items,
@@ -105,7 +106,8 @@ impl ClientPattern {
 fn pattern(item: &str) -> Result<(ClientAttribute, ClientPattern), ConfigError> {
     let parsed = item.split_once('=').and_then(|(name, text)| {
         let (name, text) = (name.trim(), text.trim());
-        let attribute = ClientAttribute::ALL.into_iter().find(|known| known.name() == name)?;
+        let attribute =
+            ClientAttribute::ALL.into_iter().find(|candidate| candidate.name() == name)?;
         let is_valid = !text.is_empty() && !text.contains('=');
         Some((attribute, is_valid.then(|| compile(text))??))
     });

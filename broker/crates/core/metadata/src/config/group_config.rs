@@ -40,10 +40,10 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
         Some(Value::Integer(number)) => number,
         _ => 0,
     };
-    let own = |name: &str| overrides.get(name)?.trim().parse::<i64>().ok();
+    let group_value = |name: &str| overrides.get(name)?.trim().parse::<i64>().ok();
     for (kind, config) in BOUNDED {
         let name = format!("{kind}.{config}");
-        let Some(value) = own(&name) else { continue };
+        let Some(value) = group_value(&name) else { continue };
         let [min, max] = ["min", "max"].map(|which| format!("group.{kind}.{which}.{config}"));
         let (low, high) = (broker_value(&min), broker_value(&max));
         if !(low..=high).contains(&value) {
@@ -53,10 +53,11 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
     }
     for kind in KINDS {
         let [heartbeat, session] = [HEARTBEAT, SESSION].map(|config| format!("{kind}.{config}"));
-        let effective =
-            |name: &str| own(name).unwrap_or_else(|| broker_value(&format!("group.{name}")));
+        let effective = |name: &str| {
+            group_value(name).unwrap_or_else(|| broker_value(&format!("group.{name}")))
+        };
         let (heartbeat_ms, session_ms) = (effective(&heartbeat), effective(&session));
-        let is_changed = own(&heartbeat).or(own(&session)).is_some();
+        let is_changed = group_value(&heartbeat).or(group_value(&session)).is_some();
         if is_changed && heartbeat_ms >= session_ms {
             return Err(ConfigError::Conflict(format!(
                 "{session} ({session_ms}) must be greater than {heartbeat} ({heartbeat_ms})"
@@ -64,7 +65,7 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
         }
     }
     let max_standbys = broker_value(STANDBYS_MAX);
-    if let Some(value) = own(STANDBYS).filter(|value| *value > max_standbys) {
+    if let Some(value) = group_value(STANDBYS).filter(|value| *value > max_standbys) {
         let (name, value) = (STANDBYS.to_owned(), value.to_string());
         let expected = format!("at most {max_standbys} ({STANDBYS_MAX})");
         return Err(ConfigError::OutOfBounds { name, value, expected });

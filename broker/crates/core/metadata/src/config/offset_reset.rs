@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_read_as_java_does() {
+    fn parses_durations_like_java() {
         let durations = [
             ("PT1H", 3_600_000),
             ("P1DT2H3M4.5S", 93_784_500),

@@ -13,7 +13,7 @@ fn error_message(scope: Scope, name: &str, value: &str) -> String {
 }
 
 fn stored(name: &str, op: AlterOp, value: &str, current: Option<&str>) -> Option<String> {
-    alter(Scope::Topic, name, op, Some(value), current).expect("accepted")
+    alter(Scope::Topic, name, op, Some(value), current).expect("change should be valid")
 }
 
 /// Owns what [`Layers`] borrows.
@@ -40,7 +40,7 @@ impl Broker {
 }
 
 #[test]
-fn every_config_of_kafka_4_3_is_known_once() {
+fn defines_each_kafka_config_once() {
     // Topic: 33 + 1 internal. Broker: 360 + 3 dynamic throttles + 2 of the standard authorizer + 7
     // of Barnabas. Group: 17. Client metrics: 3.
     for (scope, count) in SCOPES.into_iter().zip([34, 372, 17, 3]) {
@@ -67,7 +67,7 @@ fn every_default_is_valid() {
 fn only_the_first_broker_synonym_is_dynamic() {
     for definition in definitions(Scope::Topic) {
         for (index, synonym) in topic_synonyms(definition.name).enumerate() {
-            let broker = lookup(Scope::Broker, synonym).expect("known");
+            let broker = lookup(Scope::Broker, synonym).expect("synonym should be defined");
             let dynamic = broker.update_mode == UpdateMode::ClusterWide;
             assert_eq!(dynamic, index == 0, "{synonym} of {}", definition.name);
         }
@@ -235,7 +235,7 @@ fn resolves_typed_topic_config() {
 }
 
 #[test]
-fn compaction_lags_may_not_contradict_each_other() {
+fn rejects_min_compaction_lag_above_max() {
     let broker = Broker::default();
     let lags = map(&[("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5")]);
     let error = check_topic(&lags, broker.layers()).unwrap_err();
@@ -244,7 +244,7 @@ fn compaction_lags_may_not_contradict_each_other() {
 }
 
 #[test]
-fn configs_of_a_group_are_within_the_bounds_of_the_brokers() {
+fn validates_group_configs_against_broker_bounds() {
     let file = map(&[("group.consumer.max.session.timeout.ms", "50000")]);
     let broker = Broker { file, ..Broker::default() };
     let check = |name: &str, value: &str| check_group(&map(&[(name, value)]), broker.layers());
@@ -262,7 +262,7 @@ fn configs_of_a_group_are_within_the_bounds_of_the_brokers() {
 }
 
 #[test]
-fn a_topic_config_is_described_with_all_its_synonyms() {
+fn describes_topic_config_with_synonyms() {
     let mut broker = Broker::default();
     let default = broker.described(&[], "max.message.bytes");
     assert_eq!(default.source, ConfigSource::Default);
@@ -322,7 +322,8 @@ fn hides_sensitive_and_unknown_values() {
     let broker = Broker { default_broker, file, ..Broker::default() };
     let described = describe_broker(broker.layers());
     assert!(!format!("{described:?}").contains("hunter2"));
-    let find = |name: &str| described.iter().find(|d| d.name == name).expect("described");
+    let find =
+        |name: &str| described.iter().find(|d| d.name == name).expect("config should be listed");
     assert_eq!(find("ssl.keystore.password").source, ConfigSource::StaticBroker);
     assert_eq!(find("node.id").value.as_deref(), Some("1"));
     assert!(find("node.id").read_only);
@@ -340,7 +341,8 @@ fn group_config_falls_back_to_broker_config() {
     let broker = Broker { file, ..Broker::default() };
     let described =
         describe_group(&map(&[("consumer.heartbeat.interval.ms", "6000")]), broker.layers());
-    let find = |name: &str| described.iter().find(|d| d.name == name).expect("described");
+    let find =
+        |name: &str| described.iter().find(|d| d.name == name).expect("config should be listed");
     assert_eq!(described.len(), 17);
     assert_eq!(find("consumer.session.timeout.ms").value.as_deref(), Some("50000"));
     assert_eq!(find("consumer.session.timeout.ms").source, ConfigSource::StaticBroker);

@@ -178,10 +178,10 @@ struct Source<'a> {
 
 impl Source<'_> {
     fn value(&self, name: &str) -> Option<Value> {
-        self.own(name).or_else(|| self.layers.topic_default(name))
+        self.topic_override(name).or_else(|| self.layers.topic_default(name))
     }
 
-    fn own(&self, name: &str) -> Option<Value> {
+    fn topic_override(&self, name: &str) -> Option<Value> {
         let definition = definition(Scope::Topic, name);
         debug_assert!(definition.is_some(), "{name} is not a topic config");
         definition?.config_type.parse(self.overrides.get(name)?)
@@ -217,7 +217,7 @@ impl Source<'_> {
     }
 
     fn segment_bytes(&self) -> i32 {
-        match self.own("internal.segment.bytes") {
+        match self.topic_override("internal.segment.bytes") {
             Some(Value::Integer(number)) => i32::try_from(number).unwrap_or(i32::MAX),
             _ => self.int("segment.bytes"),
         }
@@ -267,7 +267,7 @@ impl Source<'_> {
     }
 }
 
-/// The fallback for a null config. A value of an unexpected type is a bug and gets it too.
+/// Returns the fallback for a null config, or for a value of an unexpected type, which is a bug.
 fn unset<T: Default>(name: &str, value: Option<&Value>) -> T {
     debug_assert!(value.is_none(), "{name} has an unexpected type");
     T::default()

@@ -60,11 +60,11 @@ impl Validator {
             (Self::Fraction { min, max }, Value::Double(number)) => (min..=max).contains(&number),
             (Self::OneOf(texts), Value::Text(text)) => texts.contains(&text.as_str()),
             (Self::OneOfIgnoreCase(texts), Value::Text(text)) => {
-                texts.iter().any(|known| known.eq_ignore_ascii_case(text))
+                texts.iter().any(|allowed| allowed.eq_ignore_ascii_case(text))
             }
-            (Self::SomeOf(known), Value::List(items)) => some_of(known, items),
-            (Self::AtLeastOneOf(known), Value::List(items)) => {
-                !items.is_empty() && some_of(known, items)
+            (Self::SomeOf(allowed), Value::List(items)) => some_of(allowed, items),
+            (Self::AtLeastOneOf(allowed), Value::List(items)) => {
+                !items.is_empty() && some_of(allowed, items)
             }
             (Self::NonEmpty, Value::Text(text)) => !text.is_empty(),
             (Self::ThrottledReplicas, Value::List(items)) => throttled_replicas(items),
@@ -88,9 +88,9 @@ impl fmt::Display for Validator {
             Self::OneOfIgnoreCase(texts) => {
                 write!(f, "one of {} (case-insensitive)", texts.join(", "))
             }
-            Self::SomeOf(known) => write!(f, "a list of {}, each once", known.join(", ")),
-            Self::AtLeastOneOf(known) => {
-                write!(f, "a list of at least one of {}, each once", known.join(", "))
+            Self::SomeOf(allowed) => write!(f, "a list of {}, each once", allowed.join(", ")),
+            Self::AtLeastOneOf(allowed) => {
+                write!(f, "a list of at least one of {}, each once", allowed.join(", "))
             }
             Self::NonEmpty => f.write_str("a non-empty string"),
             Self::ThrottledReplicas => f.write_str("* or partition:broker,partition:broker,…"),
@@ -102,8 +102,8 @@ impl fmt::Display for Validator {
     }
 }
 
-fn some_of(known: &[&str], items: &[String]) -> bool {
-    items.iter().all(|item| known.contains(&item.as_str()))
+fn some_of(allowed: &[&str], items: &[String]) -> bool {
+    items.iter().all(|item| allowed.contains(&item.as_str()))
 }
 
 fn throttled_replicas(items: &[String]) -> bool {

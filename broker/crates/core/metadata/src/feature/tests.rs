@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn levels_have_the_names_of_kafka_4_3() {
+fn level_names_match_kafka() {
     let names = [
         (7, "3.3-IV3"),
         (8, "3.4-IV0"),
@@ -23,14 +23,14 @@ fn levels_have_the_names_of_kafka_4_3() {
 }
 
 #[test]
-fn a_release_means_its_last_level() {
+fn release_name_resolves_to_latest_level() {
     assert_eq!(MetadataVersion::from_name("4.0").map(MetadataVersion::level), Some(25));
     assert_eq!(MetadataVersion::from_name("4.3").map(MetadataVersion::level), Some(30));
     assert_eq!(MetadataVersion::from_name("2.8"), None);
 }
 
 #[test]
-fn a_fresh_cluster_gets_every_feature_at_its_default() {
+fn new_cluster_uses_default_feature_levels() {
     let levels: Vec<_> = FEATURES
         .iter()
         .map(|feature| (feature.name, feature.default_level(MetadataVersion::LATEST_PRODUCTION)))
@@ -53,7 +53,7 @@ fn a_fresh_cluster_gets_every_feature_at_its_default() {
 
 #[test]
 fn elr_needs_its_metadata_version() {
-    let elr = feature("eligible.leader.replicas.version").expect("known");
+    let elr = feature("eligible.leader.replicas.version").expect("feature should exist");
     assert!(!elr.allows(1, MetadataVersion::V4_0_IV0));
     assert!(elr.allows(0, MetadataVersion::V4_0_IV0));
     assert!(elr.allows(1, MetadataVersion::V4_0_IV1));
@@ -62,7 +62,7 @@ fn elr_needs_its_metadata_version() {
 
 #[test]
 fn downgrades_across_record_changes_lose_metadata() {
-    let level = |level| MetadataVersion::from_level(level).expect("known");
+    let level = |level| MetadataVersion::from_level(level).expect("level should exist");
     assert!(level(30).loses_metadata_below(level(29)));
     assert!(!level(29).loses_metadata_below(level(24)));
     assert!(level(24).loses_metadata_below(level(22)));

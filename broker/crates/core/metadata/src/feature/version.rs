@@ -32,7 +32,7 @@ impl MetadataVersion {
     pub const V4_2_IV0: Self = Self(28);
     /// 4.2-IV1.
     pub const V4_2_IV1: Self = Self(29);
-    /// 4.3-IV0, the latest for production and what a fresh cluster gets.
+    /// 4.3-IV0, the latest production version and the default for new clusters.
     pub const LATEST_PRODUCTION: Self = Self(30);
 
     /// The version of a level, from 7 (3.3-IV3) to 30 (4.3-IV0). Level 31 is unstable in
@@ -68,7 +68,7 @@ impl MetadataVersion {
             .find(|version| version.name() == name || version.name().starts_with(&prefix))
     }
 
-    /// Whether going from here down to `lower` would cross a level that changed the records.
+    /// Whether a downgrade to `lower` would cross a level that changed the record format.
     #[must_use]
     pub fn loses_metadata_below(self, lower: Self) -> bool {
         CHANGES_METADATA.iter().any(|level| *level > lower.0 && *level <= self.0)

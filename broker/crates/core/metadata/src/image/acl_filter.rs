@@ -93,7 +93,7 @@ mod tests {
     }
 
     /// Names of the matching entries, with `*` appended to prefixes.
-    fn found(filter: &AclFilter) -> Vec<String> {
+    fn matching_names(filter: &AclFilter) -> Vec<String> {
         let entries = [(LITERAL, "*"), (LITERAL, "a"), (LITERAL, "ab"), (PREFIXED, "a")];
         let matching = entries.into_iter().filter(|(pattern_type, name)| {
             filter.matches(&AccessControlEntryRecord {
@@ -121,7 +121,11 @@ mod tests {
             (MATCH, Some("b"), &["*"]),
         ];
         for (pattern_type, name, expected) in cases {
-            assert_eq!(found(&filter(pattern_type, name)), expected, "{pattern_type} {name:?}");
+            assert_eq!(
+                matching_names(&filter(pattern_type, name)),
+                expected,
+                "{pattern_type} {name:?}"
+            );
         }
     }
 

@@ -54,7 +54,7 @@ impl AclsImage {
         &self,
         filter: &AclFilter,
     ) -> impl Iterator<Item = &Arc<AccessControlEntryRecord>> {
-        let named = filter.resource().map(|(resource_type, name)| {
+        let scoped = filter.resource().map(|(resource_type, name)| {
             let first = AccessControlEntryRecord {
                 resource_type,
                 resource_name: name.to_owned(),
@@ -67,8 +67,8 @@ impl AclsImage {
             };
             entries.take_while(is_same_resource)
         });
-        let all = named.is_none().then(|| self.by_resource.iter());
-        named.into_iter().flatten().chain(all.into_iter().flatten()).map(|entry| &entry.0)
+        let all = scoped.is_none().then(|| self.by_resource.iter());
+        scoped.into_iter().flatten().chain(all.into_iter().flatten()).map(|entry| &entry.0)
     }
 
     /// Returns the changes since `earlier`, in time proportional to their number.

@@ -98,7 +98,7 @@ impl ConfigResourceType {
 }
 
 impl ConfigsImage {
-    /// Overrides of a resource; none when it has none.
+    /// The overrides of a resource, if any.
     #[must_use]
     pub fn get(&self, resource: &ConfigResource) -> Option<&Arc<ResourceConfigs>> {
         self.resources.get(resource)

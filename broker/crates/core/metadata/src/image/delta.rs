@@ -260,14 +260,15 @@ fn topics_between(before: &Image, after: &Image) -> BTreeMap<[u8; 16], TopicChan
     let removed = before.topics.iter().filter(|topic| after.topics.by_id(topic.id).is_none());
     let removed = removed.map(|topic| (topic.id.0, TopicChange::Removed(Arc::clone(topic))));
     let changed = after.topics.iter().filter_map(|topic| {
-        let known = before.topics.by_id(topic.id);
-        if known.is_some_and(|known| Arc::ptr_eq(known, topic)) {
+        let previous = before.topics.by_id(topic.id);
+        if previous.is_some_and(|previous| Arc::ptr_eq(previous, topic)) {
             return None;
         }
-        let is_same = |id: i32| known.and_then(|known| known.partition(id)) == topic.partition(id);
+        let is_same =
+            |id: i32| previous.and_then(|previous| previous.partition(id)) == topic.partition(id);
         let partitions: BTreeSet<i32> =
             topic.partitions.keys().copied().filter(|id| !is_same(*id)).collect();
-        let is_changed = known.is_none() || !partitions.is_empty();
+        let is_changed = previous.is_none() || !partitions.is_empty();
         is_changed.then_some((topic.id.0, TopicChange::Changed(partitions)))
     });
     removed.chain(changed).collect()

@@ -43,14 +43,14 @@ fn broker(id: i32, epoch: i64) -> MetadataRecord {
 fn apply(base: &Image, records: &[MetadataRecord]) -> (Image, ImageChanges) {
     let mut delta = Delta::new(base);
     for record in records {
-        delta.replay(record).expect("valid");
+        delta.replay(record).expect("replay should succeed");
     }
     delta.finish(Provenance::default())
 }
 
 #[test]
 fn image_diff_matches_replayed_changes() {
-    let named = |number: u64| {
+    let topic_config = |number: u64| {
         let configs = ConfigRecord {
             resource_type: ConfigResourceType::Topic.value(),
             resource_name: format!("topic-{number}"),
@@ -60,7 +60,8 @@ fn image_diff_matches_replayed_changes() {
         MetadataRecord::from(configs)
     };
     let first: Vec<_> = (0..4).flat_map(|number| topic(number, 2)).chain([broker(1, 1)]).collect();
-    let (before, _) = apply(&Image::default(), &[first, vec![named(2), broker(2, 2)]].concat());
+    let (before, _) =
+        apply(&Image::default(), &[first, vec![topic_config(2), broker(2, 2)]].concat());
     let leaderless = PartitionChangeRecord {
         partition_id: 1,
         topic_id: uuid(1),
@@ -69,7 +70,7 @@ fn image_diff_matches_replayed_changes() {
     };
     let mut records = vec![leaderless.into(), RemoveTopicRecord { topic_id: uuid(2) }.into()];
     records.extend(topic(7, 1));
-    records.extend([named(3), broker(2, 9)]);
+    records.extend([topic_config(3), broker(2, 9)]);
     let (after, changes) = apply(&before, &records);
     assert_eq!(ImageChanges::between(&before, &after), changes);
     assert_eq!(ImageChanges::between(&after, &after), ImageChanges::default());
@@ -84,10 +85,12 @@ fn adding_a_topic_shares_existing_topics() {
     assert_eq!(base.topics.len(), 10_000);
     assert_eq!(changes.topics.len(), 1);
     for number in 0..10_000 {
-        let of = |image: &Image| Arc::clone(image.topics.by_id(uuid(number)).expect("exists"));
-        assert!(Arc::ptr_eq(&of(&base), &of(&next)));
-        let by_name = next.topics.by_name(&format!("topic-{number}")).expect("exists");
-        assert!(Arc::ptr_eq(by_name, &of(&next)));
+        let topic_in = |image: &Image| {
+            Arc::clone(image.topics.by_id(uuid(number)).expect("topic should exist"))
+        };
+        assert!(Arc::ptr_eq(&topic_in(&base), &topic_in(&next)));
+        let by_name = next.topics.by_name(&format!("topic-{number}")).expect("topic should exist");
+        assert!(Arc::ptr_eq(by_name, &topic_in(&next)));
     }
 }
 
@@ -101,8 +104,8 @@ fn setting_the_same_leader_bumps_the_leader_epoch() {
         ..PartitionChangeRecord::default()
     };
     let epochs = |image: &Image| {
-        let topic = image.topics.by_id(uuid(1)).expect("exists");
-        let partition = topic.partition(1).expect("exists");
+        let topic = image.topics.by_id(uuid(1)).expect("topic should exist");
+        let partition = topic.partition(1).expect("partition should exist");
         (partition.leader, partition.leader_epoch, partition.partition_epoch)
     };
     let (same, _) = apply(&base, &[change(1).into()]);
@@ -110,12 +113,12 @@ fn setting_the_same_leader_bumps_the_leader_epoch() {
     let (none, changes) = apply(&same, &[change(-1).into()]);
     assert_eq!(epochs(&none), (-1, 2, 2));
     assert_eq!(changes.topics.get(&uuid(1).0), Some(&TopicChange::Changed([1].into())));
-    let (kept, _) = apply(&none, &[change(-2).into()]);
-    assert_eq!(epochs(&kept), (-1, 2, 3));
+    let (unchanged, _) = apply(&none, &[change(-2).into()]);
+    assert_eq!(epochs(&unchanged), (-1, 2, 3));
 }
 
 #[test]
-fn new_replicas_have_no_directory_until_they_report_one() {
+fn new_replicas_have_unassigned_directory() {
     let (base, _) = apply(&Image::default(), &topic(1, 1));
     let change = PartitionChangeRecord {
         partition_id: 0,
@@ -124,8 +127,8 @@ fn new_replicas_have_no_directory_until_they_report_one() {
         ..PartitionChangeRecord::default()
     };
     let (next, _) = apply(&base, &[change.into()]);
-    let topic = next.topics.by_id(uuid(1)).expect("exists");
-    let partition = topic.partition(0).expect("exists");
+    let topic = next.topics.by_id(uuid(1)).expect("topic should exist");
+    let partition = topic.partition(0).expect("partition should exist");
     assert_eq!(partition.directory(1), Some(uuid(99)));
     let unassigned = Uuid(1u128.to_be_bytes());
     assert_eq!(partition.directory(2), Some(unassigned));
@@ -195,7 +198,7 @@ fn clearing_elr_skips_topics_without_elr() {
     .concat();
     let (base, _) = apply(&Image::default(), &records);
     let (next, changes) = apply(&base, &[ClearElrRecord { topic_name: String::new() }.into()]);
-    let topic = next.topics.by_id(uuid(1)).expect("exists");
+    let topic = next.topics.by_id(uuid(1)).expect("topic should exist");
     assert!(topic.partition(0).is_some_and(|partition| partition.elr.is_empty()));
     assert_eq!(changes.topics.keys().collect::<Vec<_>>(), [&uuid(1).0]);
 }
@@ -205,9 +208,12 @@ fn publishes_transactions_atomically() {
     let begin = || MetadataRecord::from(BeginTransactionRecord { name: None });
     let mut loader = Loader::default();
     let first = [vec![begin()], topic(1, 1)].concat();
-    assert!(loader.apply(0, 1, 100, &first).expect("valid").is_none());
+    assert!(loader.apply(0, 1, 100, &first).expect("replay should succeed").is_none());
     let second = [topic(2, 1), vec![EndTransactionRecord {}.into()]].concat();
-    let published = loader.apply(3, 1, 101, &second).expect("valid").expect("ended");
+    let published = loader
+        .apply(3, 1, 101, &second)
+        .expect("replay should succeed")
+        .expect("image should be published");
     assert_eq!(published.image.topics.len(), 2);
     assert_eq!(published.image.provenance.end_offset(), 6);
     assert_eq!(published.changes.topics.len(), 2);
@@ -219,7 +225,10 @@ fn publishes_transactions_atomically() {
         vec![AbortTransactionRecord { reason: None }.into()],
     ]
     .concat();
-    let published = loader.apply(6, 2, 102, &dropped).expect("valid").expect("aborted");
+    let published = loader
+        .apply(6, 2, 102, &dropped)
+        .expect("replay should succeed")
+        .expect("image should be published");
     assert!(published.image.topics.by_name("topic-3").is_some());
     assert!(published.image.topics.by_name("topic-4").is_none());
     assert_eq!(
@@ -308,9 +317,9 @@ proptest! {
     fn snapshot_round_trips(seed: u64) {
         let (image, _) = apply(&Image::default(), &random_records(&mut Source::new(seed)));
         let records = image.records();
-        let again = Image::from_records(&records, image.provenance);
-        prop_assert_eq!(again.as_ref(), Ok(&image));
-        prop_assert_eq!(again.map(|image| image.records()), Ok(records));
+        let restored = Image::from_records(&records, image.provenance);
+        prop_assert_eq!(restored.as_ref(), Ok(&image));
+        prop_assert_eq!(restored.map(|image| image.records()), Ok(records));
     }
 }
 
@@ -324,9 +333,9 @@ fn replica_is_online_if_its_directory_is() {
         log_dirs: vec![dir(7), dir(8)],
         ..RegisterBrokerRecord::default()
     };
-    delta.replay(&MetadataRecord::from(registered)).expect("valid");
+    delta.replay(&MetadataRecord::from(registered)).expect("replay should succeed");
     let image = delta.image().clone();
-    let broker = image.cluster.broker(1).expect("registered");
+    let broker = image.cluster.broker(1).expect("broker should be registered");
     assert!(broker.has_online_dir(dir(8)) && !broker.has_online_dir(dir(9)));
     assert!(broker.has_online_dir(Uuid::UNASSIGNED_DIR), "unassigned is treated as online");
     assert!(!broker.has_online_dir(Uuid::LOST_DIR));

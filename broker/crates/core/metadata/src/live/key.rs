@@ -21,7 +21,7 @@ macro_rules! keys {
 
         #[cfg(test)]
         #[test]
-        fn every_key_names_a_config_of_its_type() {
+        fn key_types_match_definitions() {
             let defaults = super::LiveConfig::new(std::sync::Arc::default());
             $($(
                 let value = defaults.layers().value($name);

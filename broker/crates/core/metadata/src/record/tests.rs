@@ -23,7 +23,7 @@ fn hex(bytes: &[u8]) -> String {
 /// Checks that the record encodes to Kafka's bytes and round-trips.
 fn check(record: impl Into<MetadataRecord>, kafka: &str) {
     let record = record.into();
-    let bytes = record.encode(LATEST).expect("encodes");
+    let bytes = record.encode(LATEST).expect("record should encode");
     assert_eq!(hex(&bytes), kafka, "{}", record.name());
     assert_eq!(MetadataRecord::decode(bytes), Ok(record));
 }
@@ -159,7 +159,7 @@ fn other_records_match_kafka() {
 #[test]
 fn old_metadata_versions_write_old_record_versions() {
     let versions = |level: i16| {
-        let version = MetadataVersion::from_level(level).expect("known");
+        let version = MetadataVersion::from_level(level).expect("level should exist");
         let records: [MetadataRecord; 3] = [
             RegisterBrokerRecord::default().into(),
             BrokerRegistrationChangeRecord::default().into(),
@@ -175,13 +175,13 @@ fn old_metadata_versions_write_old_record_versions() {
 }
 
 #[test]
-fn a_field_that_a_version_lacks_is_not_dropped_silently() {
+fn encoding_rejects_field_unsupported_by_version() {
     let record = RegisterBrokerRecord {
         log_dirs: vec![dir()],
         cordoned_log_dirs: Some(vec![dir()]),
         ..RegisterBrokerRecord::default()
     };
-    let level29 = MetadataVersion::from_level(29).expect("known");
+    let level29 = MetadataVersion::from_level(29).expect("level should exist");
     assert!(MetadataRecord::from(record).encode(level29).is_err());
 }
 
