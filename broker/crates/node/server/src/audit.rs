@@ -47,11 +47,11 @@ pub(crate) struct AuditContext<'a> {
 
 impl Default for Audit {
     fn default() -> Self {
-        let pace = |lines| Mutex::new(LogRateLimiter::new(lines));
+        let limiter = |lines| Mutex::new(LogRateLimiter::new(lines));
         Self {
-            auth_failures: pace(AUTH_FAILURES_MAX),
-            denials: pace(DENIALS_MAX),
-            changes: pace(CHANGES_MAX),
+            auth_failures: limiter(AUTH_FAILURES_MAX),
+            denials: limiter(DENIALS_MAX),
+            changes: limiter(CHANGES_MAX),
         }
     }
 }

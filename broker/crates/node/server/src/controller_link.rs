@@ -71,7 +71,7 @@ pub trait ControllerLink: Debug + Send + Sync {
     /// With [`ControllerScope::Cluster`], retries across controller elections.
     fn send(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>>;
 
@@ -92,7 +92,7 @@ pub trait ControllerLink: Debug + Send + Sync {
     /// The replication progress of the metadata log.
     fn describe_quorum(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>>;
 
     /// The locally known quorum state.
@@ -101,11 +101,11 @@ pub trait ControllerLink: Debug + Send + Sync {
     /// Adds or removes a voter of the metadata quorum.
     fn change_voters(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
         change: VoterChange,
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         // The default suits a link without a quorum.
-        drop((reach, change));
+        drop((scope, change));
         Box::pin(async { Err(ControllerUnavailable) })
     }
 

@@ -53,7 +53,7 @@ pub async fn measure_lag(node: Arc<Node>) {
 
 /// Measures this broker's groups and updates the lag metrics.
 pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
-    let mut groups = unmeasured(node, usize::MAX).await;
+    let mut groups = collect_groups(node, usize::MAX).await;
     let ends = ends(node, &groups).await;
     let now_ms = node.clock.monotonic_ms();
     meter.note(&ends, now_ms);
@@ -67,14 +67,14 @@ pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
 /// Measures up to `groups_max` groups once. Keeps no history, so the age of unread records is
 /// unavailable.
 pub async fn measure_some(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
-    let mut groups = unmeasured(node, groups_max).await;
+    let mut groups = collect_groups(node, groups_max).await;
     let ends = ends(node, &groups).await;
     LagMeter::default().measure(&mut groups, &ends, node.clock.monotonic_ms());
     groups
 }
 
 /// Up to `groups_max` groups of this broker, with their offsets.
-async fn unmeasured(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
+async fn collect_groups(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
     // Share group offsets are remote and may be slow to read. Read local offsets afterwards, so
     // that they are as fresh as the end offsets.
     let mut shares = shares::topics(node, groups_max).await;
@@ -119,13 +119,13 @@ fn group(progress: GroupProgress, shares: &mut BTreeMap<String, Vec<TopicLag>>) 
 async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> HighWatermarks {
     let image = node.cluster.image.load_full();
     let mut ends = HighWatermarks::default();
-    let mut elsewhere: BTreeMap<i32, Vec<Partition>> = BTreeMap::new();
-    for (topic, partitions) in read_by(groups).await {
+    let mut remote_by_leader: BTreeMap<i32, Vec<Partition>> = BTreeMap::new();
+    for (topic, partitions) in consumed_partitions(groups).await {
         let Some(topic) = image.topics.by_name(topic) else { continue };
         for number in partitions {
             let leader = topic.partition(number).map_or(-1, |partition| partition.leader);
             if leader != node.cluster.identity.node_id {
-                elsewhere.entry(leader).or_default().push((Arc::clone(&topic.name), number));
+                remote_by_leader.entry(leader).or_default().push((Arc::clone(&topic.name), number));
                 continue;
             }
             let replica =
@@ -135,7 +135,7 @@ async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> HighWatermarks {
             }
         }
     }
-    let responses = elsewhere.into_iter().map(|(leader, partitions)| {
+    let responses = remote_by_leader.into_iter().map(|(leader, partitions)| {
         let (node, image) = (Arc::clone(node), Arc::clone(&image));
         let query = async move { list_end_offsets(&node, &image, leader, &partitions).await };
         tokio::time::timeout(RESPONSE_TIMEOUT, query)
@@ -147,7 +147,7 @@ async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> HighWatermarks {
 }
 
 /// The partitions in which some group has an offset.
-async fn read_by(groups: &[GroupLag]) -> BTreeMap<&str, BTreeSet<i32>> {
+async fn consumed_partitions(groups: &[GroupLag]) -> BTreeMap<&str, BTreeSet<i32>> {
     let mut read: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
     for chunk in groups.chunks(GROUPS_PER_YIELD) {
         for topic in chunk.iter().flat_map(|group| &group.topics) {
@@ -186,13 +186,16 @@ async fn list_end_offsets(
 }
 
 fn request(partitions: &[Partition]) -> ListOffsetsRequest {
-    let topics = partitions.chunk_by(|one, next| one.0 == next.0).map(|of_topic| {
-        let partitions = of_topic.iter().map(|(_, number)| ListOffsetsPartition {
+    let topics = partitions.chunk_by(|one, next| one.0 == next.0).map(|topic_partitions| {
+        let partitions = topic_partitions.iter().map(|(_, number)| ListOffsetsPartition {
             partition_index: *number,
             current_leader_epoch: -1,
             timestamp: LATEST,
         });
-        ListOffsetsTopic { name: of_topic[0].0.to_string(), partitions: partitions.collect() }
+        ListOffsetsTopic {
+            name: topic_partitions[0].0.to_string(),
+            partitions: partitions.collect(),
+        }
     });
     ListOffsetsRequest {
         replica_id: CONSUMER,
@@ -204,11 +207,11 @@ fn request(partitions: &[Partition]) -> ListOffsetsRequest {
 fn found(response: ListOffsetsResponse) -> impl Iterator<Item = (Partition, i64)> {
     response.topics.into_iter().flat_map(|topic| {
         let name: Arc<str> = Arc::from(topic.name);
-        let known = topic
+        let successful = topic
             .partitions
             .into_iter()
             .filter(|it| it.error_code == ErrorCode::NONE && it.offset >= 0);
-        known.map(move |it| ((Arc::clone(&name), it.partition_index), it.offset))
+        successful.map(move |it| ((Arc::clone(&name), it.partition_index), it.offset))
     })
 }
 
@@ -231,7 +234,7 @@ mod tests {
             group(progress, &mut BTreeMap::new())
         };
         let groups = [with("a", &[(0, 5), (1, -1)]), with("b", &[(0, 7), (2, 0)])];
-        let read = read_by(&groups).await;
+        let read = consumed_partitions(&groups).await;
         assert_eq!(read, BTreeMap::from([("t", BTreeSet::from([0, 2]))]));
         let partitions = [("t", 0), ("t", 2), ("u", 0)];
         let request = request(&partitions.map(|(topic, number)| (Arc::<str>::from(topic), number)));

@@ -155,13 +155,14 @@ impl Context {
     }
 
     fn validate(&self, proposed: &LiveConfig, changed: &[&str]) -> Result<(), TlsError> {
-        let own = changed.iter().copied().filter_map(|name| match split_listener_prefix(name) {
-            Some(prefix) => {
-                prefix.listener.eq_ignore_ascii_case(&self.listener).then_some(prefix.name)
-            }
-            None => Some(name),
-        });
-        let changed: Vec<&str> = own.filter(|name| name.starts_with("ssl.")).collect();
+        let applicable =
+            changed.iter().copied().filter_map(|name| match split_listener_prefix(name) {
+                Some(prefix) => {
+                    prefix.listener.eq_ignore_ascii_case(&self.listener).then_some(prefix.name)
+                }
+                None => Some(name),
+            });
+        let changed: Vec<&str> = applicable.filter(|name| name.starts_with("ssl.")).collect();
         if changed.is_empty() {
             return Ok(());
         }

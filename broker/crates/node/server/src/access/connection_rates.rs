@@ -72,6 +72,6 @@ mod tests {
         let expected = [("192.0.2.1", 1.0), ("192.0.2.2", 2.0), ("2001:db8::1", 3.0)];
         let expected = expected.map(|(address, rate)| (address.parse::<IpAddr>().unwrap(), rate));
         assert_eq!(rates.by_address, HashMap::from(expected));
-        assert_eq!(rates.default_address, Some(5.0), "others have the default");
+        assert_eq!(rates.default_address, Some(5.0), "other addresses should get the default");
     }
 }

@@ -50,15 +50,15 @@ impl DelegationTokens {
         if life_ms <= 0 || !owner.is_user() {
             return None;
         }
-        let known = (mechanism, id.to_owned());
-        let credential = self.credentials.lock().unpoisoned().get(&known).cloned();
+        let cache_key = (mechanism, id.to_owned());
+        let credential = self.credentials.lock().unpoisoned().get(&cache_key).cloned();
         let credential = credential.unwrap_or_else(|| {
             let credential = key.credential(mechanism, id, seed);
             let mut credentials = self.credentials.lock().unpoisoned();
             if credentials.len() >= CREDENTIALS_MAX {
                 credentials.clear();
             }
-            credentials.insert(known, credential.clone());
+            credentials.insert(cache_key, credential.clone());
             credential
         });
         Some(DelegationToken { owner: owner.name, credential, lifetime_ms: life_ms })

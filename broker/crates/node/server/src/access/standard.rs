@@ -60,16 +60,16 @@ impl Authorizer for StandardAuthorizer {
     fn apply(&self, image: &AclsImage) {
         let state = self.state.load();
         let changes = image.changes_since(&state.image);
-        let known = state.rules.acls();
-        if known.is_some() && changes.removed.is_empty() && changes.added.is_empty() {
+        let current_acls = state.rules.acls();
+        if current_acls.is_some() && changes.removed.is_empty() && changes.added.is_empty() {
             return;
         }
-        let mut acls = known.cloned().unwrap_or_default();
+        let mut acls = current_acls.cloned().unwrap_or_default();
         // An entry may have been removed and created again under another id.
         changes.removed.iter().filter_map(|entry| acl(entry)).for_each(|acl| acls.remove(&acl));
-        let ignores = |acl: &Acl<'_>| acl.permission == Permission::Deny;
+        let is_deny = |acl: &Acl<'_>| acl.permission == Permission::Deny;
         let added = changes.added.iter().filter_map(|entry| acl(entry));
-        let added = added.filter(|acl| !(is_seeded(Bug::IgnoreDenials) && ignores(acl)));
+        let added = added.filter(|acl| !(is_seeded(Bug::IgnoreDenials) && is_deny(acl)));
         added.for_each(|acl| acls.add(&acl));
         let rules = state.rules.with_acls(acls);
         self.state.store(AclRules { rules, image: image.clone() }.into());

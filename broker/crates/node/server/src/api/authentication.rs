@@ -91,11 +91,11 @@ impl Authentication {
         }
         let now_ms = node.clock.monotonic_ms();
         if let Some(principal) = authenticator.principal().cloned() {
-            let begins = is_handshake(frame)
+            let is_reauthenticating = is_handshake(frame)
                 && authenticator.reauthenticate(now_ms) == ReauthenticationOutcome::Started;
-            if !begins {
-                let has_ended = authenticator.has_expired(now_ms);
-                return if has_ended {
+            if !is_reauthenticating {
+                let is_expired = authenticator.has_expired(now_ms);
+                return if is_expired {
                     Err(SessionExpired.into())
                 } else {
                     Ok(SaslAction::Serve(principal))
@@ -144,8 +144,8 @@ impl Exchange<'_> {
             }
             ApiKey::SaslAuthenticate => {
                 let SecretBytes(token) = call.decode::<SaslAuthenticateRequest>()?.auth_bytes;
-                let step = self.token(state, &token)?;
-                self.authenticated(&call, step)
+                let outcome = self.token(state, &token)?;
+                self.authenticated(&call, outcome)
             }
             _ => Err(UnexpectedRequest.into()),
         }
@@ -198,9 +198,9 @@ impl Exchange<'_> {
         Ok(self.delay_failure(call.encode::<SaslHandshakeRequest, _>(last(response))?))
     }
 
-    fn authenticated(&self, call: &Call, step: SaslOutcome) -> Result<Pending, BadRequest> {
+    fn authenticated(&self, call: &Call, outcome: SaslOutcome) -> Result<Pending, BadRequest> {
         let mut response = SaslAuthenticateResponse::default();
-        match step {
+        match outcome {
             SaslOutcome::Continue(message) => response.auth_bytes = SecretBytes(message.into()),
             SaslOutcome::Accepted { message, lifetime_ms } => {
                 response.auth_bytes = SecretBytes(message.into());
@@ -241,13 +241,13 @@ impl Exchange<'_> {
             image: &image,
             node: self.node,
         };
-        let step = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
-        match &step {
+        let outcome = state.authenticator.token(self.now_ms, token, &nonce, &users)?;
+        match &outcome {
             SaslOutcome::Continue(_) => {}
             SaslOutcome::Accepted { .. } => self.count(true),
             SaslOutcome::Denied(error) => self.failed(error),
         }
-        Ok(step)
+        Ok(outcome)
     }
 
     /// Logs and counts a failed authentication.

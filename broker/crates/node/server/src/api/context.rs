@@ -191,8 +191,8 @@ impl RequestContext {
                 self.node.cluster.controller.within(ControllerScope::Process)
             }
         };
-        let (occasion, missed) = (self.audit_context(), &self.missed);
-        UserController { context: occasion, audit: &self.node.security.audit, handle, missed }
+        let (audit_context, missed) = (self.audit_context(), &self.missed);
+        UserController { context: audit_context, audit: &self.node.security.audit, handle, missed }
     }
 
     /// Authorizes `operation` on `resource` and audits a denial.

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_is_sorted_so_that_every_api_is_found() {
+    fn routes_are_sorted_by_api_key() {
         assert!(ROUTES.is_sorted_by(|a, b| a.key() < b.key()));
         for route in ROUTES {
             assert_eq!(find(route.key()).map(Route::key), Some(route.key()));

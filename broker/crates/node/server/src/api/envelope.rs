@@ -42,10 +42,10 @@ async fn serve_embedded(call: &Call, envelope: EnvelopeRequest) -> Result<Bytes,
     }
     let inner = open(call, envelope)?;
     let (missed, busy) = (inner.context.missed.clone(), inner.context.connection.busy.clone());
-    let mut pending = (call.serve)(inner).map_err(|error| fault(&error))?;
+    let mut pending = (call.serve)(inner).map_err(|error| to_error_code(&error))?;
     let measured = poll_fn(|cx| busy.measure(|| pending.as_mut().poll(cx)));
     let completed = measured.await.map_err(|error| {
-        error.downcast_ref::<BadRequest>().map_or(ErrorCode::UNKNOWN_SERVER_ERROR, fault)
+        error.downcast_ref::<BadRequest>().map_or(ErrorCode::UNKNOWN_SERVER_ERROR, to_error_code)
     })?;
     if missed.is_set() {
         return Err(ErrorCode::NOT_CONTROLLER);
@@ -90,7 +90,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
     v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
-fn fault(error: &BadRequest) -> ErrorCode {
+fn to_error_code(error: &BadRequest) -> ErrorCode {
     match error {
         BadRequest::Decode(_) | BadRequest::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,

@@ -58,9 +58,9 @@ pub(super) fn is_read_only(key: ApiKey) -> bool {
 }
 
 /// Deduplicates names, because a single description may be large.
-pub(super) fn distinct(named: Vec<String>) -> impl Iterator<Item = String> {
+pub(super) fn distinct(names: Vec<String>) -> impl Iterator<Item = String> {
     let mut seen = BTreeSet::new();
-    named.into_iter().filter(move |name| seen.insert(name.clone()))
+    names.into_iter().filter(move |name| seen.insert(name.clone()))
 }
 
 /// Returns one response per distinct `name`. `add` merges duplicate entries.
@@ -86,7 +86,7 @@ fn merge_duplicates<T>(requested: Vec<T>, name: fn(&T) -> &str, add: fn(&mut T, 
     for entry in requested {
         let index = *indexes.entry(name(&entry).to_owned()).or_insert(all.len());
         match all.get_mut(index) {
-            Some(known) => add(known, entry),
+            Some(existing) => add(existing, entry),
             None => all.push(entry),
         }
     }
@@ -121,10 +121,10 @@ mod tests {
     fn removes_duplicates() {
         let names = ["b", "a", "b"].map(str::to_owned).to_vec();
         assert!(distinct(names).eq(["b", "a"]));
-        let mut named = SeenPartitions::default();
+        let mut seen = SeenPartitions::default();
         let mut keep_new = |topic: &str, partitions: &[i32]| {
             let mut partitions = partitions.to_vec();
-            named.keep_new(topic, &mut partitions);
+            seen.keep_new(topic, &mut partitions);
             partitions
         };
         assert_eq!(keep_new("a", &[1, 0, 1]), [1, 0]);
@@ -146,8 +146,8 @@ mod tests {
         let found = merge_duplicates(
             groups,
             |(group, _)| group,
-            |known, more| {
-                add_topics(&mut known.1, more.1);
+            |existing, more| {
+                add_topics(&mut existing.1, more.1);
             },
         );
         assert_eq!(found, [requested("a", Some(&[1, 3])), requested("b", None)]);

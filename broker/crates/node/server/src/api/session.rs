@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn writes_outlive_their_connection_and_reads_do_not() {
+    fn only_writes_outlive_connection() {
         use ApiKey::{CreateTopics, DeleteGroups, Envelope, Produce};
         let writes = [CreateTopics, DeleteGroups, Envelope, Produce];
         assert!(writes.into_iter().all(may_act_after_waiting));
@@ -125,12 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn an_abandoned_init_producer_id_is_cancelled() {
+    fn cancels_init_producer_id_on_disconnect() {
         assert!(!may_act_after_waiting(ApiKey::InitProducerId));
     }
 
     #[test]
-    fn a_waiting_share_acknowledge_does_not_keep_the_session_of_a_closed_connection() {
+    fn cancels_share_acknowledge_on_disconnect() {
         assert!(!may_act_after_waiting(ApiKey::ShareAcknowledge));
     }
 }

@@ -5,8 +5,8 @@ use std::hash::{BuildHasher, Hash, RandomState};
 
 /// Length of a rate limit window.
 const WINDOW_MS: i64 = 10_000;
-/// Clients with a counter of their own. The others share one, which bounds both the memory and the
-/// lines of a window.
+/// Maximum clients with individual counters. The rest share an overflow counter, which bounds
+/// memory and log volume.
 const CLIENTS_MAX: usize = 10_000;
 
 /// Counts log lines per client.
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_share_a_counter_only_while_too_many_are_active() {
+    fn uses_overflow_counter_only_while_full() {
         let mut limiter = LogRateLimiter::new(1);
         for client in 0..CLIENTS_MAX {
             assert_eq!([limiter.admit(&client, 0), limiter.admit(&client, 0)], [Some(0), None]);
@@ -94,7 +94,11 @@ mod tests {
         assert_eq!(limiter.counters.len(), CLIENTS_MAX);
         assert_eq!(limiter.admit(&0_usize, WINDOW_MS), Some(1));
         for client in others {
-            assert_eq!(limiter.admit(&client, WINDOW_MS + 1), Some(0), "a window after the sweep");
+            assert_eq!(
+                limiter.admit(&client, WINDOW_MS + 1),
+                Some(0),
+                "client should get its own counter after the sweep"
+            );
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
             listed(&body.topics, |topic| name(&topic.name))
         }
         Request::DeleteTopics(body) => listed(&body.topics, |topic| match &topic.name {
-            Some(known) => name(known),
+            Some(value) => name(value),
             None => topic.topic_id.to_string(),
         }),
         Request::CreatePartitions(body) if !body.validate_only => {
@@ -125,7 +125,7 @@ pub(super) fn listed<T>(items: &[T], text: impl Fn(&T) -> String) -> Option<Stri
 
 fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
     let resource_type = match ConfigResourceType::from_value(resource_type) {
-        Some(known) => format!("{known:?}"),
+        Some(value) => format!("{value:?}"),
         None => resource_type.to_string(),
     };
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))
@@ -134,8 +134,8 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
 /// Formats as `user app, client-id default: producer_byte_rate 1000`.
 fn quotas(entry: &EntryData) -> String {
     let entity = listed(&entry.entity, |part| {
-        let named = part.entity_name.as_deref().map_or_else(|| "default".to_owned(), name);
-        format!("{} {named}", name(&part.entity_type))
+        let display_name = part.entity_name.as_deref().map_or_else(|| "default".to_owned(), name);
+        format!("{} {display_name}", name(&part.entity_type))
     });
     let changes = listed(&entry.ops, |change| match change.remove {
         true => format!("{} removed", name(&change.key)),
@@ -170,9 +170,9 @@ fn acls(filter: &AclFilter) -> String {
     let pattern_type = PatternType::from_code(filter.pattern_type);
     format!(
         "{} {operation} {} {} {} for {} from {}",
-        permission.map_or_else(any, |known| format!("{known:?}")),
-        resource_type.map_or_else(any, |known| format!("{known:?}")),
-        pattern_type.map_or_else(any, |known| format!("{known:?}")),
+        permission.map_or_else(any, |value| format!("{value:?}")),
+        resource_type.map_or_else(any, |value| format!("{value:?}")),
+        pattern_type.map_or_else(any, |value| format!("{value:?}")),
         text(&filter.resource_name),
         text(&filter.principal),
         text(&filter.host),
@@ -188,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn configs_are_described_without_their_values() {
+    fn omits_config_values() {
         let config = AlterableConfig {
             name: "ssl.key.password".to_owned(),
             config_operation: 0,
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acl_is_described_in_words() {
+    fn formats_acl() {
         let creation = AclCreation {
             resource_type: 2,
             resource_name: "orders\n".to_owned(),

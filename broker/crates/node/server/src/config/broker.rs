@@ -155,13 +155,13 @@ fn sasl(
     controller_names: &[String],
 ) -> Result<SaslConfig, SettingsError> {
     let has_sasl = |name: &&str| protocols.get(*name).is_some_and(|it| it.has_sasl());
-    let own = listeners.iter().map(|listener| listener.name.as_str());
+    let local_names = listeners.iter().map(|listener| listener.name.as_str());
     SaslConfig::new(
         settings,
         SaslRequirements {
             listeners,
             // A controller without this listener only probes brokers for liveness.
-            brokers: own.filter(|name| *name == inter_broker).find(has_sasl),
+            brokers: local_names.filter(|name| *name == inter_broker).find(has_sasl),
             controllers: controller_names.first().map(String::as_str).filter(has_sasl),
         },
     )
@@ -210,9 +210,9 @@ fn quorum(settings: &Settings, node_id: i32, roles: Roles) -> Result<Quorum, Set
         );
         return Err(SettingsError::invalid(name, reason));
     }
-    let named = voters.iter().any(|voter| voter.id == node_id);
-    if !voters.is_empty() && named != roles.controller {
-        let reason = if named {
+    let is_voter = voters.iter().any(|voter| voter.id == node_id);
+    if !voters.is_empty() && is_voter != roles.controller {
+        let reason = if is_voter {
             format!("includes node {node_id}, but process.roles does not include controller")
         } else {
             format!("must include node {node_id}, because process.roles includes controller")

@@ -1,4 +1,4 @@
-//! Login modules from the JAAS file that the JVM options name (Kafka: `JaasContext`).
+//! Login modules from the file set by `java.security.auth.login.config` (Kafka: `JaasContext`).
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ pub(super) struct ServerJaas {
 }
 
 impl ServerJaas {
-    /// Reads the file that `options` name, if any.
+    /// Reads the JAAS file set in `options`, if any.
     pub(super) fn read(options: &JavaOptions) -> Option<Self> {
         let path = options.jaas_path()?;
         let text = read_text(Path::new(path)).map_err(|error| error.to_string());
@@ -68,6 +68,10 @@ impl ServerJaas {
 }
 
 fn section_name(file: &JaasFile, listener: &str) -> String {
-    let own = format!("{}.{SERVER_SECTION}", listener.to_ascii_lowercase());
-    if file.section(&own).is_some() { own } else { SERVER_SECTION.to_owned() }
+    let listener_section = format!("{}.{SERVER_SECTION}", listener.to_ascii_lowercase());
+    if file.section(&listener_section).is_some() {
+        listener_section
+    } else {
+        SERVER_SECTION.to_owned()
+    }
 }

@@ -71,14 +71,14 @@ impl Listeners {
         let mut listeners = listeners(settings, &controller_names)?;
         check_roles(&listeners, &controller_names, roles)?;
         let protocols = set_protocols(settings, &mut listeners, &controller_names)?;
-        set_second_protocols(settings, &mut listeners)?;
+        set_migration_protocols(settings, &mut listeners)?;
         check_prefixes(settings, &listeners, &controller_names)?;
         let (advertised, controllers) = advertised(settings, &listeners)?;
         let inter_broker = inter_broker(settings, &advertised, roles)?;
         let is_shared = listeners.iter().filter(|it| it.role == ListenerRole::Broker).count() == 1;
         for listener in &mut listeners {
-            let of_brokers = listener.name == inter_broker && !is_shared;
-            listener.is_internal = listener.role == ListenerRole::Controller || of_brokers;
+            let is_inter_broker = listener.name == inter_broker && !is_shared;
+            listener.is_internal = listener.role == ListenerRole::Controller || is_inter_broker;
         }
         Ok(Self { listeners, advertised, controllers, controller_names, inter_broker, protocols })
     }
@@ -108,14 +108,14 @@ fn listeners(
             ListenerRole::Broker
         };
         let protocol = SecurityProtocol::default();
-        let (also, is_internal) = (None, false);
+        let (secondary, is_internal) = (None, false);
         listeners.push(Listener {
             name: listener,
             host,
             port,
             role,
             protocol,
-            migration_protocol: also,
+            migration_protocol: secondary,
             is_internal,
         });
     }
@@ -134,13 +134,13 @@ fn check_roles(
         return Err(SettingsError::invalid(names, reason));
     };
     for controller in controller_names {
-        let known = listeners.iter().any(|listener| listener.name == *controller);
-        if roles.controller && !known {
+        let is_bound = listeners.iter().any(|listener| listener.name == *controller);
+        if roles.controller && !is_bound {
             let reason =
                 format!("{controller} is not among the listeners: add {controller}://:9093");
             return Err(SettingsError::invalid(names, reason));
         }
-        if !roles.controller && known {
+        if !roles.controller && is_bound {
             let reason = format!(
                 "{first} is a controller listener, but this node is not a controller: remove it"
             );
@@ -200,24 +200,24 @@ fn set_protocols(
 }
 
 /// Resolves the additional protocols that listeners accept during a migration.
-fn set_second_protocols(
+fn set_migration_protocols(
     settings: &Settings,
     listeners: &mut [Listener],
 ) -> Result<(), SettingsError> {
     let name = "barnabas.migration.protocol.map";
-    for (listener, also) in protocols(settings, name)? {
+    for (listener, secondary) in protocols(settings, name)? {
         let invalid = |reason: String| SettingsError::invalid(name, reason);
-        let Some(known) = listeners.iter_mut().find(|known| known.name == listener) else {
+        let Some(entry) = listeners.iter_mut().find(|entry| entry.name == listener) else {
             return Err(invalid(format!("{listener} is not among the listeners")));
         };
-        let protocol = known.protocol;
-        if protocol.has_tls() == also.has_tls() {
+        let protocol = entry.protocol;
+        if protocol.has_tls() == secondary.has_tls() {
             return Err(invalid(format!(
-                "{listener}:{also}: exactly one of {also} and {protocol} must use TLS, so that \
-                 connections can be distinguished"
+                "{listener}:{secondary}: exactly one of {secondary} and {protocol} must use \
+                 TLS, so that connections can be distinguished"
             )));
         }
-        known.migration_protocol = Some(also);
+        entry.migration_protocol = Some(secondary);
     }
     Ok(())
 }
@@ -231,7 +231,7 @@ fn protocols(
         let (listener, protocol) = pair.split_once(':').ok_or_else(|| {
             SettingsError::invalid(name, format!("{pair}: expected NAME:PROTOCOL"))
         })?;
-        let Some(known) = SecurityProtocol::parse(protocol.trim()) else {
+        let Some(parsed) = SecurityProtocol::parse(protocol.trim()) else {
             let reason = format!(
                 "{} is not a security protocol: \
                  expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
@@ -239,7 +239,7 @@ fn protocols(
             );
             return Err(SettingsError::invalid(name, reason));
         };
-        protocols.insert(listener.trim().to_ascii_uppercase(), known);
+        protocols.insert(listener.trim().to_ascii_uppercase(), parsed);
     }
     Ok(protocols)
 }
@@ -254,30 +254,30 @@ fn advertised(
     let mut given: Vec<AdvertisedListener> = Vec::new();
     for text in settings.list(name)? {
         let (listener, host, port) = endpoint(&text).map_err(invalid)?;
-        if !listeners.iter().any(|known| known.name == listener) {
+        if !listeners.iter().any(|entry| entry.name == listener) {
             return Err(invalid(format!("{listener} is not among the listeners")));
         }
         if host == "0.0.0.0" || host == "::" {
             let reason = format!("{host} is not routable: use an address that clients can reach");
             return Err(invalid(reason));
         }
-        if given.iter().any(|known| known.name == listener) {
+        if given.iter().any(|entry| entry.name == listener) {
             return Err(invalid(format!("{listener} is given twice")));
         }
         given.push(AdvertisedListener { name: listener, host, port });
     }
-    let of_role = |role| listeners.iter().filter(move |listener| listener.role == role);
-    let is_client = |known: &AdvertisedListener| {
-        of_role(ListenerRole::Broker).any(|listener| listener.name == known.name)
+    let with_role = |role| listeners.iter().filter(move |listener| listener.role == role);
+    let is_client = |entry: &AdvertisedListener| {
+        with_role(ListenerRole::Broker).any(|listener| listener.name == entry.name)
     };
     let (clients, controllers): (Vec<_>, Vec<_>) = given.into_iter().partition(is_client);
-    let of_controllers = of_role(ListenerRole::Controller).map(|listener| {
-        let known = controllers.iter().find(|known| known.name == listener.name);
-        known.cloned().unwrap_or_else(|| listener.advertised())
+    let controller_endpoints = with_role(ListenerRole::Controller).map(|listener| {
+        let entry = controllers.iter().find(|entry| entry.name == listener.name);
+        entry.cloned().unwrap_or_else(|| listener.advertised())
     });
-    let own = || of_role(ListenerRole::Broker).map(Listener::advertised).collect();
-    let clients = if clients.is_empty() { own() } else { clients };
-    Ok((clients, of_controllers.collect()))
+    let bind_addresses = || with_role(ListenerRole::Broker).map(Listener::advertised).collect();
+    let clients = if clients.is_empty() { bind_addresses() } else { clients };
+    Ok((clients, controller_endpoints.collect()))
 }
 
 fn inter_broker(
@@ -286,21 +286,22 @@ fn inter_broker(
     roles: Roles,
 ) -> Result<String, SettingsError> {
     let name = "inter.broker.listener.name";
-    let known = |wanted: &str| advertised.iter().any(|listener| listener.name == wanted);
+    let is_advertised =
+        |requested: &str| advertised.iter().any(|listener| listener.name == requested);
     match settings.text(name)? {
-        Some(wanted) => {
-            let wanted = wanted.to_ascii_uppercase();
+        Some(requested) => {
+            let requested = requested.to_ascii_uppercase();
             // A controller has no such listener: the setting names a listener of the brokers.
-            if known(&wanted) || !roles.broker {
-                return Ok(wanted);
+            if is_advertised(&requested) || !roles.broker {
+                return Ok(requested);
             }
-            let reason = format!("{wanted} is not among the advertised listeners");
+            let reason = format!("{requested} is not among the advertised listeners");
             Err(SettingsError::invalid(name, reason))
         }
         None => {
             let name = "security.inter.broker.protocol";
             let protocol = settings.text(name)?.unwrap_or_default();
-            if known(protocol) {
+            if is_advertised(protocol) {
                 return Ok(protocol.to_owned());
             }
             if roles.broker && settings.values().contains_key(name) {

@@ -87,13 +87,13 @@ impl SaslConfig {
         needs: SaslRequirements<'_>,
     ) -> Result<Self, SettingsError> {
         let mut listeners = BTreeMap::new();
-        for known in needs.listeners {
-            let mut protocols = known.protocols().filter(|protocol| protocol.has_sasl());
+        for entry in needs.listeners {
+            let mut protocols = entry.protocols().filter(|protocol| protocol.has_sasl());
             let Some(protocol) = protocols.next() else { continue };
-            let is_single = known.migration_protocol.is_some() && protocols.next().is_none();
+            let is_single = entry.migration_protocol.is_some() && protocols.next().is_none();
             let is_encrypted = is_single.then(|| protocol.has_tls());
-            let listener = SaslListener { is_encrypted, ..listener(settings, &known.name)? };
-            listeners.insert(known.name.clone(), Arc::new(listener));
+            let listener = SaslListener { is_encrypted, ..listener(settings, &entry.name)? };
+            listeners.insert(entry.name.clone(), Arc::new(listener));
         }
         if settings.values().contains_key(JAAS) {
             tracing::warn!(
@@ -113,7 +113,7 @@ impl SaslConfig {
             check_among_controllers(settings, name)?;
         }
         let to_controllers = needs.controllers.map(|to| login(to, name)).transpose()?;
-        let is_known = |listener: &str, login: &Option<Credentials>| {
+        let is_enabled = |listener: &str, login: &Option<Credentials>| {
             let enabled = listeners.get(listener).map(|listener| &listener.mechanisms);
             enabled.zip(login.as_ref()).is_none_or(|(enabled, login)| {
                 enabled.iter().any(|(mechanism, _)| *mechanism == login.mechanism())
@@ -123,7 +123,7 @@ impl SaslConfig {
             (needs.brokers, &to_brokers, "sasl.mechanism.inter.broker.protocol"),
             (needs.controllers, &to_controllers, "sasl.mechanism.controller.protocol"),
         ] {
-            if to.is_some_and(|to| !is_known(to, login)) {
+            if to.is_some_and(|to| !is_enabled(to, login)) {
                 return Err(SettingsError::invalid(
                     name,
                     format!("is not among {ENABLED}: add it"),
@@ -153,7 +153,7 @@ fn is_controller(listeners: &[Listener]) -> bool {
 /// Rejects SCRAM between controllers. Its credentials are in the metadata, which is available only
 /// once a quorum has formed. Brokers can still use it.
 fn check_among_controllers(settings: &Settings, name: &'static str) -> Result<(), SettingsError> {
-    let Mechanism::Scram(mechanism) = chosen(settings, name)? else { return Ok(()) };
+    let Mechanism::Scram(mechanism) = configured_mechanism(settings, name)? else { return Ok(()) };
     let reason = format!(
         "{} needs metadata, which is unavailable until the controllers form a quorum: set it to \
          PLAIN or OAUTHBEARER on nodes that are controllers",
@@ -171,7 +171,7 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
     let (mut passwords, mut accepted) = (BTreeMap::new(), None);
     for name in names.iter().filter(|name| !name.is_empty()) {
         let mechanism = mechanism(ENABLED, name)?;
-        if mechanisms.iter().any(|(known, _)| *known == mechanism) {
+        if mechanisms.iter().any(|(entry, _)| *entry == mechanism) {
             continue;
         }
         mechanisms.push((mechanism, session_lifetime_ms(settings, listener, mechanism)?));
@@ -200,8 +200,8 @@ fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, Setting
 
 fn mechanism(config: &'static str, name: &str) -> Result<Mechanism, SettingsError> {
     Mechanism::from_name(name).ok_or_else(|| {
-        let known = Mechanism::ALL.map(Mechanism::name).join(", ");
-        SettingsError::invalid(config, format!("{name} is not supported: expected {known}"))
+        let supported = Mechanism::ALL.map(Mechanism::name).join(", ");
+        SettingsError::invalid(config, format!("{name} is not supported: expected {supported}"))
     })
 }
 
@@ -211,9 +211,9 @@ fn session_lifetime_ms(
     listener: &str,
     mechanism: Mechanism,
 ) -> Result<Option<i64>, SettingsError> {
-    let own = of_listener(settings, listener, Some(mechanism), REAUTHENTICATION)
+    let override_value = of_listener(settings, listener, Some(mechanism), REAUTHENTICATION)
         .or_else(|| of_listener(settings, listener, None, REAUTHENTICATION));
-    let ms = match own {
+    let ms = match override_value {
         // Already validated by `Settings::set`.
         Some(text) => text.parse().unwrap_or(0),
         None => settings.integer(REAUTHENTICATION)?,
@@ -221,7 +221,10 @@ fn session_lifetime_ms(
     Ok(Some(ms).filter(|ms| *ms > 0))
 }
 
-fn chosen(settings: &Settings, config: &'static str) -> Result<Mechanism, SettingsError> {
+fn configured_mechanism(
+    settings: &Settings,
+    config: &'static str,
+) -> Result<Mechanism, SettingsError> {
     mechanism(config, settings.text(config)?.unwrap_or_default())
 }
 
@@ -233,7 +236,7 @@ fn login(
     config: &'static str,
     endpoints: &mut Vec<TokenEndpoint>,
 ) -> Result<Credentials, SettingsError> {
-    let mechanism = chosen(settings, config)?;
+    let mechanism = configured_mechanism(settings, config)?;
     if mechanism == Mechanism::OauthBearer {
         return Ok(match tokens::token_source(settings, to)? {
             TokenSource::File(path) => Credentials::TokenFile(path),
@@ -395,9 +398,13 @@ mod tests {
 
     #[test]
     fn accepts_apache_kafka_config() {
-        let of_jvm = "ssl.provider=SunJSSE\nssl.secure.random.implementation=SHA1PRNG\n";
-        let config = config(&format!("{SCRAM}{of_jvm}")).expect("valid");
-        assert_eq!(config.settings().inert().count(), 2, "each is reported");
+        let jvm_settings = "ssl.provider=SunJSSE\nssl.secure.random.implementation=SHA1PRNG\n";
+        let config = config(&format!("{SCRAM}{jvm_settings}")).expect("config should be valid");
+        assert_eq!(
+            config.settings().inert().count(),
+            2,
+            "both settings should be reported as inert"
+        );
         let login = config.sasl.to_brokers.as_ref();
         let Some(Credentials::Fixed(login)) = login else {
             panic!("expected fixed credentials: {login:?}")
@@ -413,11 +420,13 @@ mod tests {
     #[test]
     fn broker_only_node_uses_scram_to_controllers() {
         let name = "listener.name.controller.scram-sha-256.sasl.jaas.config";
-        let missing = config_of(BROKER, SCRAM).expect_err("no password").to_string();
+        let missing = config_of(BROKER, SCRAM)
+            .expect_err("missing credentials should be rejected")
+            .to_string();
         assert!(missing.contains(&format!("{name} is missing")), "{missing}");
         let module = "org.apache.kafka.common.security.scram.ScramLoginModule required";
         let extra = format!("{SCRAM}{name}={module} username=\"node-2\" password=\"hunter3\";\n");
-        let config = config_of(BROKER, &extra).expect("valid");
+        let config = config_of(BROKER, &extra).expect("config should be valid");
         let login = config.sasl.to_controllers.as_ref();
         let Some(Credentials::Fixed(login)) = login else {
             panic!("expected fixed credentials: {login:?}")
@@ -427,14 +436,14 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_can_have_mechanisms_of_its_own() {
+    fn overrides_mechanisms_per_listener() {
         let extra = format!(
             "{SCRAM}connections.max.reauth.ms=9\n\
              listener.name.sasl_plaintext.sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
              listener.name.sasl_plaintext.plain.connections.max.reauth.ms=5\n\
              listener.name.sasl_plaintext.plain.sasl.jaas.config={PLAIN} user_a=b user_c=d;\n"
         );
-        let config = config(&extra).expect("valid");
+        let config = config(&extra).expect("config should be valid");
         let listener = &config.sasl.listeners["SASL_PLAINTEXT"];
         let lifetimes: Vec<_> = listener.mechanisms.iter().map(|(_, life_ms)| *life_ms).collect();
         assert_eq!(lifetimes, [Some(9), Some(5)]);
@@ -442,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_are_checked_as_configured() {
+    fn parses_token_validation_rules() {
         let extra = format!(
             "{SCRAM}\
              listener.name.sasl_plaintext.sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\n\
@@ -452,8 +461,11 @@ mod tests {
              org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler\n\
              listener.name.sasl_plaintext.sasl.oauthbearer.sub.claim.name=azp\n"
         );
-        let config = config(&extra).expect("valid");
-        let tokens = config.sasl.listeners["SASL_PLAINTEXT"].tokens.as_ref().expect("accepted");
+        let config = config(&extra).expect("config should be valid");
+        let tokens = config.sasl.listeners["SASL_PLAINTEXT"]
+            .tokens
+            .as_ref()
+            .expect("OAUTHBEARER should be enabled");
         let expected = TokenRules {
             audiences: vec!["kafka".to_owned(), "other".to_owned()],
             issuer: None,
@@ -481,7 +493,7 @@ mod tests {
              {classes}.OAuthBearerLoginCallbackHandler\n\
              listener.name.controller.sasl.oauthbearer.token.endpoint.url=file:///etc/other\n"
         );
-        let config = config(&extra).expect("valid");
+        let config = config(&extra).expect("config should be valid");
         let file = |credentials: &Option<Credentials>| match credentials {
             Some(Credentials::TokenFile(path)) => path.clone(),
             other => panic!("{other:?}"),
@@ -494,7 +506,7 @@ mod tests {
     fn errors_name_the_missing_setting() {
         let controller = "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,\
             CONTROLLER:SASL_PLAINTEXT\n";
-        let of_controller = format!("{SCRAM}{controller}sasl.mechanism.controller.protocol=");
+        let controller_prefix = format!("{SCRAM}{controller}sasl.mechanism.controller.protocol=");
         let jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
         let cases = [
             (String::new(), "GSSAPI is not supported"),
@@ -510,10 +522,10 @@ mod tests {
             (SCRAM.replace("protocol=SCRAM-SHA-512", "protocol=SCRAM-SHA-256"), "is missing"),
             (SCRAM.replace("username=", "user="), "has no username and password"),
             (
-                format!("{of_controller}SCRAM-SHA-512\n"),
+                format!("{controller_prefix}SCRAM-SHA-512\n"),
                 "set it to PLAIN or OAUTHBEARER on nodes that are controllers",
             ),
-            (format!("{of_controller}OAUTHBEARER\n"), "save the token to a file"),
+            (format!("{controller_prefix}OAUTHBEARER\n"), "save the token to a file"),
             ("sasl.enabled.mechanisms=OAUTHBEARER\n".to_owned(), "set this to file:///path"),
         ];
         for (extra, expected) in cases {

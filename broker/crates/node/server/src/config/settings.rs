@@ -65,8 +65,9 @@ impl Settings {
         let text = decode(&bytes).map_err(encoding)?;
         let mut settings = Self::new(unknown).with(&text, path)?;
         let as_java = decode_as_java(&bytes).map_err(encoding)?;
-        let [ours, of_java] = [text, as_java].map(|text| barnabas_properties::parse(&text));
-        let pairs = ours.into_iter().flatten().zip(of_java.into_iter().flatten());
+        let [properties, java_properties] =
+            [text, as_java].map(|text| barnabas_properties::parse(&text));
+        let pairs = properties.into_iter().flatten().zip(java_properties.into_iter().flatten());
         settings.utf8 = pairs.filter(|(a, b)| a.value != b.value).map(|(a, _)| a.name).collect();
         Ok(settings)
     }
@@ -190,7 +191,7 @@ impl Settings {
 
     /// Settings that have no effect, with the reason.
     pub fn inert(&self) -> impl Iterator<Item = (&str, &'static str)> {
-        let known = self.values.iter().filter_map(|(name, value)| {
+        let inert_values = self.values.iter().filter_map(|(name, value)| {
             let found = find(Scope::Broker, name).ok()?;
             let changed = !found.is_default(value);
             match found.support {
@@ -198,7 +199,7 @@ impl Settings {
                 _ => None,
             }
         });
-        known.chain(self.ignored.iter().map(|(name, reason)| (name.as_str(), *reason)))
+        inert_values.chain(self.ignored.iter().map(|(name, reason)| (name.as_str(), *reason)))
     }
 
     /// Configs whose value in the file is UTF-8 outside ASCII. Java reads the same bytes as

@@ -73,10 +73,10 @@ mod tests {
     fn https_collector_verifies_host_name() {
         let endpoint = format!("{ENDPOINT}=https://otel\n");
         let tls = |text: &str| read(text).unwrap().unwrap().tls.unwrap();
-        let of_machine = tls(&endpoint);
-        assert!(of_machine.verifies_host);
-        assert_eq!(of_machine.trust_store, Some(TrustStore::System));
-        let own = tls(&format!("{endpoint}{TRUST_STORE}=/ca.pem"));
-        assert!(matches!(own.trust_store, Some(TrustStore::File { .. })));
+        let system = tls(&endpoint);
+        assert!(system.verifies_host);
+        assert_eq!(system.trust_store, Some(TrustStore::System));
+        let custom = tls(&format!("{endpoint}{TRUST_STORE}=/ca.pem"));
+        assert!(matches!(custom.trust_store, Some(TrustStore::File { .. })));
     }
 }

@@ -28,8 +28,8 @@ fn config_error(extra: &str) -> String {
 }
 
 #[test]
-fn a_small_file_is_enough() {
-    let config = config("").expect("valid");
+fn accepts_minimal_config() {
+    let config = config("").expect("config should be valid");
     assert_eq!(config.node_id, 1);
     assert_eq!(config.metadata_log_dir, Path::new("/tmp/a"));
     let listeners: Vec<_> = config
@@ -52,10 +52,10 @@ fn a_small_file_is_enough() {
 }
 
 #[test]
-fn idle_connections_may_stay_for_ever() {
+fn supports_unlimited_idle_timeout() {
     let idle = |ms: i64| {
         let line = format!("connections.max.idle.ms={ms}\n");
-        config(&line).expect("valid").limits.max_idle
+        config(&line).expect("config should be valid").limits.max_idle
     };
     assert_eq!(idle(5_000), Duration::from_secs(5));
     let years = Duration::from_secs(50 * 365 * 24 * 3600);
@@ -66,7 +66,7 @@ fn idle_connections_may_stay_for_ever() {
 }
 
 #[test]
-fn the_file_that_kafka_ships_is_accepted() {
+fn accepts_kafka_sample_config() {
     let shipped = "\
 num.network.threads=3
 num.io.threads=8
@@ -87,10 +87,10 @@ inter.broker.listener.name=PLAINTEXT
 advertised.listeners=PLAINTEXT://localhost:9092
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL
 ";
-    let settings = settings(shipped).expect("valid");
+    let settings = settings(shipped).expect("config should be valid");
     let inert: Vec<_> = settings.inert().map(|(name, _)| name).collect();
     assert!(inert.is_empty(), "inert settings must have their defaults: {inert:?}");
-    BrokerConfig::new(settings).expect("valid");
+    BrokerConfig::new(settings).expect("config should be valid");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn errors_include_location_and_fix() {
 }
 
 #[test]
-fn blanks_after_a_continuation_backslash_are_named_as_the_cause() {
+fn reports_whitespace_after_line_continuation() {
     let error = config_error("log.dirs=/a,\\ \n  /b\n");
     assert!(error.contains("has blanks after its final backslash"), "{error}");
 }
@@ -159,7 +159,7 @@ fn ignores_duplicate_list_items() {
     let extra = "process.roles=broker,controller,broker\nlog.dirs=/a,/b,/a\n\
         listeners=PLAINTEXT://:9092,CONTROLLER://:9093,PLAINTEXT://:9092\n\
         log.cleanup.policy=delete,delete";
-    let config = config(extra).expect("valid");
+    let config = config(extra).expect("config should be valid");
     assert_eq!(config.log_dirs, [Path::new("/a"), Path::new("/b")]);
     assert_eq!(config.listeners.len(), 2);
     let repeated: Vec<_> = config.settings().repeated().map(|(name, _)| name).collect();
@@ -171,23 +171,26 @@ fn empty_setting_is_unset() {
     let extra = "sasl.enabled.mechanisms=\nearly.start.listeners=\nmetadata.log.dir=\n\
         replica.selector.class=\nbroker.rack=\ninter.broker.listener.name=\n\
         advertised.listeners=\nbarnabas.http.listener=\nauthorizer.class.name=";
-    let config = config(extra).expect("valid");
+    let config = config(extra).expect("config should be valid");
     assert_eq!(config.metadata_log_dir, Path::new("/tmp/a"));
     assert_eq!((config.rack, config.http), (None, None));
     assert_eq!(config.inter_broker_listener_name, "PLAINTEXT");
 }
 
 #[test]
-fn the_id_is_described_by_both_of_its_names() {
+fn describes_node_id_and_broker_id() {
     use barnabas_metadata::config::{ConfigSource, describe_broker};
 
     for id in ["node.id", "broker.id"] {
         let text = MINIMAL.replace("node.id", id);
-        let settings = Settings::parse(&text, Path::new("f")).expect("well formed");
-        let config = BrokerConfig::new(settings).expect("valid");
+        let settings = Settings::parse(&text, Path::new("f")).expect("input should parse");
+        let config = BrokerConfig::new(settings).expect("config should be valid");
         let described = describe_broker(LiveConfig::new(config.file()).layers());
         for name in ["node.id", "broker.id"] {
-            let found = described.iter().find(|config| config.name == name).expect("known");
+            let found = described
+                .iter()
+                .find(|config| config.name == name)
+                .expect("config should be described");
             let shown = (found.value.as_deref(), found.source);
             assert_eq!(shown, (Some("1"), ConfigSource::StaticBroker), "{name} of {id}");
         }
@@ -200,30 +203,31 @@ fn ignores_settings_of_older_releases_and_other_products() {
         log.message.format.version=3.0\ncontrolled.shutdown.max.retries=3\n\
         auto.include.jmx.reporter=true\ncluster.id=x\nconfluent.metrics.enable=false\n\
         password.encoder.secret=hunter2";
-    let settings = settings(old).expect("valid");
-    assert_eq!(settings.inert().count(), 8, "each is reported");
+    let settings = settings(old).expect("config should be valid");
+    assert_eq!(settings.inert().count(), 8, "all settings should be reported as inert");
     assert!(!format!("{settings:?}").contains("hunter2"));
-    BrokerConfig::new(settings).expect("valid");
+    BrokerConfig::new(settings).expect("config should be valid");
 }
 
 #[test]
 fn ignores_unknown_names_only_on_request() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tempfile::tempdir().expect("temporary directory should be created");
     let file = dir.path().join("server.properties");
-    std::fs::write(&file, format!("{MINIMAL}log.dris=/x\n")).expect("writable");
+    std::fs::write(&file, format!("{MINIMAL}log.dris=/x\n")).expect("file should be writable");
     assert!(Settings::read(&file, UnknownConfigPolicy::Reject).is_err());
-    let mut settings = Settings::read(&file, UnknownConfigPolicy::Ignore).expect("valid");
-    settings.apply_override("num.partitons=3").expect("also ignored");
+    let mut settings =
+        Settings::read(&file, UnknownConfigPolicy::Ignore).expect("config should be valid");
+    settings.apply_override("num.partitons=3").expect("unknown override should be ignored");
     let inert: Vec<_> = settings.inert().map(|(name, _)| name).collect();
     assert_eq!(inert, ["log.dris", "num.partitons"]);
     assert!(settings.apply_override("num.partitions=x").is_err(), "invalid values still fail");
 }
 
 #[test]
-fn a_node_can_be_a_broker_or_a_controller_only() {
+fn accepts_single_role_nodes() {
     let voters = "controller.quorum.voters=7@c:9093,8@c:9093,9@c:9093\n";
     let broker = config(&format!("process.roles=broker\nlisteners=PLAINTEXT://:9092\n{voters}"));
-    let broker = broker.expect("valid");
+    let broker = broker.expect("config should be valid");
     assert_eq!(broker.roles, Roles { broker: true, controller: false });
     assert_eq!((broker.quorum.voters.len(), broker.controller_endpoints.len()), (3, 0));
     let controller = config(
@@ -231,17 +235,17 @@ fn a_node_can_be_a_broker_or_a_controller_only() {
          controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=c:9093\n\
          advertised.listeners=CONTROLLER://c:9093\n",
     );
-    let controller = controller.expect("valid");
+    let controller = controller.expect("config should be valid");
     assert!(controller.advertised.is_empty());
     let endpoint = &controller.controller_endpoints[0];
     assert_eq!((endpoint.host.as_str(), endpoint.port), ("c", 9093));
-    let named = config_error("process.roles=broker\nlisteners=PLAINTEXT://:9092\n");
-    assert!(named.contains("process.roles does not include controller"), "{named}");
+    let error = config_error("process.roles=broker\nlisteners=PLAINTEXT://:9092\n");
+    assert!(error.contains("process.roles does not include controller"), "{error}");
 }
 
 #[test]
 fn request_memory_fits_the_largest_request() {
-    let bytes = |extra| config(extra).expect("valid").limits.max_queued_bytes;
+    let bytes = |extra| config(extra).expect("config should be valid").limits.max_queued_bytes;
     assert_eq!(bytes(""), Some(100 << 20));
     assert_eq!(bytes("socket.request.max.bytes=200000000"), Some(200_000_000));
     assert_eq!(bytes("queued.max.request.bytes=300000000"), Some(300_000_000));
@@ -250,9 +254,14 @@ fn request_memory_fits_the_largest_request() {
 }
 
 #[test]
-fn a_listener_is_internal_when_clients_have_another() {
+fn dedicated_inter_broker_listener_is_internal() {
     let internal = |extra| -> Vec<bool> {
-        config(extra).expect("valid").listeners.iter().map(|it| it.is_internal).collect()
+        config(extra)
+            .expect("config should be valid")
+            .listeners
+            .iter()
+            .map(|it| it.is_internal)
+            .collect()
     };
     assert_eq!(internal(""), [false, true]);
     let three = "listeners=PLAINTEXT://:1,CLIENTS://:2,CONTROLLER://:9093\n\
@@ -261,11 +270,12 @@ fn a_listener_is_internal_when_clients_have_another() {
 }
 
 #[test]
-fn a_listener_may_have_a_limit_of_its_own() {
-    let live = |extra| LiveConfig::new(config(extra).expect("valid").file());
+fn overrides_max_connections_per_listener() {
+    let live = |extra| LiveConfig::new(config(extra).expect("config should be valid").file());
     let limits = live("listener.name.plaintext.max.connections=7").by_listener("max.connections");
     assert_eq!(limits.into_iter().collect::<Vec<_>>(), [("plaintext".to_owned(), 7)]);
-    let inert = settings("listener.name.plaintext.num.network.threads=9").expect("valid");
+    let inert =
+        settings("listener.name.plaintext.num.network.threads=9").expect("config should be valid");
     assert_eq!(inert.inert().count(), 1, "reported as inert");
 }
 
@@ -276,14 +286,15 @@ fn rejects_inconsistent_group_configs() {
     let error = config_error("group.consumer.session.timeout.ms=30000\n");
     assert!(error.contains("group.consumer.min.session.timeout.ms (45000)"), "{error}");
     let lower = "group.consumer.min.session.timeout.ms=4000\n";
-    config(&format!("{lower}group.consumer.session.timeout.ms=30000\n")).expect("valid");
+    config(&format!("{lower}group.consumer.session.timeout.ms=30000\n"))
+        .expect("config should be valid");
     let error = config_error(&format!("{lower}group.consumer.session.timeout.ms=5000\n"));
     assert!(error.contains("greater than group.consumer.heartbeat.interval.ms"), "{error}");
 }
 
 #[test]
 fn reports_missing_required_configs() {
-    let parse = |text| Settings::parse(text, Path::new("f")).expect("well formed");
+    let parse = |text| Settings::parse(text, Path::new("f")).expect("input should parse");
     let message = |text| BrokerConfig::new(parse(text)).expect_err(text).to_string();
     assert!(message("").contains("Missing required configuration process.roles"));
     assert!(message("process.roles=broker,controller").contains("node.id"));
@@ -292,22 +303,26 @@ fn reports_missing_required_configs() {
 }
 
 #[test]
-fn overrides_win_over_the_file() {
-    let mut settings = settings("num.partitions=3").expect("valid");
-    settings.apply_override("num.partitions=5").expect("valid");
+fn overrides_take_precedence() {
+    let mut settings = settings("num.partitions=3").expect("config should be valid");
+    settings.apply_override("num.partitions=5").expect("config should be valid");
     assert_eq!(settings.integer("num.partitions").ok(), Some(5));
-    let error = settings.apply_override("num.partitions").expect_err("no value");
+    let error = settings
+        .apply_override("num.partitions")
+        .expect_err("override without a value should be rejected");
     assert_eq!(error.to_string(), "--override num.partitions: expected name=value");
-    let error = settings.apply_override("num.partitons=1").expect_err("unknown");
+    let error =
+        settings.apply_override("num.partitons=1").expect_err("unknown config should be rejected");
     assert!(error.to_string().starts_with("--override: Unknown broker config"), "{error}");
 }
 
 #[test]
-fn topic_configs_follow_the_layers_of_the_image() {
+fn resolves_topic_configs_by_precedence() {
     use barnabas_metadata::image::{Delta, Image, Provenance};
     use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 
-    let config = config("log.retention.hours=1\nmessage.max.bytes=2000").expect("valid");
+    let config =
+        config("log.retention.hours=1\nmessage.max.bytes=2000").expect("config should be valid");
     let file = LiveConfig::new(config.file());
     let set = |resource_type, resource_name: &str, name: &str, value: &str| {
         MetadataRecord::from(ConfigRecord {
@@ -323,7 +338,7 @@ fn topic_configs_follow_the_layers_of_the_image() {
         set(4, "2", "message.max.bytes", "9000"),
         set(2, "t", "retention.ms", "5"),
     ] {
-        delta.replay(&record).expect("fits");
+        delta.replay(&record).expect("record should replay");
     }
     let image = delta.finish(Provenance::default()).0;
     let live = file.with_image(config.node_id, &image);

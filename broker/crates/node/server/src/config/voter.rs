@@ -25,7 +25,7 @@ pub fn parse_voters(settings: &Settings) -> Result<Vec<Voter>, SettingsError> {
         let voter = voter(&text).ok_or_else(|| {
             SettingsError::invalid(name, format!("{text}: expected id@host:port"))
         })?;
-        if voters.iter().any(|known| known.id == voter.id) {
+        if voters.iter().any(|existing| existing.id == voter.id) {
             let reason = format!("{} is given twice: voter ids must be unique", voter.id);
             return Err(SettingsError::invalid(name, reason));
         }

@@ -148,9 +148,9 @@ impl ClusterController {
         request: Request,
         limit: Duration,
     ) -> AttemptOutcome {
-        let seen = RemoteController::is_visible_to_clients(&request);
+        let is_client_visible = RemoteController::is_visible_to_clients(&request);
         let outcome = self.remote.send(to, request, limit).await;
-        if seen && matches!(outcome, AttemptOutcome::Responded(_)) {
+        if is_client_visible && matches!(outcome, AttemptOutcome::Responded(_)) {
             self.catch_up(to, limit).await;
         }
         outcome
@@ -284,7 +284,7 @@ async fn leader_changed(mut leadership: watch::Receiver<Leadership>, target: Opt
 
 /// Backs off briefly, or until the leader changes.
 async fn pause(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) {
-    let moment = async {
+    let backoff = async {
         tokio::select! {
             biased;
             changed = leadership.changed() => if changed.is_err() { sleep(RETRY_BACKOFF).await },
@@ -292,24 +292,24 @@ async fn pause(leadership: &mut watch::Receiver<Leadership>, deadline: Instant) 
         }
     };
     // The caller checks the deadline.
-    let _ = timeout_at(deadline, moment).await;
+    let _ = timeout_at(deadline, backoff).await;
 }
 
 impl ControllerLink for ClusterController {
     fn send(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
         request: Request,
     ) -> BoxFuture<'_, Result<Response, ControllerUnavailable>> {
         Box::pin(async move {
             match request {
                 // Wait for the ACLs to be applied: the next forwarded request may depend on them.
                 Request::CreateAcls(_) | Request::DeleteAcls(_)
-                    if reach == ControllerScope::Process =>
+                    if scope == ControllerScope::Process =>
                 {
                     self.send_local(request).await
                 }
-                _ if reach == ControllerScope::Process => {
+                _ if scope == ControllerScope::Process => {
                     let reply =
                         self.link.submit(request).await.map_err(|_| ControllerUnavailable)?;
                     Ok(reply.response)
@@ -330,10 +330,10 @@ impl ControllerLink for ClusterController {
 
     fn describe_quorum(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
     ) -> BoxFuture<'_, Result<QuorumView, ControllerUnavailable>> {
         Box::pin(async move {
-            if reach == ControllerScope::Process {
+            if scope == ControllerScope::Process {
                 return self.link.describe_quorum().await.map_err(|_| ControllerUnavailable);
             }
             self.describe_on_active().await
@@ -349,11 +349,11 @@ impl ControllerLink for ClusterController {
 
     fn change_voters(
         &self,
-        reach: ControllerScope,
+        scope: ControllerScope,
         change: VoterChange,
     ) -> BoxFuture<'_, Result<VoterChanged, ControllerUnavailable>> {
         Box::pin(async move {
-            if reach == ControllerScope::Process {
+            if scope == ControllerScope::Process {
                 return Ok(self.change_local(change).await);
             }
             self.change_on_active(change).await

@@ -12,14 +12,14 @@ use super::{ControllerLink, ControllerScope, ControllerUnavailable, VoterChange,
 #[derive(Clone, Debug, Default)]
 pub struct ControllerHandle {
     link: Arc<OnceLock<Arc<dyn ControllerLink>>>,
-    reach: ControllerScope,
+    scope: ControllerScope,
 }
 
 impl ControllerHandle {
     /// Returns a handle to the same link with another scope.
     #[must_use]
-    pub fn within(&self, reach: ControllerScope) -> Self {
-        Self { link: Arc::clone(&self.link), reach }
+    pub fn within(&self, scope: ControllerScope) -> Self {
+        Self { link: Arc::clone(&self.link), scope }
     }
 
     /// The link, if it has been set.
@@ -54,7 +54,7 @@ impl ControllerHandle {
     /// # Errors
     /// Fails if there is no active controller.
     pub async fn send(&self, request: Request) -> Result<Response, ControllerUnavailable> {
-        self.link()?.send(self.reach, request).await
+        self.link()?.send(self.scope, request).await
     }
 
     /// As [`ControllerLink::describe_quorum`].
@@ -62,7 +62,7 @@ impl ControllerHandle {
     /// # Errors
     /// Fails if the quorum has no leader.
     pub async fn describe_quorum(&self) -> Result<QuorumView, ControllerUnavailable> {
-        self.link()?.describe_quorum(self.reach).await
+        self.link()?.describe_quorum(self.scope).await
     }
 
     /// Adds or removes a quorum voter. The caller must authorize the change.
@@ -74,7 +74,7 @@ impl ControllerHandle {
         &self,
         change: VoterChange,
     ) -> Result<VoterChanged, ControllerUnavailable> {
-        self.link()?.change_voters(self.reach, change).await
+        self.link()?.change_voters(self.scope, change).await
     }
 
     fn link(&self) -> Result<&Arc<dyn ControllerLink>, ControllerUnavailable> {

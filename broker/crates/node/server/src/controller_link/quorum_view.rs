@@ -25,28 +25,28 @@ pub(super) fn from_wire(response: DescribeQuorumResponse) -> Option<QuorumView> 
 
 fn replica(state: &ReplicaState) -> ReplicaView {
     let directory = state.replica_directory_id;
-    let known = |at: i64| u64::try_from(at).ok();
+    let timestamp = |at: i64| u64::try_from(at).ok();
     ReplicaView {
         key: ReplicaKey {
             id: NodeId(state.replica_id),
             directory: (!directory.is_zero()).then_some(directory),
         },
         end_offset: (state.log_end_offset >= 0).then_some(state.log_end_offset),
-        last_fetch_ms: known(state.last_fetch_timestamp),
-        last_caught_up_ms: known(state.last_caught_up_timestamp),
+        last_fetch_ms: timestamp(state.last_fetch_timestamp),
+        last_caught_up_ms: timestamp(state.last_caught_up_timestamp),
     }
 }
 
 fn voter(node: Node, voters: &[ReplicaView]) -> Voter {
     let id = NodeId(node.node_id);
-    let known = voters.iter().map(|voter| voter.key).find(|key| key.id == id);
+    let voter_key = voters.iter().map(|voter| voter.key).find(|key| key.id == id);
     let endpoints = node.listeners.into_iter().map(|listener| Endpoint {
         listener: listener.name,
         host: listener.host,
         port: listener.port,
     });
     Voter {
-        key: known.unwrap_or(ReplicaKey { id, directory: None }),
+        key: voter_key.unwrap_or(ReplicaKey { id, directory: None }),
         endpoints: endpoints.collect(),
         ..Voter::default()
     }

@@ -97,12 +97,12 @@ async fn addition(
         return reject(ErrorCode::INVALID_REQUEST, "a voter must have an endpoint");
     };
     let to = PeerAddress { id: request.voter_id, host: listener.host.clone(), port: listener.port };
-    let began = Instant::now();
+    let started = Instant::now();
     let Ok(voter) = Probe::open_unauthenticated(dialer, &to, probe_limit).await else {
         return reject(ErrorCode::REQUEST_TIMED_OUT, "the new voter cannot be reached");
     };
-    let probed_ms = i32::try_from(began.elapsed().as_millis()).unwrap_or(i32::MAX);
-    let (min, max) = voter.feature(KRAFT_VERSION).map_or((0, 0), |known| (known.min, known.max));
+    let probed_ms = i32::try_from(started.elapsed().as_millis()).unwrap_or(i32::MAX);
+    let (min, max) = voter.feature(KRAFT_VERSION).map_or((0, 0), |range| (range.min, range.max));
     let endpoints = request.listeners.into_iter().map(|listener| Endpoint {
         listener: listener.name,
         host: listener.host,

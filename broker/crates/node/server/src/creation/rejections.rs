@@ -61,7 +61,7 @@ mod tests {
         NotCreated { topic: topic.to_owned(), reason: "no room".to_owned() }
     }
 
-    fn wanted(names: &[&str]) -> Vec<CreatableTopic> {
+    fn creatable_topics(names: &[&str]) -> Vec<CreatableTopic> {
         let topic = |name: &&str| CreatableTopic { name: (*name).to_owned(), ..Default::default() };
         names.iter().map(topic).collect()
     }
@@ -70,12 +70,12 @@ mod tests {
     fn rejected_topic_backs_off() {
         let mut rejections = RejectionCache::default();
         rejections.note(&[rejected("a")], 100, PAUSE);
-        let mut topics = wanted(&["a", "b"]);
+        let mut topics = creatable_topics(&["a", "b"]);
         assert_eq!(rejections.take_paused(&mut topics, 109), [rejected("a")]);
-        assert_eq!(topics, wanted(&["b"]));
-        let mut topics = wanted(&["a", "b"]);
+        assert_eq!(topics, creatable_topics(&["b"]));
+        let mut topics = creatable_topics(&["a", "b"]);
         assert!(rejections.take_paused(&mut topics, 110).is_empty());
-        assert_eq!(topics, wanted(&["a", "b"]));
+        assert_eq!(topics, creatable_topics(&["a", "b"]));
     }
 
     #[test]
@@ -86,6 +86,6 @@ mod tests {
         rejections.note(&[rejected("a")], 9, PAUSE);
         assert_eq!(rejections.0.len(), MAX);
         rejections.note(&[rejected("a")], 10, PAUSE);
-        assert_eq!(rejections.take_paused(&mut wanted(&["a"]), 10), [rejected("a")]);
+        assert_eq!(rejections.take_paused(&mut creatable_topics(&["a"]), 10), [rejected("a")]);
     }
 }

@@ -48,8 +48,8 @@ pub(super) async fn send(node: &Node) {
             }
             Err(_) => BTreeMap::new(),
         };
-        let again = report(node, &batch, results);
-        if again {
+        let should_retry = report(node, &batch, results);
+        if should_retry {
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(RETRY_MAX);
         } else {
@@ -66,11 +66,11 @@ fn report(
 ) -> bool {
     let image = node.cluster.image.load_full();
     let brokers = ImageBrokers(&image);
-    let mut again = false;
+    let mut should_retry = false;
     for (key, sent) in batch {
         let Some(replica) = node.replicas.partitions.get(key) else { continue };
         let result = results.remove(key).unwrap_or(AlterPartitionOutcome::Retry);
-        again |= result == AlterPartitionOutcome::Retry;
+        should_retry |= result == AlterPartitionOutcome::Retry;
         let failed = !matches!(result, AlterPartitionOutcome::Committed(_));
         if failed {
             tracing::debug!(partition = %key, ?result, "failed to change the ISR");
@@ -78,7 +78,7 @@ fn report(
         }
         node.replicas.partitions.on_alter_response(&replica, sent, result, &brokers);
     }
-    again
+    should_retry
 }
 
 fn request(broker_id: i32, broker_epoch: i64, batch: &Batch) -> AlterPartitionRequest {

@@ -13,26 +13,26 @@ pub(super) fn failed(
     source: &FetchSource,
     replica: &Replica,
     leader_epoch: LeaderEpoch,
-    fault: &PartitionError,
+    cause: &PartitionError,
 ) {
     let (topic, partition) = (replica.topic(), replica.key.partition);
-    match fault {
+    match cause {
         // The metadata has changed since the fetch.
         PartitionError::NotLeader => {}
         PartitionError::Offline
         | PartitionError::Append(AppendError::Offline | AppendError::OffsetOutOfOrder { .. }) => {
-            tracing::error!(topic, partition, error = %fault, "stopped replicating a partition");
+            tracing::error!(topic, partition, error = %cause, "stopped replicating a partition");
             source.core().fail(replica.key, leader_epoch);
         }
         // The log directory logs this once. Suspend long enough for the leader to consider the
         // follower stopped and continue without it.
-        fault if fault.is_out_of_space() => {
+        cause if cause.is_out_of_space() => {
             let until_ms =
                 node.clock.monotonic_ms() + 2 * node.replicas.replication.silence_max_ms();
             source.core().suspend(replica.key, leader_epoch, until_ms);
         }
         _ => {
-            tracing::warn!(topic, partition, error = %fault, "failed to replicate a partition");
+            tracing::warn!(topic, partition, error = %cause, "failed to replicate a partition");
             source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms());
         }
     }

@@ -95,7 +95,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
                     }
                     None => tracing::debug!(broker, %error, "cannot fetch from a leader"),
                 }
-                source.core().session_failed(error.of_session(), now_ms);
+                source.core().session_failed(error.session_failure(), now_ms);
                 match error {
                     // A slow connection setup continues in the background.
                     FetchError::Peer(PeerError::Timeout(_)) | FetchError::Rejected(_) => {}
@@ -108,7 +108,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
 }
 
 impl FetchError {
-    fn of_session(&self) -> SessionFailure {
+    fn session_failure(&self) -> SessionFailure {
         match self {
             Self::Rejected(ErrorCode::FETCH_SESSION_ID_NOT_FOUND) => SessionFailure::NotFound,
             Self::Rejected(_) => SessionFailure::Rejected,
@@ -193,10 +193,12 @@ fn connect<'a>(
         .is_none_or(|leader| leader.epoch != broker.epoch || leader.address != address)
     {
         let client_id = format!("broker-{}-fetcher", node.cluster.identity.node_id);
-        let most = node.replicas.replication.response_max_bytes.unsigned_abs() as usize;
+        let max_response_bytes =
+            node.replicas.replication.response_max_bytes.unsigned_abs() as usize;
         let dialer = Arc::clone(&node.cluster.dialer);
         let to = address.clone();
-        let connection = PeerConnection::new(dialer, to, client_id, most + FRAME_MARGIN);
+        let connection =
+            PeerConnection::new(dialer, to, client_id, max_response_bytes + FRAME_MARGIN);
         *leader = Some(LeaderConnection { address, epoch: broker.epoch, connection });
     }
     leader.as_ref()
@@ -340,7 +342,7 @@ fn store(
                 source.core().update_position(replica.key, position);
             }
         }
-        Err(fault) => failed(node, source, replica, leader_epoch, &fault),
+        Err(error) => failed(node, source, replica, leader_epoch, &error),
     }
 }
 

@@ -51,16 +51,16 @@ pub(super) fn reset(
         let FetchPosition { leader_epoch, offset, .. } = requested;
         let end = list_offset(&node, &source, &replica, leader_epoch, LATEST).await;
         let start = list_offset(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
-        let fit = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
+        let action = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
-        let Some(fit) = fit.filter(|fit| *fit != OutOfRangeAction::Continue) else {
+        let Some(action) = action.filter(|action| *action != OutOfRangeAction::Continue) else {
             source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms());
             return source.changed.notify_one();
         };
         let clock = Arc::clone(&node.clock);
-        let fitting =
-            move |replica: &Replica| replica.handle_out_of_range(requested, fit, clock.as_ref());
-        change(&node, &source, replica, leader_epoch, fitting).await;
+        let apply_action =
+            move |replica: &Replica| replica.handle_out_of_range(requested, action, clock.as_ref());
+        change(&node, &source, replica, leader_epoch, apply_action).await;
     });
 }
 
@@ -78,7 +78,7 @@ async fn change<F>(
     let changing = Arc::clone(&replica);
     match threads.run(move || change(&changing)).await {
         Ok(Ok(position)) => source.core().update_position(replica.key, position),
-        Ok(Err(fault)) => failed(node, source, &replica, leader_epoch, &fault),
+        Ok(Err(error)) => failed(node, source, &replica, leader_epoch, &error),
         Err(_) => source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms()),
     }
     source.changed.notify_one();

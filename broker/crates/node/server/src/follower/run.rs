@@ -27,10 +27,10 @@ pub(super) async fn run(node: &Arc<Node>) {
 }
 
 async fn unfollow_offline(node: Arc<Node>) {
-    let mut known = 0;
+    let mut offline_count = 0;
     loop {
-        node.replicas.partitions.more_offline(known).await;
-        known = node.replicas.partitions.offline_dirs().count();
+        node.replicas.partitions.more_offline(offline_count).await;
+        offline_count = node.replicas.partitions.offline_dirs().count();
         node.replicas.fetchers.unfollow_offline(&node.replicas.partitions);
     }
 }

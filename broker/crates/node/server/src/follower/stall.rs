@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lasting_failure_is_logged_at_intervals_and_a_fail_over_is_not() {
+    fn warns_periodically_after_grace_period() {
         let mut stall = Stall::default();
         assert_eq!(stall.failed(0, 3_000), None);
         stall.end();

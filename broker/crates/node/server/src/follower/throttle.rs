@@ -24,9 +24,13 @@ impl Holds {
         now_ms: i64,
     ) -> Option<i64> {
         source.core().held().next()?;
-        let each = node.replicas.replication.fetch_max_bytes.max(1).unsigned_abs();
-        let capacity =
-            node.replicas.throttles.follower_bytes().unsigned_abs().div_ceil(each.into());
+        let bytes_per_partition = node.replicas.replication.fetch_max_bytes.max(1).unsigned_abs();
+        let capacity = node
+            .replicas
+            .throttles
+            .follower_bytes()
+            .unsigned_abs()
+            .div_ceil(bytes_per_partition.into());
         let capacity = usize::try_from(capacity).unwrap_or(usize::MAX);
         let mut released: Vec<PartitionKey> = source.core().held().take(capacity).collect();
         if now_ms >= self.recheck_at_ms {
@@ -48,13 +52,13 @@ impl Holds {
 
 /// Whether the replica is throttled. In-sync replicas are exempt.
 pub(super) fn is_throttled(node: &Node, replica: &Replica) -> bool {
-    let me = node.cluster.identity.node_id;
+    let local_id = node.cluster.identity.node_id;
     let key = replica.key;
-    if !replica.settings().follower_throttled.contains(key.partition, me) {
+    if !replica.settings().follower_throttled.contains(key.partition, local_id) {
         return false;
     }
     let image = node.cluster.image.load();
     let topic = image.topics.by_id(key.topic);
     let partition = topic.and_then(|topic| topic.partition(key.partition));
-    partition.is_some_and(|partition| !partition.isr.contains(&me))
+    partition.is_some_and(|partition| !partition.isr.contains(&local_id))
 }

@@ -28,21 +28,21 @@ async fn get(address: SocketAddr, path: &str) -> String {
 }
 
 async fn send(address: SocketAddr, method: &str, path: &str) -> String {
-    let mut stream = TcpStream::connect(address).await.expect("connects");
+    let mut stream = TcpStream::connect(address).await.expect("client should connect");
     let request = format!("{method} {path} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.expect("sends");
+    stream.write_all(request.as_bytes()).await.expect("request should be sent");
     let mut response = String::new();
-    stream.read_to_string(&mut response).await.expect("responds");
+    stream.read_to_string(&mut response).await.expect("server should respond");
     response
 }
 
 #[tokio::test]
-async fn probes_and_metrics_are_served_until_the_node_stops() {
+async fn serves_probes_and_metrics_until_stopped() {
     let node = Arc::new(Node::default());
     let (stop, stopped) = watch::channel(false);
     let any = SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0));
     let server = serve(any, Arc::clone(&node) as Arc<dyn HttpServer>, stopped).await;
-    let (address, served) = server.expect("binds");
+    let (address, served) = server.expect("server should bind");
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, address.port()));
     let served = tokio::spawn(served);
 
@@ -70,8 +70,8 @@ async fn probes_and_metrics_are_served_until_the_node_stops() {
     assert!(metrics.contains("version=0.0.4"), "{metrics}");
     assert!(get(address, "/nothing").await.starts_with("HTTP/1.1 404"));
 
-    stop.send(true).expect("listens");
-    served.await.expect("ends");
+    stop.send(true).expect("server should be running");
+    served.await.expect("task should finish");
     assert!(TcpStream::connect(address).await.is_err());
 }
 
@@ -81,7 +81,7 @@ async fn rejects_writes_and_unknown_paths() {
     let (_stop, stopped) = watch::channel(false);
     let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let server = serve(any, Arc::new(Node::default()), stopped).await;
-    let (address, served) = server.expect("binds");
+    let (address, served) = server.expect("server should bind");
     let served = tokio::spawn(served);
     for method in ["POST", "PUT", "PATCH", "DELETE"] {
         for path in ["/livez", "/metrics", "/"] {
@@ -121,21 +121,21 @@ impl HttpServer for SlowNode {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn others_are_served_while_metrics_are_collected() {
+async fn slow_metrics_do_not_block_probes() {
     let (_stop, stopped) = watch::channel(false);
     let (end, may_end) = mpsc::channel();
     let (health, started) = (Health::default(), Notify::new());
     let node = Arc::new(SlowNode { health, started, may_end: Mutex::new(may_end) });
     let any = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let server = serve(any, Arc::clone(&node) as Arc<dyn HttpServer>, stopped).await;
-    let (address, served) = server.expect("binds");
+    let (address, served) = server.expect("server should bind");
     let served = tokio::spawn(served);
     let metrics = tokio::spawn(async move { get(address, "/metrics").await });
     node.started.notified().await;
     assert!(get(address, "/livez").await.starts_with("HTTP/1.1 200"));
     // The result is irrelevant if rendering has already timed out.
     let _ = end.send(());
-    let metrics = metrics.await.expect("ends");
+    let metrics = metrics.await.expect("task should finish");
     assert!(metrics.ends_with("up 1\n"), "{metrics}");
     served.abort();
 }

@@ -28,12 +28,14 @@ type Summaries = BTreeMap<Partition, StateSummary>;
 pub(super) async fn topics(node: &Arc<Node>, groups_max: usize) -> BTreeMap<String, Vec<TopicLag>> {
     let image = node.cluster.image.load_full();
     let groups = groups(node, groups_max.min(GROUPS_MAX)).await;
-    let mut known = summaries(node, &image, &groups).await;
+    let mut summaries_by_group = summaries(node, &image, &groups).await;
     let with_topics = groups.into_iter().map(|(group, partitions)| {
-        let summaries = known.remove(&group).unwrap_or_default();
-        let topics = partitions.iter().filter_map(|(id, numbers)| {
+        let summaries = summaries_by_group.remove(&group).unwrap_or_default();
+        let topics = partitions.iter().filter_map(|(id, partition_ids)| {
             let topic = image.topics.by_id(*id)?.name.to_string();
-            let partitions = offsets(numbers, |number| summaries.get(&(*id, number)).copied())?;
+            let partitions = offsets(partition_ids, |partition_id| {
+                summaries.get(&(*id, partition_id)).copied()
+            })?;
             (!partitions.is_empty()).then_some(TopicLag { topic, partitions, age_ms: None })
         });
         let topics: Vec<TopicLag> = topics.collect();
@@ -72,11 +74,11 @@ async fn summaries(
         let (node, image) = (Arc::clone(node), Arc::clone(image));
         async move { read_summaries(&node, &image, coordinator, groups).await }
     });
-    let mut known: BTreeMap<String, Summaries> = BTreeMap::new();
+    let mut summaries_by_group: BTreeMap<String, Summaries> = BTreeMap::new();
     for (group, summaries) in join_all(responses).await.into_iter().flatten() {
-        known.entry(group).or_default().extend(summaries);
+        summaries_by_group.entry(group).or_default().extend(summaries);
     }
-    known
+    summaries_by_group
 }
 
 fn by_coordinator(
@@ -85,9 +87,9 @@ fn by_coordinator(
     partitions: &Partitions,
 ) -> BTreeMap<i32, Partitions> {
     let mut all: BTreeMap<i32, Partitions> = BTreeMap::new();
-    for (topic, numbers) in partitions {
-        for number in numbers {
-            let (group_id, topic_id, partition) = (group.to_owned(), *topic, *number);
+    for (topic, partition_ids) in partitions {
+        for partition_id in partition_ids {
+            let (group_id, topic_id, partition) = (group.to_owned(), *topic, *partition_id);
             let key = ShareKey { group_id, topic_id, partition };
             if let Some(coordinator) = share_coordinator_of(image, &key) {
                 all.entry(coordinator).or_default().entry(topic_id).or_default().insert(partition);
@@ -104,31 +106,31 @@ async fn read_summaries(
     coordinator: i32,
     groups: Vec<(String, Partitions)>,
 ) -> Vec<(String, Summaries)> {
-    let mut known = Vec::with_capacity(groups.len());
+    let mut summaries_by_group = Vec::with_capacity(groups.len());
     let query = async {
         for (group, partitions) in groups {
             let response =
                 share_states::summaries_of(node, image, coordinator, &group, &partitions).await;
             let Some(summaries) = response else { break };
-            known.push((group, summaries));
+            summaries_by_group.push((group, summaries));
             yield_now().await;
         }
     };
     // On timeout, keep the partial results.
     let _ = timeout(RESPONSE_TIMEOUT, query).await;
-    known
+    summaries_by_group
 }
 
-/// The group's offsets in the partitions that it has started; `None` if any is unknown.
+/// Offsets of the group's initialized partitions; `None` if any is unknown.
 ///
 /// Members complete records in any order. The offset treats them as contiguous, so offset plus lag
 /// equals the end offset, and every completed record advances it.
 fn offsets(
-    numbers: &BTreeSet<i32>,
+    partition_ids: &BTreeSet<i32>,
     summary: impl Fn(i32) -> Option<StateSummary>,
 ) -> Option<Vec<PartitionLag>> {
-    let mut partitions = Vec::with_capacity(numbers.len());
-    for partition in numbers {
+    let mut partitions = Vec::with_capacity(partition_ids.len());
+    for partition in partition_ids {
         let StateSummary { start_offset, delivery_complete_count, .. } = summary(*partition)?;
         if start_offset >= 0 {
             let finished = u32::try_from(delivery_complete_count).ok()?;
@@ -143,10 +145,10 @@ fn offsets(
 mod tests {
     use super::*;
 
-    fn found(summaries: &[(i64, i32)]) -> Option<Vec<(i32, i64)>> {
-        let summary = |number: i32| {
+    fn offsets_for(summaries: &[(i64, i32)]) -> Option<Vec<(i32, i64)>> {
+        let summary = |partition_id: i32| {
             let (start_offset, delivery_complete_count) =
-                *summaries.get(usize::try_from(number).unwrap())?;
+                *summaries.get(usize::try_from(partition_id).unwrap())?;
             Some(StateSummary { start_offset, leader_epoch: 0, delivery_complete_count })
         };
         let offsets = offsets(&BTreeSet::from([0, 1]), summary)?;
@@ -155,13 +157,17 @@ mod tests {
 
     #[test]
     fn offset_includes_out_of_order_completions() {
-        assert_eq!(found(&[(5, 0), (7, 3)]), Some(vec![(0, 5), (1, 10)]));
-        assert_eq!(found(&[(-1, -1), (0, 0)]), Some(vec![(1, 0)]), "partition 0 has not started");
+        assert_eq!(offsets_for(&[(5, 0), (7, 3)]), Some(vec![(0, 5), (1, 10)]));
+        assert_eq!(
+            offsets_for(&[(-1, -1), (0, 0)]),
+            Some(vec![(1, 0)]),
+            "partition 0 has not started"
+        );
     }
 
     #[test]
-    fn a_topic_needs_the_offsets_of_all_partitions() {
-        assert_eq!(found(&[(5, 0)]), None, "a coordinator did not respond");
-        assert_eq!(found(&[(5, 0), (7, -1)]), None, "the completed count is unknown");
+    fn omits_topic_with_unknown_offset() {
+        assert_eq!(offsets_for(&[(5, 0)]), None, "a coordinator did not respond");
+        assert_eq!(offsets_for(&[(5, 0), (7, -1)]), None, "the completed count is unknown");
     }
 }

@@ -54,26 +54,28 @@ async fn send_while(node: &Node, epoch: &AtomicI64, is_needed: impl Fn() -> bool
         let broker_id = node.cluster.identity.node_id;
         let request = request(broker_id, epoch.load(Ordering::Acquire), &batch);
         let result = node.cluster.controller.call(request).await;
-        let again = match result {
-            Ok(response) if response.error_code == ErrorCode::NONE => settle(batch, response),
+        let to_retry = match result {
+            Ok(response) if response.error_code == ErrorCode::NONE => {
+                handle_response(batch, response)
+            }
             Ok(response) => {
                 tracing::warn!(code = ?response.error_code, "failed to assign log directories");
                 batch
             }
             Err(_) => batch,
         };
-        if again.is_empty() {
+        if to_retry.is_empty() {
             pause = RETRY_MIN;
             continue;
         }
-        assignments.requeue(again);
+        assignments.requeue(to_retry);
         tokio::time::sleep(pause).await;
         pause = (pause * 2).min(RETRY_MAX);
     }
 }
 
 /// Completes the successful assignments and returns those to retry.
-fn settle(mut batch: Batch, response: AssignReplicasToDirsResponse) -> Batch {
+fn handle_response(mut batch: Batch, response: AssignReplicasToDirsResponse) -> Batch {
     for topic in response.directories.into_iter().flat_map(|directory| directory.topics) {
         for partition in topic.partitions {
             let key = PartitionKey { topic: topic.topic_id, partition: partition.partition_index };
@@ -106,12 +108,12 @@ fn request(broker_id: i32, broker_epoch: i64, batch: &Batch) -> AssignReplicasTo
         topics.entry(key.topic).or_default().push(partition);
     }
     let topics = |topics: BTreeMap<Uuid, Vec<RequestPartitionData>>| {
-        let of = |(topic_id, partitions)| RequestTopicData { topic_id, partitions };
-        topics.into_iter().map(of).collect()
+        let topic_data = |(topic_id, partitions)| RequestTopicData { topic_id, partitions };
+        topics.into_iter().map(topic_data).collect()
     };
     let directories = dirs.into_iter();
     let directories =
-        directories.map(|(id, held)| RequestDirectoryData { id, topics: topics(held) });
+        directories.map(|(id, by_topic)| RequestDirectoryData { id, topics: topics(by_topic) });
     AssignReplicasToDirsRequest { broker_id, broker_epoch, directories: directories.collect() }
 }
 
@@ -140,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_request_is_ordered_by_directory_and_topic() {
+    async fn groups_request_by_directory_and_topic() {
         let request = request(3, 9, &batch().await);
         assert_eq!((request.broker_id, request.broker_epoch), (3, 9));
         let shape: Vec<_> = request
@@ -167,7 +169,7 @@ mod tests {
             directories: vec![ResponseDirectoryData { id: A, topics }],
             ..AssignReplicasToDirsResponse::default()
         };
-        let again = settle(batch().await, response);
-        assert_eq!(again.keys().copied().collect::<Vec<_>>(), [key(1, 2), key(2, 0)]);
+        let to_retry = handle_response(batch().await, response);
+        assert_eq!(to_retry.keys().copied().collect::<Vec<_>>(), [key(1, 2), key(2, 0)]);
     }
 }

@@ -39,17 +39,18 @@ pub(super) async fn keep_registered(
             })
             .collect(),
     };
-    let is_known = |node: &Node| {
+    let is_registered = |node: &Node| {
         let image = node.cluster.image.load();
-        let known = image.cluster.controller(id);
-        known.is_some_and(|known| known.registration.incarnation_id == incarnation_id)
+        let registered = image.cluster.controller(id);
+        registered
+            .is_some_and(|registered| registered.registration.incarnation_id == incarnation_id)
     };
     loop {
         // Before there is any metadata, the cluster has no features to check against.
         let has_metadata = *applied.borrow_and_update() > 0;
         if !accepts_registration(&node.cluster.image.load()) {
             tokio::time::sleep(RETRY).await;
-        } else if has_metadata && !is_known(&node) {
+        } else if has_metadata && !is_registered(&node) {
             match node.cluster.controller.call(request.clone()).await {
                 Ok(response) if response.error_code == ErrorCode::NONE => {}
                 Ok(response) => {
@@ -78,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn registration_waits_for_a_metadata_version_that_supports_it() {
+    fn registration_requires_supported_metadata_version() {
         for (feature_level, expected) in [(14, false), (15, true)] {
             let mut delta = Delta::new(&Image::default());
             let name = "metadata.version".to_owned();

@@ -38,16 +38,19 @@ pub(super) async fn run(
     mut applied: watch::Receiver<i64>,
     options: DetectorOptions,
 ) {
-    let me = node.cluster.identity.node_id;
-    let detector = Arc::new(Mutex::new(FailureDetector::new(me, options.silence)));
+    let local_id = node.cluster.identity.node_id;
+    let detector = Arc::new(Mutex::new(FailureDetector::new(local_id, options.silence)));
     let mut watched: BTreeMap<i32, Watched> = BTreeMap::new();
     loop {
         let leader = leadership.borrow_and_update().leader.map(|NodeId(id)| id);
         lock(&detector).set_leader(leader);
-        let wanted =
-            if leader == Some(me) { targets(&node, &options.listener) } else { BTreeMap::new() };
-        watched.retain(|id, known| wanted.get(id) == Some(&known.target));
-        for (id, target) in wanted {
+        let current_targets = if leader == Some(local_id) {
+            targets(&node, &options.listener)
+        } else {
+            BTreeMap::new()
+        };
+        watched.retain(|id, existing| current_targets.get(id) == Some(&existing.target));
+        for (id, target) in current_targets {
             watched.entry(id).or_insert_with(|| {
                 let begin = lock(&detector).watch(id, target.epoch);
                 let (node, link, detector) =
@@ -169,7 +172,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_report_is_repeated_until_the_controller_is_active() {
+    async fn retries_report_until_controller_is_active() {
         let (link, mut commands) = MetadataLink::mock();
         let thread = async {
             for _ in 0..3 {
@@ -183,6 +186,8 @@ mod tests {
         let address = PeerAddress { id: 1, host: "broker".to_owned(), port: 9092 };
         let gone = ProbeTarget { epoch: 7, address };
         let reported = async { tokio::join!(report(&link, &gone, true), thread) };
-        timeout(Duration::from_secs(1), reported).await.expect("before a session could end");
+        timeout(Duration::from_secs(1), reported)
+            .await
+            .expect("report should complete before the session timeout");
     }
 }

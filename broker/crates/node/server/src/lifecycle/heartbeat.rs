@@ -74,9 +74,10 @@ impl HeartbeatSender {
         self.health.set(BrokerState::Recovery);
         self.wait_applied(epoch + 1).await;
         self.node.cluster.broker_epoch.send_replace(epoch);
-        // Only now does the image have everything that the log had when this broker started.
+        // The image now contains all metadata committed before this broker started.
         self.node.replicas.partitions.set_started();
-        // First: the next step writes checkpoints, whose absence proves that a directory was wiped.
+        // Report lost replicas before checkpoints are written: missing checkpoints indicate a wiped
+        // directory.
         super::assign::report_lost(&self.node, &self.epoch).await;
         self.node.replicas.partitions.remove_strays().await;
         let level = self
@@ -206,7 +207,7 @@ impl HeartbeatSender {
         tokio::select! {
             biased;
             () = self.node.replicas.partitions.more_offline(reported.offline) => {}
-            () = self.awaited(reported.applied) => {}
+            () = self.wait_for_stopping_broker(reported.applied) => {}
             () = tokio::time::sleep(self.interval) => {}
         }
     }
@@ -216,7 +217,7 @@ impl HeartbeatSender {
         LastReported { offline, applied: *self.applied.borrow() }
     }
 
-    async fn awaited(&self, reported: i64) {
+    async fn wait_for_stopping_broker(&self, reported: i64) {
         let mut applied = self.applied.clone();
         loop {
             let has_more = applied.wait_for(|applied| *applied > reported).await.is_ok();

@@ -45,9 +45,9 @@ pub(super) fn start(
 /// Whether a later process has registered as this broker. The directory lock does not prevent that
 /// if it uses another volume.
 fn is_replaced(node: &Node, image: &Image) -> bool {
-    let own = *node.cluster.broker_epoch.borrow();
+    let local_epoch = *node.cluster.broker_epoch.borrow();
     let registered = image.cluster.broker(node.cluster.identity.node_id);
-    own >= 0 && registered.is_some_and(|broker| broker.epoch > own)
+    local_epoch >= 0 && registered.is_some_and(|broker| broker.epoch > local_epoch)
 }
 
 /// Whether this process has registered, but is fenced or missing in the image.

@@ -51,8 +51,9 @@ impl Registration {
 /// The supported features: name, minimum and maximum level.
 pub(super) fn features() -> impl Iterator<Item = (&'static str, i16, i16)> {
     let (oldest, latest) = (MetadataVersion::OLDEST, MetadataVersion::LATEST_PRODUCTION);
-    let own =
+    let core_features =
         [(METADATA_VERSION, oldest.level(), latest.level()), (KRAFT_VERSION, 0, KRAFT_VERSION_MAX)];
-    own.into_iter()
-        .chain(FEATURES.iter().map(|known| (known.name, known.min_level, known.max_level)))
+    core_features
+        .into_iter()
+        .chain(FEATURES.iter().map(|feature| (feature.name, feature.min_level, feature.max_level)))
 }

@@ -9,21 +9,21 @@ use barnabas_metadata::{Image, quota};
 use crate::access::Authorizer;
 
 /// Maximum names listed in a warning.
-const SHOWN: usize = 10;
+const LISTED_NAMES_MAX: usize = 10;
 
 /// One warning per kind of metadata that is stored but has no effect.
 pub(super) fn restrictions(image: &Image, authorizer: &dyn Authorizer) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut warnings = Vec::new();
     let acls = image.acls.iter().count();
     if acls > 0 && !authorizer.has_acls() {
-        found.push(format!(
+        warnings.push(format!(
             "{acls} ACLs in the metadata are kept, but not enforced: every client that can connect \
              may read, write and administer everything. Set authorizer.class.name to enforce them"
         ));
     }
-    found.extend(host_names(image));
-    found.extend(tiered(image));
-    found
+    warnings.extend(host_names(image));
+    warnings.extend(tiered(image));
+    warnings
 }
 
 /// Apache Kafka allows host names in IP quotas.
@@ -31,7 +31,7 @@ fn host_names(image: &Image) -> Option<String> {
     let addresses = image.quotas.iter().filter_map(|(entity, _)| entity.get(quota::IP)?.as_ref());
     let names: Vec<&str> =
         addresses.filter(|it| it.parse::<IpAddr>().is_err()).map(String::as_str).collect();
-    let shown = names.get(..SHOWN).unwrap_or(&names).join(", ");
+    let shown = names.get(..LISTED_NAMES_MAX).unwrap_or(&names).join(", ");
     (!names.is_empty()).then(|| {
         format!("host name quotas have no effect; set them for IP addresses instead ({shown})")
     })
@@ -47,8 +47,8 @@ fn tiered(image: &Image) -> Option<String> {
         .filter(|(_, configs)| configs.get("remote.storage.enable").is_some_and(is_tiered))
         .map(|(resource, _)| resource.name.as_str())
         .collect();
-    let shown = topics.get(..SHOWN).unwrap_or(&topics).join(", ");
-    let more = topics.len().saturating_sub(SHOWN);
+    let shown = topics.get(..LISTED_NAMES_MAX).unwrap_or(&topics).join(", ");
+    let more = topics.len().saturating_sub(LISTED_NAMES_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     (!topics.is_empty()).then(|| {
         format!(
@@ -68,7 +68,7 @@ mod tests {
     use crate::access::AllowAll;
 
     #[test]
-    fn acls_without_an_authorizer_are_named() {
+    fn warns_about_acls_without_authorizer() {
         let empty = Image::default();
         assert_eq!(restrictions(&empty, &AllowAll), Vec::<String>::new());
         let mut delta = Delta::new(&empty);
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn topics_with_records_in_remote_storage_are_named() {
+    fn warns_about_tiered_topics() {
         let mut delta = Delta::new(&Image::default());
         let mut set = |topic: String, value: &str| {
             let record = ConfigRecord {

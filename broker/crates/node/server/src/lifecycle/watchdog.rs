@@ -60,7 +60,7 @@ impl Watchdog {
     async fn run(mut self, link: MetadataLink) {
         let tick = Duration::from_millis(self.detector.tick_ms());
         loop {
-            // Any response shows that the thread runs, also "not the controller".
+            // Any response, even `NotController`, shows that the thread is alive.
             let mut probe = pin!(link.describe_quorum());
             while timeout(tick, &mut probe).await.is_err() {
                 self.observe(false);

@@ -20,14 +20,14 @@ impl Node {
         image: &Image,
         transaction: (&str, Producer),
         partitions: &[TopicPartition],
-        joining: TxnOperation,
+        operation: TxnOperation,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
         let started_ms = self.clock.monotonic_ms();
         let images = || self.cluster.image.load_full();
         let rejected = self
             .coordinators
             .transactions
-            .add_or_verify(image, &images, transaction, partitions, joining)
+            .add_or_verify(image, &images, transaction, partitions, operation)
             .await;
         let ms = self.clock.monotonic_ms() - started_ms;
         self.monitoring.metrics.coordinators.verified(ms, rejected.len());
@@ -46,16 +46,16 @@ impl Node {
     fn group_totals(&self) -> GroupTotals {
         let mut groups = GroupTotals::default();
         for shard in self.coordinators.groups.all() {
-            let (census, epoch) = (shard.stats(), (shard.partition(), shard.leader_epoch()));
-            for (kind, count) in census.groups {
+            let (stats, epoch) = (shard.stats(), (shard.partition(), shard.leader_epoch()));
+            for (kind, count) in stats.groups {
                 *groups.groups.entry(kind).or_default() += count;
             }
-            groups.offsets += census.offsets;
-            groups.classic_rebalances.insert(epoch, census.events.classic_rebalances);
-            groups.consumer_rebalances.insert(epoch, census.events.consumer_rebalances);
-            groups.share_rebalances.insert(epoch, census.events.share_rebalances);
-            groups.streams_rebalances.insert(epoch, census.events.streams_rebalances);
-            groups.offset_commits.insert(epoch, census.events.offset_commits);
+            groups.offsets += stats.offsets;
+            groups.classic_rebalances.insert(epoch, stats.events.classic_rebalances);
+            groups.consumer_rebalances.insert(epoch, stats.events.consumer_rebalances);
+            groups.share_rebalances.insert(epoch, stats.events.share_rebalances);
+            groups.streams_rebalances.insert(epoch, stats.events.streams_rebalances);
+            groups.offset_commits.insert(epoch, stats.events.offset_commits);
         }
         groups
     }

@@ -28,20 +28,22 @@ pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
     let image = node.cluster.image.load_full();
     let mut results = Results::new();
     let mut by_leader = BTreeMap::<i32, Vec<ListOffsetsTopic>>::new();
-    for (id, numbers) in partitions {
+    for (id, partition_ids) in partitions {
         let Some(topic) = image.topics.by_id(*id) else { continue };
-        let mut of_topic = BTreeMap::<i32, Vec<ListOffsetsPartition>>::new();
-        for number in numbers {
-            results.insert((*id, *number), Err(ErrorCode::LEADER_NOT_AVAILABLE));
-            if let Some(partition) = topic.partition(*number) {
-                of_topic.entry(partition.leader).or_default().push(ListOffsetsPartition {
-                    partition_index: *number,
-                    current_leader_epoch: -1,
-                    timestamp: LATEST,
-                });
+        let mut partitions_by_leader = BTreeMap::<i32, Vec<ListOffsetsPartition>>::new();
+        for partition_id in partition_ids {
+            results.insert((*id, *partition_id), Err(ErrorCode::LEADER_NOT_AVAILABLE));
+            if let Some(partition) = topic.partition(*partition_id) {
+                partitions_by_leader.entry(partition.leader).or_default().push(
+                    ListOffsetsPartition {
+                        partition_index: *partition_id,
+                        current_leader_epoch: -1,
+                        timestamp: LATEST,
+                    },
+                );
             }
         }
-        for (leader, partitions) in of_topic {
+        for (leader, partitions) in partitions_by_leader {
             let name = topic.name.to_string();
             by_leader.entry(leader).or_default().push(ListOffsetsTopic { name, partitions });
         }
@@ -52,13 +54,13 @@ pub(crate) async fn ends(node: &Node, partitions: &Partitions) -> Results<i64> {
         list_offsets(node, &image, leader, request)
     });
     for topic in join_all(requests).await.into_iter().flatten().flat_map(|it| it.topics) {
-        let Some(known) = image.topics.by_name(&topic.name) else { continue };
+        let Some(topic_image) = image.topics.by_name(&topic.name) else { continue };
         for found in topic.partitions {
             let end = match found.error_code {
                 ErrorCode::NONE => Ok(found.offset),
                 error => Err(error),
             };
-            results.insert((known.id, found.partition_index), end);
+            results.insert((topic_image.id, found.partition_index), end);
         }
     }
     results

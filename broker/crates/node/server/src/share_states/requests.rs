@@ -47,10 +47,10 @@ pub(crate) async fn initialize(node: &Node, group: &str, initial: &InitialStates
     };
     let read = |response: InitializeShareGroupStateResponse| -> ResponseEntries<()> {
         let results = response.results.into_iter().flat_map(|topic| {
-            let of = move |it: initialize_share_group_state::PartitionResult| {
+            let to_entry = move |it: initialize_share_group_state::PartitionResult| {
                 ((topic.topic_id, it.partition), outcome(it.error_code, ()))
             };
-            topic.partitions.into_iter().map(of)
+            topic.partitions.into_iter().map(to_entry)
         });
         results.collect()
     };
@@ -71,14 +71,14 @@ pub(crate) async fn delete(node: &Node, group: &str, partitions: &Partitions) ->
     };
     let read = |response: DeleteShareGroupStateResponse| -> ResponseEntries<()> {
         let results = response.results.into_iter().flat_map(|topic| {
-            let of = move |it: delete_share_group_state::PartitionResult| {
+            let to_entry = move |it: delete_share_group_state::PartitionResult| {
                 ((topic.topic_id, it.partition), outcome(it.error_code, ()))
             };
-            topic.partitions.into_iter().map(of)
+            topic.partitions.into_iter().map(to_entry)
         });
         results.collect()
     };
-    let fan_out = FanOut { node, group, pending: each(partitions), build, read };
+    let fan_out = FanOut { node, group, pending: pending_partitions(partitions), build, read };
     fan_out.send::<DeleteShareGroupStateRequest, ()>().await
 }
 
@@ -94,7 +94,8 @@ pub(crate) async fn summaries(
         });
         summary_request(group, topics)
     };
-    let fan_out = FanOut { node, group, pending: each(partitions), build, read: summaries_in };
+    let fan_out =
+        FanOut { node, group, pending: pending_partitions(partitions), build, read: summaries_in };
     fan_out.send::<ReadShareGroupStateSummaryRequest, StateSummary>().await
 }
 
@@ -109,8 +110,8 @@ pub(crate) async fn summaries_of(
     let topics = partitions.iter().map(|(topic, it)| (*topic, it.iter().copied().collect()));
     let request = summary_request(group, topics);
     let response = node.coordinators.persister.send_to(image, coordinator, request).await?;
-    let known = summaries_in(response).into_iter();
-    Some(known.filter_map(|(partition, summary)| Some((partition, summary.ok()?))).collect())
+    let entries = summaries_in(response).into_iter();
+    Some(entries.filter_map(|(partition, summary)| Some((partition, summary.ok()?))).collect())
 }
 
 fn summary_request(
@@ -128,7 +129,7 @@ fn summary_request(
 
 fn summaries_in(response: ReadShareGroupStateSummaryResponse) -> ResponseEntries<StateSummary> {
     let results = response.results.into_iter().flat_map(|topic| {
-        let of = move |it: read_share_group_state_summary::PartitionResult| {
+        let to_entry = move |it: read_share_group_state_summary::PartitionResult| {
             let summary = StateSummary {
                 start_offset: it.start_offset,
                 leader_epoch: it.leader_epoch,
@@ -136,12 +137,12 @@ fn summaries_in(response: ReadShareGroupStateSummaryResponse) -> ResponseEntries
             };
             ((topic.topic_id, it.partition), outcome(it.error_code, summary))
         };
-        topic.partitions.into_iter().map(of)
+        topic.partitions.into_iter().map(to_entry)
     });
     results.collect()
 }
 
-fn each(partitions: &Partitions) -> BTreeMap<Partition, ()> {
+fn pending_partitions(partitions: &Partitions) -> BTreeMap<Partition, ()> {
     let topics = partitions.iter();
     topics.flat_map(|(topic, it)| it.iter().map(move |number| ((*topic, *number), ()))).collect()
 }

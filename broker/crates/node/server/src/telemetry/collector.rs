@@ -71,7 +71,7 @@ enum SendError {
 
 impl SendError {
     /// Whether the collector rejected the payload itself.
-    fn is_about_content(&self) -> bool {
+    fn is_payload_error(&self) -> bool {
         matches!(self, Self::Post(error) if error.is_payload_error())
     }
 }
@@ -106,10 +106,11 @@ impl Collector {
         principal: &Principal,
         metrics: &[u8],
     ) -> Result<(), LabelError> {
-        let known = ClientAttribute::ALL.into_iter();
-        let known = known.filter_map(|it| Some((it.name(), client.attribute(it)?)));
+        let attributes = ClientAttribute::ALL.into_iter();
+        let attributes = attributes.filter_map(|it| Some((it.name(), client.attribute(it)?)));
         let principal = ("principal", principal.to_string());
-        let labels: Vec<_> = known.chain([principal]).chain(self.labels.iter().cloned()).collect();
+        let labels: Vec<_> =
+            attributes.chain([principal]).chain(self.labels.iter().cloned()).collect();
         let push = labelled(metrics, &labels)?;
         if !push.is_empty() && !self.queue.add(push) {
             self.metrics.dropped(1);
@@ -122,7 +123,7 @@ impl Collector {
         loop {
             let pushes = self.queue.next().await;
             let sent = self.send(&pushes).await;
-            if pushes.len() > 1 && sent.as_ref().is_err_and(SendError::is_about_content) {
+            if pushes.len() > 1 && sent.as_ref().is_err_and(SendError::is_payload_error) {
                 // Retry individually, so that one bad push does not drop the others.
                 for push in &pushes {
                     let sent = self.send(std::slice::from_ref(push)).await;
@@ -151,7 +152,7 @@ impl Collector {
             let sent = sent.unwrap_or(Err(SendError::Timeout));
             self.log(&sent);
             match sent {
-                Err(error) if tries < TRIES && !error.is_about_content() => {
+                Err(error) if tries < TRIES && !error.is_payload_error() => {
                     tries += 1;
                     sleep(PAUSE).await;
                 }
@@ -183,7 +184,7 @@ impl Collector {
                 }
             }
             // Debug level, because any client can trigger this at will.
-            Err(error) if error.is_about_content() => {
+            Err(error) if error.is_payload_error() => {
                 tracing::debug!(%url, %error, "the collector rejected a client's metrics");
             }
             Err(error) => {

@@ -22,12 +22,12 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeClusterRequest,
 ) -> DescribeClusterResponse {
-    let (own, what) = match ctx.connection.role {
+    let (listener_type, label) = match ctx.connection.role {
         ListenerRole::Broker => (BROKERS, "brokers"),
         ListenerRole::Controller => (CONTROLLERS, "controllers"),
     };
     // As in Kafka, only administrators may see controller endpoints.
-    if own == CONTROLLERS && !ctx.allows(Operation::Alter, Resource::Cluster) {
+    if listener_type == CONTROLLERS && !ctx.allows(Operation::Alter, Resource::Cluster) {
         return DescribeClusterResponse {
             error_code: ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
             error_message: None,
@@ -35,21 +35,21 @@ pub(crate) async fn handle(
         };
     }
     let cluster_id = cluster.identity.cluster_id.to_string();
-    if request.endpoint_type != own {
+    if request.endpoint_type != listener_type {
         let error_code = match request.endpoint_type {
             BROKERS | CONTROLLERS => ErrorCode::MISMATCHED_ENDPOINT_TYPE,
             _ => ErrorCode::UNSUPPORTED_ENDPOINT_TYPE,
         };
         return DescribeClusterResponse {
             error_code,
-            error_message: Some(format!("This listener describes {what} only.")),
+            error_message: Some(format!("This listener describes {label} only.")),
             endpoint_type: request.endpoint_type,
             cluster_id,
             ..DescribeClusterResponse::default()
         };
     }
     let image = cluster.image.load();
-    let (controller_id, brokers) = if own == CONTROLLERS {
+    let (controller_id, brokers) = if listener_type == CONTROLLERS {
         let link = cluster.controller.get();
         let leader = link.and_then(|link| link.quorum_state().leader);
         (leader.unwrap_or(-1), controllers(&image, &ctx.connection.listener))
@@ -61,7 +61,7 @@ pub(crate) async fn handle(
         brokers,
         cluster_id,
         controller_id,
-        endpoint_type: own,
+        endpoint_type: listener_type,
         ..DescribeClusterResponse::default()
     };
     if request.include_cluster_authorized_operations {

@@ -26,12 +26,12 @@ pub(crate) async fn handle(
             ..DescribeLogDirsResponse::default()
         };
     }
-    let wanted = request.topics.map(wanted);
+    let requested = request.topics.map(partition_filter);
     let (local, moves) = (replicas.partitions.all(), replicas.partitions.moving());
     let mut results = Vec::with_capacity(replicas.partitions.dirs().len());
     for dir in replicas.partitions.dirs() {
         let is_requested = |replica: &Replica| {
-            wanted.as_ref().is_none_or(|wanted| wanted.contains(&topic_partition(replica)))
+            requested.as_ref().is_none_or(|requested| requested.contains(&topic_partition(replica)))
         };
         let here = local.iter().filter(|replica| replica.is_in(dir) && is_requested(replica));
         let incoming = moves
@@ -41,18 +41,18 @@ pub(crate) async fn handle(
         let incoming = incoming.map(|moving| (&*moving.replica, future(moving)));
         results.push(describe(dir, here.chain(incoming).collect()).await);
     }
-    results.extend(replicas.partitions.absent_dirs().iter().map(|path| failed(path)));
+    results.extend(replicas.partitions.absent_dirs().iter().map(|path| offline_result(path)));
     DescribeLogDirsResponse { results, ..DescribeLogDirsResponse::default() }
 }
 
 type PartitionFilter = BTreeSet<(String, i32)>;
 
-fn wanted(topics: Vec<DescribableLogDirTopic>) -> PartitionFilter {
-    let of_topic = |topic: DescribableLogDirTopic| {
+fn partition_filter(topics: Vec<DescribableLogDirTopic>) -> PartitionFilter {
+    let topic_partitions = |topic: DescribableLogDirTopic| {
         let DescribableLogDirTopic { topic, partitions } = topic;
         partitions.into_iter().map(move |partition| (topic.clone(), partition))
     };
-    topics.into_iter().flat_map(of_topic).collect()
+    topics.into_iter().flat_map(topic_partitions).collect()
 }
 
 fn topic_partition(replica: &Replica) -> (String, i32) {
@@ -83,7 +83,7 @@ async fn describe(
     replicas: Vec<(&Replica, DescribeLogDirsPartition)>,
 ) -> DescribeLogDirsResult {
     if dir.is_offline() {
-        return failed(&dir.path);
+        return offline_result(&dir.path);
     }
     let mut topics: BTreeMap<&str, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
     for (replica, partition) in replicas {
@@ -105,12 +105,12 @@ async fn describe(
             usable_bytes: i64::try_from(capacity.usable).unwrap_or(i64::MAX),
             is_cordoned: dir.is_cordoned(),
         },
-        _ => failed(&dir.path),
+        _ => offline_result(&dir.path),
     }
 }
 
 /// The result for an offline directory.
-fn failed(path: &Path) -> DescribeLogDirsResult {
+fn offline_result(path: &Path) -> DescribeLogDirsResult {
     DescribeLogDirsResult {
         error_code: ErrorCode::KAFKA_STORAGE_ERROR,
         log_dir: path.display().to_string(),

@@ -30,18 +30,18 @@ pub(crate) async fn handle(
     request: MetadataRequest,
 ) -> MetadataResponse {
     // In version 0 an empty list means all topics.
-    let wanted = request.topics.filter(|topics| ctx.version > 0 || !topics.is_empty());
-    if let Some(wanted) = wanted.as_ref().filter(|_| request.allow_auto_topic_creation) {
-        creation::create_missing(cluster, coordinators, ctx, &cluster.image.load_full(), wanted)
+    let requested = request.topics.filter(|topics| ctx.version > 0 || !topics.is_empty());
+    if let Some(requested) = requested.as_ref().filter(|_| request.allow_auto_topic_creation) {
+        creation::create_missing(cluster, coordinators, ctx, &cluster.image.load_full(), requested)
             .await;
     }
     let image = cluster.image.load_full();
     let with_operations = request.include_topic_authorized_operations;
-    let creates = request.allow_auto_topic_creation;
-    let view = MetadataView { cluster, ctx, image: &image, with_operations, creates };
-    let topics = match wanted {
+    let allow_auto_create = request.allow_auto_topic_creation;
+    let view = MetadataView { cluster, ctx, image: &image, with_operations, allow_auto_create };
+    let topics = match requested {
         None => view.all_topics(),
-        Some(wanted) => view.topics(wanted),
+        Some(requested) => view.topics(requested),
     };
     let mut response = MetadataResponse {
         brokers: view.brokers(),
@@ -68,8 +68,8 @@ pub(in crate::api) fn endpoint<'a>(
 /// Reports this broker as the controller, since every broker forwards (KIP-590). Returns -1 while
 /// it is fenced or unregistered.
 pub(super) fn any_controller(cluster: &ClusterState, image: &Image) -> i32 {
-    let mine = image.cluster.broker(cluster.identity.node_id);
-    mine.filter(|broker| !broker.fenced).map_or(-1, |broker| broker.id)
+    let local_broker = image.cluster.broker(cluster.identity.node_id);
+    local_broker.filter(|broker| !broker.fenced).map_or(-1, |broker| broker.id)
 }
 
 /// Returns a partition's error code and leader id for clients of this listener.
@@ -99,7 +99,7 @@ struct MetadataView<'a> {
     image: &'a Image,
     with_operations: bool,
     /// Whether the client allows automatic topic creation.
-    creates: bool,
+    allow_auto_create: bool,
 }
 
 impl MetadataView<'_> {
@@ -128,20 +128,20 @@ impl MetadataView<'_> {
             .collect()
     }
 
-    fn topics(&self, wanted: Vec<MetadataRequestTopic>) -> Vec<MetadataResponseTopic> {
+    fn topics(&self, requested: Vec<MetadataRequestTopic>) -> Vec<MetadataResponseTopic> {
         let mut seen = HashSet::new();
-        wanted
+        requested
             .into_iter()
             .filter(|topic| seen.insert((topic.topic_id, topic.name.clone())))
-            .map(|topic| self.wanted(topic))
+            .map(|topic| self.requested_topic(topic))
             .collect()
     }
 
-    fn wanted(&self, wanted: MetadataRequestTopic) -> MetadataResponseTopic {
-        let by_id = !wanted.topic_id.is_zero();
-        let name = wanted.name.as_deref();
+    fn requested_topic(&self, requested: MetadataRequestTopic) -> MetadataResponseTopic {
+        let by_id = !requested.topic_id.is_zero();
+        let name = requested.name.as_deref();
         let found = if by_id {
-            self.image.topics.by_id(wanted.topic_id)
+            self.image.topics.by_id(requested.topic_id)
         } else {
             name.and_then(|name| self.image.topics.by_name(name))
         };
@@ -155,7 +155,8 @@ impl MetadataView<'_> {
             (None, _) if by_id => ErrorCode::UNKNOWN_TOPIC_ID,
             (_, Some(_)) if !is_visible => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             (None, Some(name))
-                if self.creates && creation::is_forbidden(self.cluster, self.ctx, name) =>
+                if self.allow_auto_create
+                    && creation::is_forbidden(self.cluster, self.ctx, name) =>
             {
                 ErrorCode::TOPIC_AUTHORIZATION_FAILED
             }
@@ -167,7 +168,7 @@ impl MetadataView<'_> {
         let mut response = MetadataResponseTopic {
             error_code,
             is_internal: name.is_some_and(is_internal),
-            topic_id: wanted.topic_id,
+            topic_id: requested.topic_id,
             ..MetadataResponseTopic::default()
         };
         // Authorized operations do not depend on whether the topic exists.
@@ -175,7 +176,7 @@ impl MetadataView<'_> {
             self.set_operations(&mut response, name);
         }
         response.name =
-            wanted.name.or_else(|| (self.ctx.version < NULL_NAMES_SINCE).then(String::new));
+            requested.name.or_else(|| (self.ctx.version < NULL_NAMES_SINCE).then(String::new));
         response
     }
 

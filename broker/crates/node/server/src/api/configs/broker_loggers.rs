@@ -89,8 +89,9 @@ fn check<'a>(
     match LogLevel::from_name(value) {
         Some(level) => Ok((name, Some(level))),
         None => {
-            let known = LogLevel::NAMES.map(|(name, _)| name).join(", ");
-            let message = format!("invalid log level {value} for {name}: expected one of {known}");
+            let valid_levels = LogLevel::NAMES.map(|(name, _)| name).join(", ");
+            let message =
+                format!("invalid log level {value} for {name}: expected one of {valid_levels}");
             Err(ResourceError::new(ErrorCode::INVALID_CONFIG, message))
         }
     }

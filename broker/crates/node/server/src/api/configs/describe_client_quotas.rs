@@ -68,7 +68,7 @@ impl Filter {
                 let message = format!("unsupported entity type {entity_type:?}");
                 return Err(ResourceError::new(ErrorCode::UNSUPPORTED_VERSION, message));
             }
-            let wanted = match (match_type, name) {
+            let matcher = match (match_type, name) {
                 (0, Some(name)) => Match::Name(Some(name)),
                 (1, None) => Match::Name(None),
                 (2, None) => Match::Any,
@@ -77,14 +77,14 @@ impl Filter {
                     return Err(invalid(format!("match type {match_type} must not have a name")));
                 }
                 _ => {
-                    let known = "0 is a name, 1 the default, 2 any";
-                    return Err(invalid(format!("match type {match_type} is unknown: {known}")));
+                    let hint = "0 is a name, 1 the default, 2 any";
+                    return Err(invalid(format!("match type {match_type} is unknown: {hint}")));
                 }
             };
             if parts.contains_key(&entity_type) {
                 return Err(invalid(format!("duplicate filter component {entity_type}")));
             }
-            parts.insert(entity_type, wanted);
+            parts.insert(entity_type, matcher);
         }
         if parts.contains_key(quota::IP) && parts.len() > 1 {
             return Err(invalid("ip cannot be combined with other entity types".to_owned()));
@@ -93,11 +93,12 @@ impl Filter {
     }
 
     fn matches(&self, entity: &QuotaEntity) -> bool {
-        let is_there = |(entity_type, wanted): (&String, &Match)| match wanted {
+        let component_matches = |(entity_type, matcher): (&String, &Match)| match matcher {
             Match::Any => entity.contains_key(entity_type),
             Match::Name(name) => entity.get(entity_type) == Some(name),
         };
-        (!self.strict || entity.len() == self.parts.len()) && self.parts.iter().all(is_there)
+        (!self.strict || entity.len() == self.parts.len())
+            && self.parts.iter().all(component_matches)
     }
 }
 

@@ -40,11 +40,11 @@ pub(crate) async fn handle(
         synonyms: request.include_synonyms,
         documentation: request.include_documentation,
     };
-    let mut allowance = ResourceBudget::default();
+    let mut budget = ResourceBudget::default();
     let results = request.resources.into_iter().map(|resource| {
         let id = (resource.resource_type, resource.resource_name.as_str());
-        let allowed = authorize(ctx, Operation::DescribeConfigs, id)
-            .and_then(|()| allowance.take(&image, id));
+        let allowed =
+            authorize(ctx, Operation::DescribeConfigs, id).and_then(|()| budget.take(&image, id));
         let described = allowed.and_then(|()| match id {
             (BROKER_LOGGER, name) => broker_loggers::describe(cluster, monitoring, name),
             _ => describe(cluster.identity.node_id, &image, live.layers(), id)

@@ -38,14 +38,15 @@ pub(crate) async fn handle(
     if ctx.version == 0 {
         push(&image, ConfigResourceType::ClientMetrics, &mut config_resources);
     } else if request.resource_types.is_empty() {
-        all.into_iter().for_each(|wanted| push(&image, wanted, &mut config_resources));
+        all.into_iter()
+            .for_each(|requested_type| push(&image, requested_type, &mut config_resources));
         config_resources.extend(loggers(&image));
     }
     // Deduplicate: a request may repeat a type millions of times.
-    for wanted in request.resource_types.into_iter().collect::<BTreeSet<i8>>() {
-        match ConfigResourceType::from_value(wanted) {
-            Some(wanted) => push(&image, wanted, &mut config_resources),
-            None if wanted == BROKER_LOGGER => config_resources.extend(loggers(&image)),
+    for requested_type in request.resource_types.into_iter().collect::<BTreeSet<i8>>() {
+        match ConfigResourceType::from_value(requested_type) {
+            Some(requested_type) => push(&image, requested_type, &mut config_resources),
+            None if requested_type == BROKER_LOGGER => config_resources.extend(loggers(&image)),
             None => return error(ErrorCode::UNSUPPORTED_VERSION),
         }
     }
@@ -60,21 +61,21 @@ fn loggers(image: &Image) -> impl Iterator<Item = ConfigResource> {
     })
 }
 
-fn push(image: &Image, wanted: ConfigResourceType, resources: &mut Vec<ConfigResource>) {
-    let resource_type = wanted.value();
-    let named = |resource_name| ConfigResource { resource_name, resource_type };
-    match wanted {
+fn push(image: &Image, requested_type: ConfigResourceType, resources: &mut Vec<ConfigResource>) {
+    let resource_type = requested_type.value();
+    let to_resource = |resource_name| ConfigResource { resource_name, resource_type };
+    match requested_type {
         ConfigResourceType::Topic => {
-            resources.extend(image.topics.iter().map(|topic| named(topic.name.to_string())));
+            resources.extend(image.topics.iter().map(|topic| to_resource(topic.name.to_string())));
         }
         ConfigResourceType::Broker => {
             let brokers = image.cluster.brokers();
-            resources.extend(brokers.map(|broker| named(broker.id.to_string())));
+            resources.extend(brokers.map(|broker| to_resource(broker.id.to_string())));
         }
         ConfigResourceType::ClientMetrics | ConfigResourceType::Group => {
             let stored = image.configs.iter().map(|(resource, _)| resource);
-            let stored = stored.filter(|resource| resource.resource_type == wanted);
-            resources.extend(stored.map(|resource| named(resource.name.clone())));
+            let stored = stored.filter(|resource| resource.resource_type == requested_type);
+            resources.extend(stored.map(|resource| to_resource(resource.name.clone())));
         }
     }
 }

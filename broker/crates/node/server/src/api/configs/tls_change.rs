@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_config_without_the_intended_effect_is_rejected() {
+    fn rejects_ineffective_tls_config() {
         let expected = "listener.name.client.ssl.client.auth";
         assert_eq!(check_spelling(expected, "required"), Ok(()));
         for name in

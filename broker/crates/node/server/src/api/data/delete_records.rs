@@ -32,7 +32,7 @@ pub(crate) async fn handle(
 ) -> DeleteRecordsResponse {
     let image = cluster.image.load_full();
     let limit = Duration::from_millis(request.timeout_ms.max(0).unsigned_abs().into());
-    let until = Instant::now() + limit;
+    let deadline = Instant::now() + limit;
     let mut topics = Vec::with_capacity(request.topics.len());
     // Authorized deletions, each with its index in the response.
     let mut allowed = Vec::new();
@@ -52,7 +52,8 @@ pub(crate) async fn handle(
         let deleted = chunk.into_iter().map(|((topic, index), requested)| {
             let (image, name) = (&image, topics[topic].name.as_str());
             async move {
-                let deleted = delete(cluster, replicas, ctx, image, name, &requested, until).await;
+                let deleted =
+                    delete(cluster, replicas, ctx, image, name, &requested, deadline).await;
                 ((topic, index), partition_result(requested.partition_index, deleted))
             }
         });
@@ -82,7 +83,7 @@ async fn delete(
     image: &Image,
     topic: &str,
     requested: &DeleteRecordsPartition,
-    until: Instant,
+    deadline: Instant,
 ) -> Result<i64, ErrorCode> {
     let replica = lookup::known(replicas, image, (topic, requested.partition_index))?;
     if is_internal(topic) {
@@ -96,16 +97,17 @@ async fn delete(
     let threads = replica.dir().threads.clone();
     let deleting = Arc::clone(&replica);
     let deleted = threads.run(move || deleting.delete_records(before)).await;
-    let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|fault| fault.code())?;
+    let start = deleted.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?.map_err(|error| error.code())?;
     let what = format!("{topic}-{} before {start}", requested.partition_index);
     ctx.security().audit.deleted(ctx.audit_context(), &what);
     let is_live = |id: NodeId| {
         let image = cluster.image.load();
         image.cluster.broker(id.0).is_some_and(|broker| !broker.fenced)
     };
-    let everywhere = replicas.partitions.wait_for_low_watermark(&replica, start, is_live);
-    match timeout_at(until, everywhere).await {
-        Ok(low) => low.map_err(|fault| fault.code()),
+    let low_watermark_reached =
+        replicas.partitions.wait_for_low_watermark(&replica, start, is_live);
+    match timeout_at(deadline, low_watermark_reached).await {
+        Ok(low) => low.map_err(|error| error.code()),
         Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
     }
 }

@@ -41,11 +41,12 @@ pub(crate) async fn handle(
         _ => ReadKind::Uncommitted,
     };
     let image = cluster.image.load_full();
-    let may_see =
+    let can_describe =
         |topic: &ListOffsetsTopic| ctx.allows(Operation::Describe, Resource::Topic(&topic.name));
-    let visible: Vec<bool> = request.topics.iter().map(may_see).collect();
-    let named = request.topics.iter().zip(&visible);
-    let twice = repeated(named.filter(|(_, visible)| **visible).map(|(topic, _)| topic));
+    let visible: Vec<bool> = request.topics.iter().map(can_describe).collect();
+    let with_visibility = request.topics.iter().zip(&visible);
+    let duplicates =
+        repeated(with_visibility.filter(|(_, visible)| **visible).map(|(topic, _)| topic));
     let mut topics = Vec::with_capacity(request.topics.len());
     for (topic, visible) in request.topics.iter().zip(&visible) {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -54,7 +55,7 @@ pub(crate) async fn handle(
             let requested = OffsetLookup { replicas, ctx, image: &image, topic: &topic.name, kind };
             let found = if !visible {
                 Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
-            } else if twice.contains(&(topic.name.as_str(), index)) {
+            } else if duplicates.contains(&(topic.name.as_str(), index)) {
                 Err(ErrorCode::INVALID_REQUEST)
             } else {
                 requested.find(partition).await
@@ -69,10 +70,10 @@ pub(crate) async fn handle(
 /// Duplicate partitions in a request, whose timestamp is ambiguous.
 fn repeated<'a>(topics: impl Iterator<Item = &'a ListOffsetsTopic>) -> BTreeSet<(&'a str, i32)> {
     let mut seen = BTreeSet::new();
-    let named = topics.flat_map(|topic| {
+    let keys = topics.flat_map(|topic| {
         topic.partitions.iter().map(|partition| (topic.name.as_str(), partition.partition_index))
     });
-    named.filter(|named| !seen.insert(*named)).collect()
+    keys.filter(|key| !seen.insert(*key)).collect()
 }
 
 struct OffsetLookup<'a> {
@@ -85,16 +86,19 @@ struct OffsetLookup<'a> {
 
 impl OffsetLookup<'_> {
     async fn find(&self, requested: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
-        let named = (self.topic, requested.partition_index);
-        let replica = lookup::known(self.replicas, self.image, named)?;
-        replica.check_leader(requested.current_leader_epoch).map_err(|fault| fault.code())?;
+        let key = (self.topic, requested.partition_index);
+        let replica = lookup::known(self.replicas, self.image, key)?;
+        replica.check_leader(requested.current_leader_epoch).map_err(|error| error.code())?;
         let is = |(timestamp, since): (i64, i16)| {
             requested.timestamp == timestamp && self.ctx.version >= since
         };
         let kind = self.kind;
-        let known = self.ctx.version >= NOT_AVAILABLE_SINCE;
-        let unavailable =
-            if known { ErrorCode::OFFSET_NOT_AVAILABLE } else { ErrorCode::LEADER_NOT_AVAILABLE };
+        let supports_code = self.ctx.version >= NOT_AVAILABLE_SINCE;
+        let unavailable = if supports_code {
+            ErrorCode::OFFSET_NOT_AVAILABLE
+        } else {
+            ErrorCode::LEADER_NOT_AVAILABLE
+        };
         if requested.timestamp == LATEST {
             replica.latest(kind).ok_or(unavailable)
         } else if requested.timestamp == EARLIEST || is(EARLIEST_LOCAL) {
@@ -125,7 +129,7 @@ impl OffsetLookup<'_> {
     {
         let threads = replica.dir().threads.clone();
         match threads.run(move || search(&replica)).await {
-            Ok(found) => found.map_err(|fault| fault.code()),
+            Ok(found) => found.map_err(|error| error.code()),
             // Retriable: the disk threads are overloaded.
             Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
         }
@@ -155,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_clients_do_not_get_the_leader_epoch() {
+    fn omits_leader_epoch_before_v4() {
         let found = FoundOffset { timestamp: 1, offset: 2, leader_epoch: 3 };
         assert_eq!(respond(3, 0, Ok(found)).leader_epoch, -1);
         assert_eq!(respond(4, 0, Ok(found)).leader_epoch, 3);

@@ -30,8 +30,8 @@ pub(super) fn known(
     image: &Image,
     (topic, partition): (&str, i32),
 ) -> Result<Arc<Replica>, ErrorCode> {
-    let known = image.topics.by_name(topic).is_some_and(|t| t.partition(partition).is_some());
-    if !known {
+    let exists = image.topics.by_name(topic).is_some_and(|t| t.partition(partition).is_some());
+    if !exists {
         return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     }
     let replica = replicas.partitions.named(image, topic, partition);

@@ -21,17 +21,17 @@ pub(crate) async fn handle(
     let is_broker = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     let topics = request.topics.into_iter().map(|requested| {
         let partitions = requested.partitions.iter().map(|partition| {
-            let named = (requested.topic.as_str(), partition.partition);
+            let topic_partition = (requested.topic.as_str(), partition.partition);
             let replica = if is_broker {
-                lookup::known(replicas, &image, named)
+                lookup::known(replicas, &image, topic_partition)
             } else {
-                lookup::replica(replicas, ctx, &image, Operation::Describe, named)
+                lookup::replica(replicas, ctx, &image, Operation::Describe, topic_partition)
             };
             let end = replica.and_then(|replica| {
                 let OffsetForLeaderPartition { current_leader_epoch, leader_epoch, .. } =
                     *partition;
                 let end = replica.epoch_end(current_leader_epoch, leader_epoch);
-                end.map_err(|fault| fault.code())
+                end.map_err(|error| error.code())
             });
             let mut result =
                 EpochEndOffset { partition: partition.partition, ..EpochEndOffset::default() };

@@ -49,21 +49,21 @@ pub(crate) async fn handle(
         rejected = rejected.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
     }
     let (pending, deferred) = (Vec::new(), Vec::new());
-    let mut round = Appends { node, ctx, acks_all: acks == -1, transaction, pending, deferred };
+    let mut appends = Appends { node, ctx, acks_all: acks == -1, transaction, pending, deferred };
     let mut response = PendingResponse::default();
     // Append before the first await, so that pipelined batches keep their order. Only the first
     // batch of a transaction waits for the coordinator; later batches queue behind it.
-    for (number, topic) in request.topic_data.into_iter().enumerate() {
-        response.topics.push(round.topic(number, topic, rejected));
+    for (topic_index, topic) in request.topic_data.into_iter().enumerate() {
+        response.topics.push(appends.topic(topic_index, topic, rejected));
     }
-    round.announce(0);
-    if !round.deferred.is_empty() {
-        let announced = round.pending.len();
+    appends.notify_waiters(0);
+    if !appends.deferred.is_empty() {
+        let notified = appends.pending.len();
         ctx.mark_waiting();
-        Box::pin(verified::append(&mut round, &mut response)).await;
-        round.announce(announced);
+        Box::pin(verified::append(&mut appends, &mut response)).await;
+        appends.notify_waiters(notified);
     }
-    let pending = std::mem::take(&mut round.pending);
+    let pending = std::mem::take(&mut appends.pending);
     let unsynced = flush_if_required(&pending).await;
     if pending.iter().any(|pending| !pending.produced.acknowledged) && acks == -1 {
         ctx.mark_waiting();
@@ -71,7 +71,7 @@ pub(crate) async fn handle(
     }
     if !unsynced.is_empty() {
         let lost = ErrorCode::KAFKA_STORAGE_ERROR;
-        response.amend(|key| unsynced.contains(key).then_some(lost));
+        response.override_errors(|key| unsynced.contains(key).then_some(lost));
     }
     let has_failed = response.has_failed();
     if acks == 0 {
@@ -117,7 +117,7 @@ impl PendingResponse {
     }
 
     /// Overrides the error code of each partition for which `code` returns `Some`.
-    fn amend(&mut self, code: impl Fn(&PartitionKey) -> Option<ErrorCode>) {
+    fn override_errors(&mut self, code: impl Fn(&PartitionKey) -> Option<ErrorCode>) {
         for (key, partition) in self.partitions() {
             if let Some(code) = code(&key) {
                 partition.error_code = code;
@@ -161,7 +161,7 @@ struct Appends<'a> {
 
 impl Appends<'_> {
     /// Wakes the requests waiting on the appends from index `first` on.
-    fn announce(&self, first: usize) {
+    fn notify_waiters(&self, first: usize) {
         for PendingAppend { replica, produced } in self.pending.iter().skip(first) {
             replica.notify_produced(produced, &self.node.replicas.partitions.waiters);
         }
@@ -169,7 +169,7 @@ impl Appends<'_> {
 
     fn topic(
         &mut self,
-        number: usize,
+        topic_index: usize,
         topic: TopicProduceData,
         rejected: Option<ErrorCode>,
     ) -> (Uuid, TopicProduceResponse) {
@@ -179,8 +179,8 @@ impl Appends<'_> {
         let partition_responses = partition_data
             .into_iter()
             .enumerate()
-            .map(|(place, data)| match found {
-                Ok(topic) => self.partition(&image, topic, data, (number, place)),
+            .map(|(position, data)| match found {
+                Ok(topic) => self.partition(&image, topic, data, (topic_index, position)),
                 Err(code) => failed(data.index, code),
             })
             .collect();
@@ -215,13 +215,13 @@ impl Appends<'_> {
         image: &Image,
         topic: Uuid,
         data: PartitionProduceData,
-        place: (usize, usize),
+        position: (usize, usize),
     ) -> PartitionProduceResponse {
         let index = data.index;
         let key = PartitionKey { topic, partition: index };
-        let known = image.topics.by_id(topic).is_some_and(|t| t.partition(index).is_some());
+        let exists = image.topics.by_id(topic).is_some_and(|t| t.partition(index).is_some());
         let Some(replica) = self.node.replicas.partitions.get(&key) else {
-            let code = if known {
+            let code = if exists {
                 ErrorCode::NOT_LEADER_OR_FOLLOWER
             } else {
                 ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
@@ -231,7 +231,7 @@ impl Appends<'_> {
         let records = data.records.unwrap_or_default();
         match verified::batch_to_defer(self, &replica, &records) {
             Some(batch) => {
-                self.deferred.push(Deferred { place, replica, batch, records });
+                self.deferred.push(Deferred { position, replica, batch, records });
                 // A placeholder until [`PendingResponse::replace`].
                 failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
             }
@@ -263,11 +263,11 @@ impl Appends<'_> {
                 self.pending.push(PendingAppend { replica, produced });
                 response
             }
-            Err(fault) => {
-                if fault.is_internal() {
-                    tracing::error!(partition = %key, error = %fault, "failed to append records");
+            Err(error) => {
+                if error.is_internal() {
+                    tracing::error!(partition = %key, %error, "failed to append records");
                 }
-                rejected(key.partition, &fault)
+                rejected(key.partition, &error)
             }
         }
     }
@@ -309,7 +309,7 @@ async fn wait_for_replicas(
     let outcomes = node.replicas.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
     node.monitoring.metrics.requests.produce_waits.ended(since);
     let outcomes: HashMap<PartitionKey, AckOutcome> = outcomes.into_iter().collect();
-    response.amend(|key| outcomes.get(key).copied().map(outcome_code));
+    response.override_errors(|key| outcomes.get(key).copied().map(outcome_code));
 }
 
 fn outcome_code(outcome: AckOutcome) -> ErrorCode {
@@ -322,21 +322,21 @@ fn outcome_code(outcome: AckOutcome) -> ErrorCode {
     }
 }
 
-fn rejected(index: i32, fault: &PartitionError) -> PartitionProduceResponse {
-    let record_errors = match fault {
-        PartitionError::Validation(ValidationError::Records(faults)) => faults
+fn rejected(index: i32, error: &PartitionError) -> PartitionProduceResponse {
+    let record_errors = match error {
+        PartitionError::Validation(ValidationError::Records(errors)) => errors
             .iter()
-            .map(|(batch_index, fault)| BatchIndexAndErrorMessage {
+            .map(|(batch_index, error)| BatchIndexAndErrorMessage {
                 batch_index: *batch_index,
-                batch_index_error_message: Some(fault.to_string()),
+                batch_index_error_message: Some(error.to_string()),
             })
             .collect(),
         _ => Vec::new(),
     };
     PartitionProduceResponse {
         record_errors,
-        error_message: Some(fault.to_string()),
-        ..failed(index, fault.code())
+        error_message: Some(error.to_string()),
+        ..failed(index, error.code())
     }
 }
 

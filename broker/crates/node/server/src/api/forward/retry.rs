@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_forwarded_add_raft_voter_is_awaited_beyond_its_own_timeout() {
+    fn add_raft_voter_wait_exceeds_request_timeout() {
         let request =
             |timeout_ms| AddRaftVoterRequest { timeout_ms, ..AddRaftVoterRequest::default() };
         assert!(request(90_000).min_timeout() > Duration::from_secs(90));

@@ -46,7 +46,9 @@ async fn heartbeat(
     }
     let random = group::randomness();
     let result = shard
-        .change(|core, now_ms, step| core.member_heartbeat(request, &client, random, now_ms, step))
+        .change(|core, now_ms, output| {
+            core.member_heartbeat(request, &client, random, now_ms, output)
+        })
         .await?;
     if !result.unmatched.is_empty() {
         let matched =
@@ -89,8 +91,8 @@ async fn match_patterns(
         }
         matches.insert(text, matching);
     }
-    let taken = shard
-        .change(|core, now_ms, step| core.apply_matches(group, matches, version, now_ms, step))
+    let applied = shard
+        .change(|core, now_ms, output| core.apply_matches(group, matches, version, now_ms, output))
         .await?;
-    taken.map_err(GroupError::code)
+    applied.map_err(GroupError::code)
 }

@@ -50,7 +50,7 @@ async fn delete(
     });
     let mut responses: Vec<DeleteShareGroupOffsetsResponseTopic> = rejected.collect();
     let started = shard
-        .change(|core, now_ms, step| core.begin_share_offset_deletion(&request, now_ms, step))
+        .change(|core, now_ms, output| core.begin_share_offset_deletion(&request, now_ms, output))
         .await?;
     let (without_offsets, partitions) = started.map_err(GroupError::code)?;
     responses.extend(without_offsets);
@@ -64,16 +64,16 @@ async fn delete(
         let is_deleted =
             |(topic, error): (&Uuid, &ErrorCode)| (*error == ErrorCode::NONE).then_some(*topic);
         let deleted: BTreeSet<Uuid> = outcomes.iter().filter_map(is_deleted).collect();
-        let ended = shard.change(|core, now_ms, step| {
-            core.end_share_offset_deletion(name, &deleted, now_ms, step)
+        let ended = shard.change(|core, now_ms, output| {
+            core.end_share_offset_deletion(name, &deleted, now_ms, output)
         });
         ended.await?.map_err(GroupError::code)?;
     }
     let image = node.cluster.image.load_full();
     responses.extend(outcomes.into_iter().map(|(topic_id, error_code)| {
-        let known = image.topics.by_id(topic_id);
+        let topic_image = image.topics.by_id(topic_id);
         DeleteShareGroupOffsetsResponseTopic {
-            topic_name: known.map_or_else(String::new, |topic| topic.name.to_string()),
+            topic_name: topic_image.map_or_else(String::new, |topic| topic.name.to_string()),
             topic_id,
             error_code,
             error_message: None,

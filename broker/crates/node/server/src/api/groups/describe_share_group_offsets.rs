@@ -65,7 +65,12 @@ async fn describe_topics(
         Some(topics) => {
             let mut partitions = Partitions::new();
             for topic in topics {
-                responses.extend(take_known(&node.cluster, ctx, topic, &mut partitions));
+                responses.extend(take_existing_partitions(
+                    &node.cluster,
+                    ctx,
+                    topic,
+                    &mut partitions,
+                ));
             }
             partitions
         }
@@ -76,35 +81,35 @@ async fn describe_topics(
     }
     let summaries = share_states::summaries(node, &name, &partitions).await;
     let ends = if ctx.version >= LAG_SINCE {
-        let begun = summaries.iter().filter(|(_, summary)| has_lag(summary));
-        share_states::ends(node, &share_states::by_topic(begun.map(|(it, _)| *it))).await
+        let initialized = summaries.iter().filter(|(_, summary)| has_lag(summary));
+        share_states::ends(node, &share_states::by_topic(initialized.map(|(it, _)| *it))).await
     } else {
         Results::new()
     };
     let image = node.cluster.image.load_full();
-    for (topic_id, numbers) in partitions {
+    for (topic_id, partition_ids) in partitions {
         let Some(topic) = image.topics.by_id(topic_id) else { continue };
         // A request for all topics omits unauthorized ones.
         if !ctx.allows_unaudited(Operation::Describe, Resource::Topic(&topic.name)) {
             continue;
         }
-        let of_partition = |number: i32| {
-            let partition = (topic_id, number);
+        let describe_partition = |partition_id: i32| {
+            let partition = (topic_id, partition_id);
             let summary = summaries.get(&partition).copied();
             let summary = summary.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-            respond(number, summary, ends.get(&partition).copied())
+            respond(partition_id, summary, ends.get(&partition).copied())
         };
         responses.push(DescribeShareGroupOffsetsResponseTopic {
             topic_name: topic.name.to_string(),
             topic_id,
-            partitions: numbers.into_iter().map(of_partition).collect(),
+            partitions: partition_ids.into_iter().map(describe_partition).collect(),
         });
     }
     Ok(responses)
 }
 
 /// Adds a topic's existing partitions to `partitions` and returns a response for the rest.
-fn take_known(
+fn take_existing_partitions(
     cluster: &ClusterState,
     ctx: &RequestContext,
     requested: DescribeShareGroupOffsetsRequestTopic,
@@ -113,17 +118,18 @@ fn take_known(
     let image = cluster.image.load_full();
     let is_allowed = ctx.allows(Operation::Describe, Resource::Topic(&requested.topic_name));
     let known = image.topics.by_name(&requested.topic_name).filter(|_| is_allowed);
-    let is_known = |number: &i32| known.is_some_and(|topic| topic.partition(*number).is_some());
-    let (numbers, others): (BTreeSet<i32>, BTreeSet<i32>) =
+    let is_known =
+        |partition_id: &i32| known.is_some_and(|topic| topic.partition(*partition_id).is_some());
+    let (partition_ids, others): (BTreeSet<i32>, BTreeSet<i32>) =
         requested.partitions.into_iter().partition(is_known);
-    if let Some(topic) = known.filter(|_| !numbers.is_empty()) {
-        partitions.entry(topic.id).or_default().extend(numbers);
+    if let Some(topic) = known.filter(|_| !partition_ids.is_empty()) {
+        partitions.entry(topic.id).or_default().extend(partition_ids);
     }
     let error_code =
         if is_allowed { ErrorCode::NONE } else { ErrorCode::TOPIC_AUTHORIZATION_FAILED };
-    let error_for = |number| DescribeShareGroupOffsetsResponsePartition {
+    let error_for = |partition_id| DescribeShareGroupOffsetsResponsePartition {
         error_code,
-        ..respond(number, Err(ErrorCode::NONE), None)
+        ..respond(partition_id, Err(ErrorCode::NONE), None)
     };
     (!others.is_empty()).then(|| DescribeShareGroupOffsetsResponseTopic {
         topic_name: requested.topic_name,
@@ -184,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_without_state_has_no_offset() {
+    fn omits_offset_without_share_state() {
         let described = respond(1, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), None);
         let (offset, error) = (described.start_offset, described.error_code);
         assert_eq!((offset, error), (-1, ErrorCode::NONE));

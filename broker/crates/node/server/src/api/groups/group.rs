@@ -51,8 +51,8 @@ pub(super) fn check_topics(
     ctx: &RequestContext,
     topics: impl IntoIterator<Item: AsRef<str>>,
 ) -> Result<(), ErrorCode> {
-    let may_see = |topic: &str| ctx.allows(Operation::Describe, Resource::Topic(topic));
-    if topics.into_iter().all(|topic| may_see(topic.as_ref())) {
+    let can_describe = |topic: &str| ctx.allows(Operation::Describe, Resource::Topic(topic));
+    if topics.into_iter().all(|topic| can_describe(topic.as_ref())) {
         Ok(())
     } else {
         Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
@@ -99,7 +99,7 @@ mod tests {
     use super::host;
 
     #[test]
-    fn addresses_look_as_java_prints_them() {
+    fn formats_addresses_like_java() {
         assert_eq!(host("10.0.0.1".parse().unwrap()), "/10.0.0.1");
         assert_eq!(host("::ffff:10.0.0.1".parse().unwrap()), "/10.0.0.1");
         assert_eq!(host("::1".parse().unwrap()), "/0:0:0:0:0:0:0:1");

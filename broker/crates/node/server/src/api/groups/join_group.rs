@@ -39,8 +39,8 @@ async fn join(
     let client = group::client(ctx);
     let random = group::randomness();
     let reply = shard
-        .change_deferred(|core, number, now_ms, step| {
-            core.join(request, &client, Ticket(number), random, now_ms, step);
+        .change_deferred(|core, number, now_ms, output| {
+            core.join(request, &client, Ticket(number), random, now_ms, output);
         })
         .await?;
     match reply {

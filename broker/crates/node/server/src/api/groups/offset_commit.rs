@@ -43,7 +43,7 @@ pub(crate) async fn handle(
         OffsetCommitResponse::default()
     } else {
         shard
-            .change(|core, now_ms, step| core.commit_offsets(&request, &client, now_ms, step))
+            .change(|core, now_ms, output| core.commit_offsets(&request, &client, now_ms, output))
             .await
             .unwrap_or_else(|error| error_response(request.topics, error))
     };
@@ -64,16 +64,17 @@ fn resolve(
 ) -> Result<Vec<OffsetCommitResponsePartition>, ErrorCode> {
     let by_id = ctx.version >= TOPIC_IDS_SINCE;
     if by_id {
-        let known = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        topic.name = known.name.to_string();
+        let topic_image = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
+        topic.name = topic_image.name.to_string();
     }
     if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    let known = image.topics.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-    topic.topic_id = known.id;
+    let topic_image =
+        image.topics.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+    topic.topic_id = topic_image.id;
     let is_unknown = |partition: &mut OffsetCommitRequestPartition| {
-        known.partition(partition.partition_index).is_none()
+        topic_image.partition(partition.partition_index).is_none()
     };
     let unknown = topic.partitions.extract_if(.., is_unknown);
     let reject = |partition| reject_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);

@@ -35,8 +35,8 @@ async fn delete(
     request.topics.retain_mut(|topic| {
         let error = if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
             ErrorCode::TOPIC_AUTHORIZATION_FAILED
-        } else if let Some(known) = image.topics.by_name(&topic.name) {
-            unknown.push(take_unknown(known, topic));
+        } else if let Some(topic_image) = image.topics.by_name(&topic.name) {
+            unknown.push(take_unknown(topic_image, topic));
             return true;
         } else {
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
@@ -44,7 +44,8 @@ async fn delete(
         rejections.push(reject(topic, error));
         false
     });
-    let mut response = shard.change(|core, _, step| core.delete_offsets(&request, step)).await?;
+    let mut response =
+        shard.change(|core, _, output| core.delete_offsets(&request, output)).await?;
     let deleted = response.topics.iter().flat_map(|topic| {
         let deleted = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         deleted.map(move |it| format!("{}-{}", topic.name, it.partition_index))
@@ -62,12 +63,12 @@ async fn delete(
 
 /// Removes unknown partitions and returns their errors.
 fn take_unknown(
-    known: &TopicImage,
+    topic_image: &TopicImage,
     topic: &mut OffsetDeleteRequestTopic,
 ) -> Vec<OffsetDeleteResponsePartition> {
     let unknown = topic
         .partitions
-        .extract_if(.., |partition| known.partition(partition.partition_index).is_none());
+        .extract_if(.., |partition| topic_image.partition(partition.partition_index).is_none());
     let reject = |partition| reject_partition(&partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     unknown.map(reject).collect()
 }

@@ -35,9 +35,10 @@ pub(crate) async fn handle(
     if ctx.version < GROUPS_SINCE {
         let requested = single(request);
         // Later versions return an error for the whole group, so they need no topic names.
-        let named = if ctx.version < GROUP_ERROR_SINCE { requested.topics.clone() } else { None };
+        let requested_topics =
+            if ctx.version < GROUP_ERROR_SINCE { requested.topics.clone() } else { None };
         let response = fetch(cluster, coordinators, ctx, requested, require_stable).await;
-        return flatten(response, named, ctx.version);
+        return flatten(response, requested_topics, ctx.version);
     }
     let groups = respond_to_each(
         request.groups,
@@ -84,17 +85,17 @@ async fn fetch_topics(
     let Some(topics) = requested.topics else {
         let all = |offsets: &GroupOffsets<'_>| offsets.all(|name| id_of(&image, name));
         let mut all = read(&shard, &group, require_stable, all).await?;
-        all.retain(|topic| may_see(ctx, topic));
+        all.retain(|topic| is_visible(ctx, topic));
         return Ok(all);
     };
     let mut rejections = Vec::new();
     let mut accepted = Vec::new();
     // Offset metadata may be large, so deduplicate partitions.
-    let mut named = SeenPartitions::default();
+    let mut seen = SeenPartitions::default();
     for mut topic in topics {
         match resolve(ctx, &image, &mut topic) {
             Ok(()) => {
-                named.keep_new(&topic.name, &mut topic.partition_indexes);
+                seen.keep_new(&topic.name, &mut topic.partition_indexes);
                 accepted.push(topic);
             }
             Err(error) => rejections.push(reject(topic, error)),
@@ -136,7 +137,7 @@ async fn read(
 
 /// Whether to list a topic among all offsets: it must be authorized, and have an id if the version
 /// uses ids.
-fn may_see(ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
+fn is_visible(ctx: &RequestContext, topic: &OffsetFetchResponseTopics) -> bool {
     let can_be_named = ctx.version < TOPIC_IDS_SINCE || topic.topic_id != Uuid::ZERO;
     can_be_named && ctx.allows_unaudited(Operation::Describe, Resource::Topic(&topic.name))
 }
@@ -147,8 +148,8 @@ fn resolve(
     topic: &mut OffsetFetchRequestTopics,
 ) -> Result<(), ErrorCode> {
     if ctx.version >= TOPIC_IDS_SINCE {
-        let known = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        topic.name = known.name.to_string();
+        let topic_image = image.topics.by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
+        topic.name = topic_image.name.to_string();
     } else {
         // Excludes offsets of a deleted topic with the same name.
         topic.topic_id = id_of(image, &topic.name);
@@ -162,7 +163,7 @@ fn resolve(
 
 /// The topic's id, or zero if it does not exist.
 fn id_of(image: &Image, name: &str) -> Uuid {
-    image.topics.by_name(name).map_or(Uuid::ZERO, |known| known.id)
+    image.topics.by_name(name).map_or(Uuid::ZERO, |topic_image| topic_image.id)
 }
 
 fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchResponseTopics {
@@ -182,12 +183,12 @@ fn reject(topic: OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRespo
 
 fn single(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
     let topics = request.topics.map(|topics| {
-        let named = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
+        let requested_topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
             name: topic.name,
             partition_indexes: topic.partition_indexes,
             ..OffsetFetchRequestTopics::default()
         });
-        named.collect()
+        requested_topics.collect()
     });
     OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() }
 }
@@ -196,13 +197,13 @@ fn single(request: OffsetFetchRequest) -> OffsetFetchRequestGroup {
 /// error on each partition.
 fn flatten(
     mut response: OffsetFetchResponseGroup,
-    named: Option<Vec<OffsetFetchRequestTopics>>,
+    requested_topics: Option<Vec<OffsetFetchRequestTopics>>,
     version: i16,
 ) -> OffsetFetchResponse {
     let error = response.error_code;
     if error != ErrorCode::NONE && version < GROUP_ERROR_SINCE {
-        let named = named.unwrap_or_default();
-        response.topics = named.into_iter().map(|topic| reject(topic, error)).collect();
+        let requested_topics = requested_topics.unwrap_or_default();
+        response.topics = requested_topics.into_iter().map(|topic| reject(topic, error)).collect();
     }
     let topics = response.topics.into_iter().map(|topic| OffsetFetchResponseTopic {
         name: topic.name,

@@ -20,11 +20,11 @@ pub(super) async fn initialize(
         return Results::new();
     }
     let mut results = share_states::initialize(node, group, initial).await;
-    let with = |is_ok: bool| {
+    let partitions_by_success = |is_ok: bool| {
         let chosen = results.iter().filter(|(_, result)| result.is_ok() == is_ok);
         share_states::by_topic(chosen.map(|(partition, _)| *partition))
     };
-    let (initialized, rejected) = (with(true), with(false));
+    let (initialized, rejected) = (partitions_by_success(true), partitions_by_success(false));
     if let Some(error) = results.values().copied().find_map(Result::err) {
         let topics = rejected.len();
         tracing::warn!(
@@ -35,10 +35,10 @@ pub(super) async fn initialize(
              heartbeat"
         );
     }
-    let taken = shard.change(|core, now_ms, step| {
-        core.complete_share_initialization(group, &initialized, &rejected, now_ms, step)
+    let recorded = shard.change(|core, now_ms, output| {
+        core.complete_share_initialization(group, &initialized, &rejected, now_ms, output)
     });
-    if let Err(error) = taken.await.and_then(|taken| taken.map_err(GroupError::code)) {
+    if let Err(error) = recorded.await.and_then(|recorded| recorded.map_err(GroupError::code)) {
         // The next group coordinator has no record of the state and initializes it again.
         results.values_mut().for_each(|result| *result = Err(error));
     }

@@ -41,7 +41,7 @@ async fn heartbeat(
         return Ok(response);
     }
     let result = shard
-        .change(|core, now_ms, step| core.share_heartbeat(&request, &client, now_ms, step))
+        .change(|core, now_ms, output| core.share_heartbeat(&request, &client, now_ms, output))
         .await?;
     let initial = result.uninitialized;
     if !initial.start_offsets.is_empty() {

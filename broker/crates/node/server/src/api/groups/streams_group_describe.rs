@@ -60,6 +60,7 @@ fn describe(
 fn topics(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
     let internal = subtopology.repartition_source_topics.iter();
     let internal = internal.chain(&subtopology.state_changelog_topics).map(|topic| &topic.name);
-    let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
-    named.chain(internal).map(String::as_str)
+    let sources_and_sinks =
+        subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
+    sources_and_sinks.chain(internal).map(String::as_str)
 }

@@ -21,7 +21,7 @@ use crate::creation::NotCreated;
 use crate::node::{ClusterState, Coordinators};
 
 /// Maximum topics listed in a creation failure message.
-const SHOWN: usize = 3;
+const LISTED_TOPICS_MAX: usize = 3;
 
 /// An error code and optional message.
 type HeartbeatError = (ErrorCode, Option<String>);
@@ -46,10 +46,10 @@ async fn heartbeat(
     ctx: &RequestContext,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<StreamsGroupHeartbeatResponse, HeartbeatError> {
-    let plain = |error_code| (error_code, None);
+    let without_message = |error_code| (error_code, None);
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)
-        .map_err(plain)?;
-    group::check_streams_protocol(cluster).map_err(plain)?;
+        .map_err(without_message)?;
+    group::check_streams_protocol(cluster).map_err(without_message)?;
     if let Some(topology) = &request.topology {
         check_topics(ctx, topology)?;
     }
@@ -57,13 +57,13 @@ async fn heartbeat(
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
         shard.try_query(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
-    let mut result = match quiet.await.map_err(plain)? {
+    let mut result = match quiet.await.map_err(without_message)? {
         Some(result) => result,
         None => {
-            let result = shard.change(|core, now_ms, step| {
-                core.streams_heartbeat(request, &client, now_ms, step)
+            let result = shard.change(|core, now_ms, output| {
+                core.streams_heartbeat(request, &client, now_ms, output)
             });
-            result.await.map_err(plain)?
+            result.await.map_err(without_message)?
         }
     };
     if !result.missing_topics.is_empty() {
@@ -76,10 +76,12 @@ async fn heartbeat(
 fn check_topics(ctx: &RequestContext, topology: &Topology) -> Result<(), HeartbeatError> {
     let mut topics = BTreeSet::<&str>::new();
     for subtopology in &topology.subtopologies {
-        let named = subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
+        let sources_and_sinks =
+            subtopology.source_topics.iter().chain(&subtopology.repartition_sink_topics);
         let internal = &subtopology.repartition_source_topics;
         let internal = internal.iter().chain(&subtopology.state_changelog_topics);
-        topics.extend(named.chain(internal.map(|topic| &topic.name)).map(String::as_str));
+        topics
+            .extend(sources_and_sinks.chain(internal.map(|topic| &topic.name)).map(String::as_str));
     }
     let reject = |message| Err((ErrorCode::STREAMS_INVALID_TOPOLOGY, Some(message)));
     if let Some(topic) = topics.iter().find(|topic| is_internal(topic)) {
@@ -130,8 +132,8 @@ async fn create_missing(
         cluster.creations.create(&cluster.controller, topics, pause, ctx.received_ms, refund);
     failures.extend(rejected.await.into_iter().map(explain));
     if !failures.is_empty() {
-        let shown = failures[..failures.len().min(SHOWN)].join(", ");
-        let more = match failures.len().saturating_sub(SHOWN) {
+        let shown = failures[..failures.len().min(LISTED_TOPICS_MAX)].join(", ");
+        let more = match failures.len().saturating_sub(LISTED_TOPICS_MAX) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };

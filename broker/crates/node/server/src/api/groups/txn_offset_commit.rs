@@ -37,7 +37,7 @@ pub(crate) async fn handle(
         &request.group_id,
     ) {
         Ok(shard) => shard,
-        Err(error) => return error_response(request.topics, known_error(error, ctx.version)),
+        Err(error) => return error_response(request.topics, error_for_version(error, ctx.version)),
     };
     let image = node.cluster.image.load_full();
     let mut rejections = Vec::new();
@@ -50,7 +50,7 @@ pub(crate) async fn handle(
     } else {
         match commit(node, ctx, &image, &shard, &request).await {
             Ok(response) => response,
-            Err(error) => error_response(request.topics, known_error(error, ctx.version)),
+            Err(error) => error_response(request.topics, error_for_version(error, ctx.version)),
         }
     };
     response.topics.extend(rejections);
@@ -65,20 +65,20 @@ async fn commit(
     request: &TxnOffsetCommitRequest,
 ) -> Result<TxnOffsetCommitResponse, ErrorCode> {
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch };
-    let joining = TxnOperation::of_offset_commit(ctx.version);
+    let operation = TxnOperation::of_offset_commit(ctx.version);
     let id_of = |name: &str| image.topics.by_name(name).map_or(Uuid::ZERO, |topic| topic.id);
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
     let key = PartitionKey { topic: id_of(OFFSETS_TOPIC), partition: shard.partition() };
     let mut ticket = node.coordinators.verification_queues.enqueue([(key, producer.id)].into());
     ticket.ready().await;
-    let guard = if node.coordinators.transactions.verifies(joining) {
-        let guard = shard.verify(producer, joining == TxnOperation::Add)?;
+    let guard = if node.coordinators.transactions.verifies(operation) {
+        let guard = shard.verify(producer, operation == TxnOperation::Add)?;
         if guard.is_some() {
             let topic = OFFSETS_TOPIC.to_owned();
             let partition = [TopicPartition { topic, partition: shard.partition() }];
             let transaction = (request.transactional_id.as_str(), producer);
-            let errors = node.join_transaction(image, transaction, &partition, joining).await;
+            let errors = node.join_transaction(image, transaction, &partition, operation).await;
             errors.into_values().next().map_or(Ok(()), Err)?;
         }
         guard
@@ -87,8 +87,8 @@ async fn commit(
     };
     let transaction = ProducerTransaction { producer, guard };
     shard
-        .append_to(transaction, |core, now_ms, step| {
-            core.transactional_offsets(request, id_of, now_ms, step)
+        .append_to(transaction, |core, now_ms, output| {
+            core.transactional_offsets(request, id_of, now_ms, output)
         })
         .await
 }
@@ -100,9 +100,10 @@ fn take_rejected(
     topic: &mut TxnOffsetCommitRequestTopic,
 ) -> Option<TxnOffsetCommitResponseTopic> {
     let may_read = ctx.allows(Operation::Read, Resource::Topic(&topic.name));
-    let known = image.topics.by_name(&topic.name).filter(|_| may_read);
+    let topic_image = image.topics.by_name(&topic.name).filter(|_| may_read);
     let is_unknown = |partition: &mut TxnOffsetCommitRequestPartition| {
-        known.is_none_or(|known| known.partition(partition.partition_index).is_none())
+        topic_image
+            .is_none_or(|topic_image| topic_image.partition(partition.partition_index).is_none())
     };
     let partitions: Vec<_> = topic.partitions.extract_if(.., is_unknown).collect();
     let error = if may_read {
@@ -111,16 +112,16 @@ fn take_rejected(
         ErrorCode::TOPIC_AUTHORIZATION_FAILED
     };
     let name = topic.name.clone();
-    let is_any = !partitions.is_empty();
-    is_any.then(|| reject(TxnOffsetCommitRequestTopic { name, partitions }, error))
+    let has_rejections = !partitions.is_empty();
+    has_rejections.then(|| reject(TxnOffsetCommitRequestTopic { name, partitions }, error))
 }
 
-fn known_error(error: ErrorCode, version: i16) -> ErrorCode {
+fn error_for_version(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         // The transaction coordinator is unreachable. Return a code that clients retry without
         // rediscovering the group coordinator.
         ErrorCode::NETWORK_EXCEPTION => {
-            known_error(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, version)
+            error_for_version(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, version)
         }
         ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < LOADING_SINCE => {
             ErrorCode::COORDINATOR_NOT_AVAILABLE

@@ -25,7 +25,7 @@ pub(crate) async fn handle(
         return rejected(code);
     }
     let given = request.leader_endpoints.into_iter();
-    let endpoints = endpoints(given.map(|known| (known.name, known.host, known.port)));
+    let endpoints = endpoints(given.map(|endpoint| (endpoint.name, endpoint.host, endpoint.port)));
     let Some(partition) = metadata_partition!(request.topics) else {
         return rejected(ErrorCode::INVALID_REQUEST);
     };

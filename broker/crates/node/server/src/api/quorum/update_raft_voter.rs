@@ -27,7 +27,9 @@ pub(crate) async fn handle(
         epoch: Epoch(request.current_leader_epoch),
         voter: Voter {
             key: replica(request.voter_id, request.voter_directory_id),
-            endpoints: endpoints(listeners.map(|known| (known.name, known.host, known.port))),
+            endpoints: endpoints(
+                listeners.map(|listener| (listener.name, listener.host, listener.port)),
+            ),
             kraft_version_min: request.kraft_version_feature.min_supported_version,
             kraft_version_max: request.kraft_version_feature.max_supported_version,
         },

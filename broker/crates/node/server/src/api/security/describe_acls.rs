@@ -49,10 +49,10 @@ fn describe(
     }
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     for entry in acls.candidates(&filter).filter(|entry| filter.matches(entry)) {
-        let is_of = |known: &&mut DescribeAclsResource| {
-            known.resource_type == entry.resource_type
-                && known.resource_name == entry.resource_name
-                && known.pattern_type == entry.pattern_type
+        let has_same_pattern = |existing: &&mut DescribeAclsResource| {
+            existing.resource_type == entry.resource_type
+                && existing.resource_name == entry.resource_name
+                && existing.pattern_type == entry.pattern_type
         };
         let described = AclDescription {
             principal: entry.principal.clone(),
@@ -60,7 +60,7 @@ fn describe(
             operation: entry.operation,
             permission_type: entry.permission_type,
         };
-        if let Some(resource) = resources.last_mut().filter(is_of) {
+        if let Some(resource) = resources.last_mut().filter(has_same_pattern) {
             resource.acls.push(described);
             continue;
         }

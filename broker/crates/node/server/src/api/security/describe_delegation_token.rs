@@ -40,17 +40,20 @@ fn describe(
         return Err(ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     }
     let key = ctx.security().tokens.key().ok_or(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED)?;
-    let named = request.owners.map(|owners| {
-        let named = owners.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name));
-        named.collect::<BTreeSet<String>>()
+    let requested_owners = request.owners.map(|owners| {
+        let requested_owners =
+            owners.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name));
+        requested_owners.collect::<BTreeSet<String>>()
     });
-    let is_named = |token: &DelegationTokenRecord| {
-        named.as_ref().is_none_or(|named| users(token).any(|user| named.contains(user)))
+    let is_requested = |token: &DelegationTokenRecord| {
+        requested_owners
+            .as_ref()
+            .is_none_or(|requested_owners| users(token).any(|user| requested_owners.contains(user)))
     };
     let user = ctx.principal.to_string();
     let image = cluster.image.load();
     let tokens =
-        image.tokens.iter().filter(|token| is_named(token) && is_visible(ctx, &user, token));
+        image.tokens.iter().filter(|token| is_requested(token) && is_visible(ctx, &user, token));
     let mut tokens: Vec<_> = tokens.map(|token| described(token, key)).collect();
     if ctx.version < WITH_REQUESTER {
         for token in &mut tokens {
@@ -68,7 +71,7 @@ fn users(token: &DelegationTokenRecord) -> impl Iterator<Item = &str> {
 
 /// A token is always visible to its owner, requester and renewers.
 fn is_visible(ctx: &RequestContext, user: &str, token: &DelegationTokenRecord) -> bool {
-    users(token).any(|known| known == user)
+    users(token).any(|principal| principal == user)
         || ctx.allows_unaudited(Operation::Describe, Resource::DelegationToken(&token.token_id))
         || ctx.allows_unaudited(Operation::DescribeTokens, Resource::User(&token.owner))
 }

@@ -50,11 +50,11 @@ fn describe(scram: &ScramImage, users: Vec<UserName>) -> Vec<DescribeUserScramCr
     if requested.is_empty() {
         requested = scram.iter().map(|credential| (credential.name.clone(), 1)).collect();
     }
-    let mut known: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
+    let mut credentials_by_user: BTreeMap<&str, Vec<CredentialInfo>> = BTreeMap::new();
     for credential in scram.iter().filter(|credential| requested.contains_key(&credential.name)) {
         let info =
             CredentialInfo { mechanism: credential.mechanism, iterations: credential.iterations };
-        known.entry(&credential.name).or_default().push(info);
+        credentials_by_user.entry(&credential.name).or_default().push(info);
     }
     let rejected = |user: String, error_code, reason: &str| DescribeUserScramCredentialsResult {
         error_message: Some(format!("{reason}: {user}")),
@@ -62,7 +62,7 @@ fn describe(scram: &ScramImage, users: Vec<UserName>) -> Vec<DescribeUserScramCr
         user,
         credential_infos: Vec::new(),
     };
-    let result = |(user, times): (String, usize)| match known.remove(user.as_str()) {
+    let result = |(user, times): (String, usize)| match credentials_by_user.remove(user.as_str()) {
         _ if times > 1 => {
             let reason = "Cannot describe SCRAM credentials for the same user twice in a single \
                           request";

@@ -58,8 +58,8 @@ pub(super) fn check(
     if !ctx.allows(Operation::Read, Resource::Topic(&topic.name)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    let known = topic.partition(partition.partition);
-    known.map(|_| ()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    let partition_image = topic.partition(partition.partition);
+    partition_image.map(|_| ()).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
 }
 
 /// The connection that a session belongs to.

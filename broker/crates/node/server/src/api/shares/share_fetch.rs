@@ -155,9 +155,9 @@ async fn fetch(
     if open.is_empty() {
         return results;
     }
-    let most =
+    let byte_limit =
         cluster.bounds.fetch_max_bytes.min(ctx.security().quotas.fetch_bytes_max(ctx.requester()));
-    let max_bytes = usize::try_from(request.max_bytes).unwrap_or(0).min(most);
+    let max_bytes = usize::try_from(request.max_bytes).unwrap_or(0).min(byte_limit);
     let min_bytes = usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
     let requested = ShareFetch {
         group_id: member.group_id,

@@ -21,7 +21,7 @@ pub(crate) async fn handle(
 ) -> GetTelemetrySubscriptionsResponse {
     let client_instance_id = match request.client_instance_id {
         Uuid::ZERO => new_id(),
-        known => known,
+        assigned => assigned,
     };
     let result =
         monitoring.telemetry.subscription(&client(ctx, client_instance_id), ctx.received_ms);

@@ -13,7 +13,7 @@ pub(crate) async fn handle(
     request: PushTelemetryRequest,
 ) -> PushTelemetryResponse {
     let client = client(ctx, request.client_instance_id);
-    let taken = monitoring.telemetry.push((&client, &ctx.principal), &request, ctx.received_ms);
-    let error_code = taken.err().unwrap_or(ErrorCode::NONE);
+    let result = monitoring.telemetry.push((&client, &ctx.principal), &request, ctx.received_ms);
+    let error_code = result.err().unwrap_or(ErrorCode::NONE);
     PushTelemetryResponse { throttle_time_ms: 0, error_code }
 }

@@ -19,7 +19,7 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: CreatePartitionsRequest,
 ) -> CreatePartitionsResponse {
-    let (mut wanted, rejected): (Vec<_>, Vec<_>) = request
+    let (mut accepted, rejected): (Vec<_>, Vec<_>) = request
         .topics
         .into_iter()
         .partition(|topic| ctx.allows(Operation::Alter, Resource::Topic(&topic.name)));
@@ -32,18 +32,20 @@ pub(crate) async fn handle(
         .collect();
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     let image = cluster.image.load_full();
-    wanted.retain(|topic| {
-        let known = image.topics.by_name(&topic.name).map(|known| known.partitions.len());
-        let more = usize::try_from(topic.count).unwrap_or(0).saturating_sub(known.unwrap_or(0));
-        let is_real = known.is_some() && !request.validate_only;
-        let charged = mutations.charge(&topic.name, if is_real { more } else { 0 });
+    accepted.retain(|topic| {
+        let current_count =
+            image.topics.by_name(&topic.name).map(|existing| existing.partitions.len());
+        let added =
+            usize::try_from(topic.count).unwrap_or(0).saturating_sub(current_count.unwrap_or(0));
+        let is_real = current_count.is_some() && !request.validate_only;
+        let charged = mutations.charge(&topic.name, if is_real { added } else { 0 });
         charged
             .map_err(|it| results.push(error_result(topic.name.clone(), it.code, &it.message)))
             .is_ok()
     });
-    if !wanted.is_empty() {
-        let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
-        let request = CreatePartitionsRequest { topics: wanted, ..request };
+    if !accepted.is_empty() {
+        let names: Vec<_> = accepted.iter().map(|topic| topic.name.clone()).collect();
+        let request = CreatePartitionsRequest { topics: accepted, ..request };
         match ctx.controller().call(request).await {
             Ok(response) => results.extend(response.results),
             Err(_) => {

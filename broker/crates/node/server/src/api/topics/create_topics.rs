@@ -23,7 +23,7 @@ pub(crate) async fn handle(
     let all = ctx.allows_unaudited(Operation::Create, Resource::Cluster);
     let allowed =
         |topic: &CreatableTopic| all || ctx.allows(Operation::Create, Resource::Topic(&topic.name));
-    let (mut wanted, rejected): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
+    let (mut accepted, rejected): (Vec<_>, Vec<_>) = request.topics.into_iter().partition(allowed);
     let mut topics: Vec<_> = rejected
         .into_iter()
         .map(|topic| {
@@ -32,16 +32,16 @@ pub(crate) async fn handle(
         })
         .collect();
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
-    wanted.retain(|topic| {
+    accepted.retain(|topic| {
         let partitions = if request.validate_only { 0 } else { partitions(cluster, topic) };
         let charged = mutations.charge(&topic.name, partitions);
         charged
             .map_err(|it| topics.push(error_result(topic.name.clone(), it.code, it.message)))
             .is_ok()
     });
-    if !wanted.is_empty() {
-        let names: Vec<_> = wanted.iter().map(|topic| topic.name.clone()).collect();
-        let request = CreateTopicsRequest { topics: wanted, ..request };
+    if !accepted.is_empty() {
+        let names: Vec<_> = accepted.iter().map(|topic| topic.name.clone()).collect();
+        let request = CreateTopicsRequest { topics: accepted, ..request };
         match ctx.controller().call(request).await {
             Ok(response) => topics.extend(response.topics),
             Err(_) => {

@@ -26,27 +26,27 @@ pub(crate) async fn handle(
         .topic_names
         .into_iter()
         .map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
-    let (mut wanted, mut responses) = (Vec::new(), Vec::new());
+    let (mut accepted, mut responses) = (Vec::new(), Vec::new());
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     let all = ctx.allows_unaudited(Operation::Delete, Resource::Cluster);
     for topic in request.topics.into_iter().chain(names) {
         let checked = if all { Ok(()) } else { check(ctx, &image, &topic) };
         match checked {
             Ok(()) => match charge(&mut mutations, &image, &topic) {
-                Ok(()) => wanted.push(topic),
+                Ok(()) => accepted.push(topic),
                 Err(rejected) => {
                     responses.push(error_result(topic, rejected.code, &rejected.message));
                 }
             },
             Err((name, rejected)) => {
-                let named = DeleteTopicState { name, topic_id: topic.topic_id };
-                responses.push(error_result(named, rejected.code, &rejected.message));
+                let reported = DeleteTopicState { name, topic_id: topic.topic_id };
+                responses.push(error_result(reported, rejected.code, &rejected.message));
             }
         }
     }
-    if !wanted.is_empty() {
+    if !accepted.is_empty() {
         let request = DeleteTopicsRequest {
-            topics: wanted.clone(),
+            topics: accepted.clone(),
             topic_names: Vec::new(),
             timeout_ms: request.timeout_ms,
         };
@@ -55,7 +55,7 @@ pub(crate) async fn handle(
             Err(_) => {
                 let rejected = no_controller();
                 let error_for = |topic| error_result(topic, rejected.code, &rejected.message);
-                responses.extend(wanted.into_iter().map(error_for));
+                responses.extend(accepted.into_iter().map(error_for));
             }
         }
     }

@@ -22,12 +22,12 @@ pub(crate) async fn handle(
     request: DescribeTopicPartitionsRequest,
 ) -> DescribeTopicPartitionsResponse {
     let image = cluster.image.load();
-    let most = usize::try_from(cluster.bounds.described_partitions_max).unwrap_or(1);
+    let max_partitions = usize::try_from(cluster.bounds.described_partitions_max).unwrap_or(1);
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0);
     let mut page = Page {
         ctx,
         image: &image,
-        left: limit.clamp(1, most),
+        left: limit.clamp(1, max_partitions),
         response: DescribeTopicPartitionsResponse::default(),
     };
     let (first, mut from) = match &request.cursor {
@@ -35,12 +35,13 @@ pub(crate) async fn handle(
         None => ("", 0),
     };
     let all = request.topics.is_empty();
-    let named: BTreeSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
+    let requested: BTreeSet<&str> =
+        request.topics.iter().map(|topic| topic.name.as_str()).collect();
     let names: Box<dyn Iterator<Item = &str>> = if all {
         let topics = image.topics.by_name(first).into_iter().chain(image.topics.after(Some(first)));
         Box::new(topics.map(|topic| &*topic.name))
     } else {
-        Box::new(named.range(first..).copied())
+        Box::new(requested.range(first..).copied())
     };
     for name in names {
         let start = if name == first { std::mem::take(&mut from) } else { 0 };

@@ -65,7 +65,7 @@ async fn add_for_client(
         if is_internal(topic) || !may_write() {
             return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         }
-        unknown(image, topic, partition)
+        check_exists(image, topic, partition)
     };
     if let Some(rejected) = rejected(&transaction, check) {
         return rejected;
@@ -85,7 +85,7 @@ async fn add_for_broker(
     image: &Image,
     transaction: AddPartitionsToTxnTransaction,
 ) -> AddPartitionsToTxnResult {
-    let check = |topic: &str, partition| unknown(image, topic, partition);
+    let check = |topic: &str, partition| check_exists(image, topic, partition);
     if let Some(topic_results) = rejected(&transaction, check) {
         let transactional_id = transaction.transactional_id;
         return AddPartitionsToTxnResult { transactional_id, topic_results };
@@ -93,9 +93,9 @@ async fn add_for_broker(
     coordinators.transactions.add_partitions(image, transaction, TransactionVersion::V2).await
 }
 
-fn unknown(image: &Image, topic: &str, partition: i32) -> ErrorCode {
-    let known = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));
-    if known.is_some() { ErrorCode::NONE } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
+fn check_exists(image: &Image, topic: &str, partition: i32) -> ErrorCode {
+    let partition_image = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));
+    if partition_image.is_some() { ErrorCode::NONE } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
 }
 
 /// Returns error results if any partition is rejected: adding is all-or-nothing.

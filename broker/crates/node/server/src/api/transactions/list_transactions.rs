@@ -67,9 +67,9 @@ async fn visible(
         let id = found.transactional_id.as_str();
         bytes += id.len();
         let is_long = id.len() > BYTES_PER_YIELD;
-        let is_wanted =
+        let is_included =
             if is_long { machine::wait_for_disk(|| is_visible(id)) } else { is_visible(id) };
-        if is_wanted {
+        if is_included {
             visible.push(found);
         }
         if bytes >= BYTES_PER_YIELD {
@@ -97,20 +97,20 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_matches_whole_ids_in_any_language() {
+    fn matches_whole_unicode_ids() {
         assert!(matches("orders-.*", "orders-7") && !matches("orders", "orders-7"));
         assert!(matches("caf.-[äö]", "café-ö") && !matches("caf.", "café-ö"));
         assert!(matches(r"\Qa.b\E.", "a.bé") && !matches(r"\Qa.b\E.", "axbé"));
     }
 
     #[test]
-    fn a_pattern_with_many_classes_is_not_too_large() {
+    fn accepts_many_character_classes() {
         let pattern = r"\w+-\w+-\w+-\w+";
         assert!(matches(pattern, "app-0_1-eu-7") && !matches(pattern, "app-0_1"));
     }
 
     #[test]
-    fn a_pattern_can_name_many_ids() {
+    fn accepts_many_alternatives() {
         let id = |number: u32| format!("{number:08x}-0000-4000-8000-{number:012x}");
         let ids: Vec<_> = (0..80).map(id).collect();
         let pattern = compile(&ids.join("|")).unwrap();
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_long_pattern_each_byte_is_a_character() {
+    fn long_pattern_falls_back_to_byte_matching() {
         let long = |pattern: &str| format!("{pattern}|{}", "a".repeat(300));
         assert!(matches("caf.", "café") && !matches(&long("caf."), "café"));
         assert!(matches(&long("caf.*|thé"), "café") && matches(&long("caf.*|thé"), "thé"));

@@ -27,8 +27,8 @@ pub(super) fn check_prefixes(
     listeners: &[Listener],
     controller_names: &[String],
 ) -> Result<(), SettingsError> {
-    let own = listeners.iter().map(|listener| &listener.name).chain(controller_names);
-    let own: BTreeSet<String> = own.map(|name| name.to_ascii_lowercase()).collect();
+    let local_names = listeners.iter().map(|listener| &listener.name).chain(controller_names);
+    let local_names: BTreeSet<String> = local_names.map(|name| name.to_ascii_lowercase()).collect();
     let map = settings.values().get(PROTOCOL_MAP).map_or("", String::as_str);
     let mapped = map.split(',').filter_map(|pair| pair.split_once(':'));
     let mapped: BTreeSet<String> =
@@ -36,21 +36,22 @@ pub(super) fn check_prefixes(
     for name in settings.values().keys() {
         let Some(prefix) = split_listener_prefix(name) else { continue };
         let lower = prefix.listener.to_ascii_lowercase();
-        if own.contains(prefix.listener) {
+        if local_names.contains(prefix.listener) {
             continue;
         }
-        if own.contains(&lower) {
+        if local_names.contains(&lower) {
             let reason = format!("{name}: write the listener name in lower case, as {lower}");
             return Err(SettingsError::invalid("listeners", reason));
         }
-        let exposed = listeners.iter().find(|listener| lacks(settings, listener, name, prefix));
+        let exposed =
+            listeners.iter().find(|listener| lacks_restriction(settings, listener, name, prefix));
         if let Some(exposed) = exposed.filter(|_| !mapped.contains(&lower)) {
             let reason = format!(
                 "{name} restricts an unknown listener, and {} has no such restriction: expected \
                  one of {}. Correct the name, remove the setting, or add the listener to \
                  {PROTOCOL_MAP} if another node has it",
                 exposed.name,
-                Vec::from_iter(own).join(", ")
+                Vec::from_iter(local_names).join(", ")
             );
             return Err(SettingsError::invalid("listeners", reason));
         }
@@ -60,13 +61,18 @@ pub(super) fn check_prefixes(
 }
 
 /// Whether the setting `name` is a restriction that `listener` could have, but does not.
-fn lacks(settings: &Settings, listener: &Listener, name: &str, prefix: ListenerPrefix<'_>) -> bool {
+fn lacks_restriction(
+    settings: &Settings,
+    listener: &Listener,
+    name: &str,
+    prefix: ListenerPrefix<'_>,
+) -> bool {
     let is_restriction = RESTRICTIONS.iter().any(|start| prefix.name.starts_with(start));
     let is_tls = prefix.name.starts_with("ssl.");
     let applies = listener.protocols().any(|it| if is_tls { it.has_tls() } else { it.has_sasl() });
     let values = settings.values();
-    let has_own = values.keys().filter_map(|key| split_listener_prefix(key)).any(|other| {
+    let has_override = values.keys().filter_map(|key| split_listener_prefix(key)).any(|other| {
         other.name == prefix.name && other.listener.eq_ignore_ascii_case(&listener.name)
     });
-    is_restriction && applies && !has_own && values.get(prefix.name) != values.get(name)
+    is_restriction && applies && !has_override && values.get(prefix.name) != values.get(name)
 }

@@ -48,7 +48,7 @@ pub(super) fn validation(
     listener: &str,
 ) -> Result<TokenValidation, SettingsError> {
     let configs = Configs { settings, listener };
-    let audiences = match configs.own("sasl.oauthbearer.expected.audience") {
+    let audiences = match configs.listener_override("sasl.oauthbearer.expected.audience") {
         Some(list) => list.split(',').map(|audience| audience.trim().to_owned()).collect(),
         None => settings.list("sasl.oauthbearer.expected.audience")?,
     };
@@ -109,13 +109,15 @@ struct Configs<'a> {
 
 impl<'a> Configs<'a> {
     /// The listener-specific value of a config.
-    fn own(&self, name: &str) -> Option<&'a str> {
-        let of = |mechanism| of_listener(self.settings, self.listener, mechanism, name);
-        of(Some(Mechanism::OauthBearer)).or_else(|| of(None)).filter(|text| !text.is_empty())
+    fn listener_override(&self, name: &str) -> Option<&'a str> {
+        let lookup = |mechanism| of_listener(self.settings, self.listener, mechanism, name);
+        lookup(Some(Mechanism::OauthBearer))
+            .or_else(|| lookup(None))
+            .filter(|text| !text.is_empty())
     }
 
     fn text(&self, name: &'static str) -> Result<Option<&'a str>, SettingsError> {
-        match self.own(name) {
+        match self.listener_override(name) {
             Some(text) => Ok(Some(text)),
             None => self.settings.text(name),
         }
@@ -123,7 +125,7 @@ impl<'a> Configs<'a> {
 
     fn integer(&self, name: &'static str) -> Result<i64, SettingsError> {
         // Already validated by `Settings::set`.
-        match self.own(name).and_then(|text| text.parse().ok()) {
+        match self.listener_override(name).and_then(|text| text.parse().ok()) {
             Some(number) => Ok(number),
             None => self.settings.integer(name),
         }
@@ -240,8 +242,8 @@ impl<'a> Configs<'a> {
                 return Some("https".to_owned());
             }
             if name.starts_with(TRUST_STORE) && !has_trust_store(options) {
-                let of_all = || self.settings.values().get(name).map(String::as_str);
-                return self.own(name).or_else(of_all).map(str::to_owned);
+                let broker_default = || self.settings.values().get(name).map(String::as_str);
+                return self.listener_override(name).or_else(broker_default).map(str::to_owned);
             }
             options.get(name).map(|value| value.reveal().to_owned())
         })?;
@@ -265,20 +267,25 @@ mod tests {
 
     #[test]
     fn issuer_url_must_be_allowed() {
-        let named = |url: &str| format!("{KEYS_URL}={url}\n");
-        let error = keys(&named(URL)).expect_err("not allowed");
+        let jwks_setting = |url: &str| format!("{KEYS_URL}={url}\n");
+        let error = keys(&jwks_setting(URL)).expect_err("unlisted URL should be rejected");
         assert!(error.contains(&format!("add it to {ALLOWED_URLS}")), "{error}");
-        let other = format!("{}{ALLOWED_URLS}=https://issuer.example.com\n", named(URL));
-        assert!(keys(&other).expect_err("another address").contains("is not allowed"));
-        let far = "http://issuer.example.com/keys";
-        let error = keys(&format!("{}{ALLOWED_URLS}={far}\n", named(far))).expect_err("plain");
+        let other = format!("{}{ALLOWED_URLS}=https://issuer.example.com\n", jwks_setting(URL));
+        assert!(
+            keys(&other).expect_err("prefix match should be rejected").contains("is not allowed")
+        );
+        let remote = "http://issuer.example.com/keys";
+        let error = keys(&format!("{}{ALLOWED_URLS}={remote}\n", jwks_setting(remote)))
+            .expect_err("remote HTTP URL should be rejected");
         assert!(error.contains("only https://"), "{error}");
-        let near = "http://localhost:8080/keys";
-        let source = keys(&format!("{}{ALLOWED_URLS}={URL}, {near}\n", named(near)));
+        let local = "http://localhost:8080/keys";
+        let source = keys(&format!("{}{ALLOWED_URLS}={URL}, {local}\n", jwks_setting(local)));
         let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
         assert!(endpoint.tls.is_none());
         assert!(
-            keys(&named("ftp://issuer/keys")).expect_err("unknown").contains("https:// address")
+            keys(&jwks_setting("ftp://issuer/keys"))
+                .expect_err("FTP URL should be rejected")
+                .contains("https:// address")
         );
     }
 
@@ -287,12 +294,16 @@ mod tests {
         let url = "https://issuer.example.com/token";
         let token = |extra: &str| {
             let text = format!("{TOKEN_URL}={url}\n{extra}");
-            let settings = Settings::parse(&text, Path::new("f")).expect("well formed");
+            let settings = Settings::parse(&text, Path::new("f")).expect("input should parse");
             token_source(&settings, "A").map_err(|error| error.to_string())
         };
-        assert!(token("").expect_err("not allowed").contains("is not allowed"));
+        assert!(token("").expect_err("unlisted URL should be rejected").contains("is not allowed"));
         let allowed = format!("{ALLOWED_URLS}={url}\n");
-        assert!(token(&allowed).expect_err("unknown client").contains("clientSecret in listener"));
+        assert!(
+            token(&allowed)
+                .expect_err("client credentials should be required")
+                .contains("clientSecret in listener")
+        );
         let module = format!(
             "{allowed}listener.name.a.oauthbearer.sasl.jaas.config=\
              org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
@@ -300,9 +311,11 @@ mod tests {
         );
         let configs = format!("{module}{CLIENT_ID}=other\n{CLIENT_SECRET}=hunter3\n");
         for (text, id, secret) in [(&module, "node", "hunter2"), (&configs, "other", "hunter3")] {
-            let source = token(text).expect("complete");
+            let source = token(text).expect("config should be valid");
             assert!(!format!("{source:?}").contains("hunter"));
-            let TokenSource::Endpoint(endpoint) = source else { panic!("a file") };
+            let TokenSource::Endpoint(endpoint) = source else {
+                panic!("expected a token endpoint")
+            };
             let TokenEndpoint { client, tls, .. } = *endpoint;
             assert_eq!((client.id.as_str(), client.scope.as_deref()), (id, Some("kafka")));
             assert!(client.secret.is(secret) && tls.is_some());
@@ -310,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_url_may_have_any_of_its_usual_forms() {
+    fn parses_file_url_variants() {
         for url in ["file:/a/b", "file:///a/b", "FILE:/a/b", "file://localhost/a/b"] {
             assert_eq!(file(url), Some(PathBuf::from("/a/b")), "{url}");
         }
@@ -320,11 +333,11 @@ mod tests {
     }
 
     #[test]
-    fn redirects_may_lead_only_to_urls_that_could_be_configured() {
+    fn restricts_redirects_to_allowed_urls() {
         let listed = format!("{URL},http://issuer.example.com/keys,file:/keys");
         let source = keys(&format!("{KEYS_URL}={URL}\n{ALLOWED_URLS}={listed}\n"));
         let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
-        assert_eq!(endpoint.policy.allowed_urls, [Url::parse(URL).expect("well formed")]);
+        assert_eq!(endpoint.policy.allowed_urls, [Url::parse(URL).expect("input should parse")]);
     }
 
     #[test]
@@ -333,9 +346,9 @@ mod tests {
         let trusted = |extra: &str| {
             let source = keys(&format!("{base}{extra}"));
             let Ok(KeySource::Endpoint(endpoint)) = source else { panic!("{source:?}") };
-            let tls = endpoint.tls.expect("encrypted");
+            let tls = endpoint.tls.expect("TLS should be enabled");
             assert!(tls.verifies_host && tls.key_store.is_none());
-            let store = match tls.trust_store.expect("a trust store") {
+            let store = match tls.trust_store.expect("trust store should be set") {
                 TrustStore::File { path, .. } => path.display().to_string(),
                 TrustStore::System => "system".to_owned(),
                 TrustStore::Inline(_) => "inline".to_owned(),
@@ -346,10 +359,10 @@ mod tests {
         let all = "ssl.keystore.location=/k\nssl.truststore.location=/all\n\
             ssl.endpoint.identification.algorithm=\n";
         assert_eq!(trusted(all), "/all and system");
-        let own = format!("{all}listener.name.a.ssl.truststore.location=/own\n");
-        assert_eq!(trusted(&own), "/own and system");
+        let listener_override = format!("{all}listener.name.a.ssl.truststore.location=/own\n");
+        assert_eq!(trusted(&listener_override), "/own and system");
         let module = format!(
-            "{own}listener.name.a.oauthbearer.sasl.jaas.config=\
+            "{listener_override}listener.name.a.oauthbearer.sasl.jaas.config=\
              org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required \
              ssl.truststore.location=\"/module\";\n"
         );

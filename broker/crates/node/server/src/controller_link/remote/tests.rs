@@ -67,7 +67,7 @@ async fn deliver(served: ApiKey, response: Option<EnvelopeResponse>) -> ForwardO
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_controller_of_an_earlier_release_gets_no_envelope() {
+async fn declines_envelope_for_older_controller() {
     assert_eq!(deliver(ApiKey::CreateTopics, None).await, ForwardOutcome::Declined);
 }
 
@@ -88,7 +88,7 @@ async fn envelope_error_code_determines_retry() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_token_request_gets_not_controller_while_the_controller_changes() {
+async fn token_request_returns_not_controller_during_failover() {
     let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(None)));
     let remote = RemoteController::new(&dialer, 1, Duration::from_secs(2));
     let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };

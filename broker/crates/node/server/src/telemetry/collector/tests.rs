@@ -115,7 +115,7 @@ async fn rejected_push_does_not_drop_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_collector_that_fails_for_a_while_gets_everything_later() {
+async fn retries_export_after_transient_failure() {
     let (service, metrics) = (MockCollector::with_statuses(&[503, 503]), Metrics::new());
     let collector = collector(&service, &metrics);
     push(&collector);

@@ -27,12 +27,12 @@ pub(super) async fn create_missing(
     coordinators: &Coordinators,
     ctx: &RequestContext,
     image: &Image,
-    wanted: &[MetadataRequestTopic],
+    requested: &[MetadataRequestTopic],
 ) {
     if !is_enabled(cluster) {
         return;
     }
-    let missing: BTreeSet<&str> = wanted
+    let missing: BTreeSet<&str> = requested
         .iter()
         .filter_map(|topic| topic.name.as_deref())
         .filter(|name| image.topics.by_name(name).is_none())
@@ -42,7 +42,7 @@ pub(super) async fn create_missing(
     if missing.is_empty() {
         return;
     }
-    let own = missing.contains(OFFSETS_TOPIC).then(|| coordinators.groups.topic());
+    let offsets_topic = missing.contains(OFFSETS_TOPIC).then(|| coordinators.groups.topic());
     let is_user_topic = |name: &&str| !is_internal(name) && validate_topic_name(name).is_ok();
     let mut topics: Vec<_> = missing
         .iter()
@@ -56,7 +56,7 @@ pub(super) async fn create_missing(
         let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
         mutations.charge(&topic.name, partitions).is_ok()
     });
-    topics.extend(own);
+    topics.extend(offsets_topic);
     let refund = mutations.refund();
     cluster
         .creations
@@ -83,9 +83,9 @@ fn may_create(ctx: &RequestContext, topic: &str) -> bool {
 
 /// Uses this broker's static defaults, falling back to the controller's.
 fn creatable(cluster: &ClusterState, name: &str) -> CreatableTopic {
-    let own = |config: &str| cluster.properties.get(config);
-    let partitions = own("num.partitions").and_then(|count| count.parse().ok());
-    let replicas = own("default.replication.factor").and_then(|count| count.parse().ok());
+    let static_config = |config: &str| cluster.properties.get(config);
+    let partitions = static_config("num.partitions").and_then(|count| count.parse().ok());
+    let replicas = static_config("default.replication.factor").and_then(|count| count.parse().ok());
     CreatableTopic {
         name: name.to_owned(),
         num_partitions: partitions.unwrap_or(DEFAULT.into()),

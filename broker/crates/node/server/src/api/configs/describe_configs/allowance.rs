@@ -15,7 +15,7 @@ const OTHERS_MAX: usize = 10_000;
 /// Tracks the resources that a request has described so far.
 #[derive(Debug, Default)]
 pub(super) struct ResourceBudget {
-    known: BTreeSet<(i8, String)>,
+    seen: BTreeSet<(i8, String)>,
     others: usize,
 }
 
@@ -42,7 +42,7 @@ impl ResourceBudget {
                 name.is_empty() || name.parse::<i32>().is_ok_and(|id| id.to_string() == name)
             }
         };
-        if is_known && self.known.insert((resource_type, name.to_owned())) {
+        if is_known && self.seen.insert((resource_type, name.to_owned())) {
             return Ok(());
         }
         self.others += 1;
@@ -68,14 +68,14 @@ mod tests {
     fn image(topics: u8) -> Image {
         let topic = |id: u8| TopicRecord { name: format!("t{id}"), topic_id: Uuid([id; 16]) };
         let records: Vec<MetadataRecord> = (1..=topics).map(|id| topic(id).into()).collect();
-        Image::from_records(&records, Provenance::default()).expect("fits")
+        Image::from_records(&records, Provenance::default()).expect("records should replay")
     }
 
     #[test]
     fn limits_nonexistent_and_duplicate_resources() {
-        let (image, mut allowance) = (image(3), ResourceBudget::default());
+        let (image, mut budget) = (image(3), ResourceBudget::default());
         let mut described = |resource_type, name: &str| {
-            allowance.take(&image, (resource_type, name)).map_err(|rejected| rejected.code)
+            budget.take(&image, (resource_type, name)).map_err(|rejected| rejected.code)
         };
         for group in 0..OTHERS_MAX {
             assert_eq!(described(32, &format!("g{group}")), Ok(()));
@@ -86,8 +86,8 @@ mod tests {
         for topic in ["t1", "t2", "t3", "nowhere"] {
             assert_eq!(described(2, topic), Ok(()));
         }
-        assert_eq!(described(2, "t1"), rejected, "once more");
+        assert_eq!(described(2, "t1"), rejected, "duplicate topic should be rejected");
         assert_eq!(described(4, "1"), Ok(()));
-        assert_eq!(described(4, "01"), rejected, "the same broker");
+        assert_eq!(described(4, "01"), rejected, "alias of the same broker id should be rejected");
     }
 }

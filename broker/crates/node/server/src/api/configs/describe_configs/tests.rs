@@ -21,7 +21,8 @@ fn describe_resource(
     };
     let topic = TopicRecord { name: "orders".to_owned(), topic_id: Uuid([7; 16]) };
     let records = [topic.into(), config.into()];
-    let image = Image::from_records(&records, Provenance::default()).expect("fits");
+    let image =
+        Image::from_records(&records, Provenance::default()).expect("records should replay");
     let file = BTreeMap::from([("node.id".to_owned(), "1".to_owned())]);
     let live = LiveConfig::new(Arc::new(file)).with_image(1, &image);
     let resource = DescribeConfigsResource {
@@ -35,7 +36,7 @@ fn describe_resource(
 }
 
 #[test]
-fn a_topic_is_described_with_source_type_and_documentation() {
+fn describes_topic_config_with_source_type_and_documentation() {
     let response = describe_resource((2, "orders"), Some(&["retention.ms"]), &EVERYTHING);
     assert_eq!(response.error_code, ErrorCode::NONE);
     let [config] = &response.configs[..] else { panic!("{response:?}") };
@@ -59,10 +60,10 @@ fn omits_unrequested_details() {
 }
 
 #[test]
-fn brokers_describe_themselves_only() {
-    let own = describe_resource((4, "1"), Some(&["node.id", "log.dirs"]), &EVERYTHING);
+fn describes_only_local_broker() {
+    let local = describe_resource((4, "1"), Some(&["node.id", "log.dirs"]), &EVERYTHING);
     let shown: Vec<_> =
-        own.configs.iter().map(|c| (c.name.as_str(), c.config_source, c.read_only)).collect();
+        local.configs.iter().map(|c| (c.name.as_str(), c.config_source, c.read_only)).collect();
     assert_eq!(shown, [("log.dirs", 5, true), ("node.id", 4, true)]);
     assert_eq!(describe_resource((4, ""), None, &EVERYTHING).configs, []);
     let other = describe_resource((4, "2"), None, &EVERYTHING);

@@ -25,17 +25,17 @@ impl ResponseBudget {
         read: impl FnOnce(usize, bool) -> FetchedPartition,
     ) -> FetchedPartition {
         let is_in_memory = self.files == FILES_MAX;
-        let most =
+        let memory_limit =
             if is_in_memory { INLINE_TOTAL_MAX.saturating_sub(self.memory) } else { usize::MAX };
-        let mut outcome = read(self.bytes.min(most), self.files == 0);
-        let found = outcome.bytes();
-        self.bytes = self.bytes.saturating_sub(found);
-        if found == 0 {
+        let mut outcome = read(self.bytes.min(memory_limit), self.files == 0);
+        let bytes_read = outcome.bytes();
+        self.bytes = self.bytes.saturating_sub(bytes_read);
+        if bytes_read == 0 {
             return outcome;
         }
         if is_in_memory {
             outcome.load();
-            self.memory += found;
+            self.memory += bytes_read;
         } else {
             self.files += 1;
         }

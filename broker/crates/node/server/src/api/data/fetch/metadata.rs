@@ -36,14 +36,14 @@ pub(super) async fn handle(
     } else {
         request.replica_id
     };
-    let named = |topic: &barnabas_wire::api::fetch::FetchTopic| {
+    let is_metadata_topic = |topic: &barnabas_wire::api::fetch::FetchTopic| {
         if ctx.version >= WITH_TOPIC_IDS {
             topic.topic_id == Uuid::METADATA_TOPIC
         } else {
             topic.topic == TOPIC
         }
     };
-    let topic = only(request.topics).filter(named);
+    let topic = only(request.topics).filter(is_metadata_topic);
     let partition = topic.and_then(|topic| only(topic.partitions));
     let Some(partition) = partition.filter(|partition| partition.partition == 0) else {
         return error_response(ErrorCode::INVALID_REQUEST);

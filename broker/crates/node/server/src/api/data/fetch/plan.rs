@@ -33,9 +33,9 @@ pub(super) fn session_request(
     let follower = follower(&request).is_some();
     let mut partitions = Vec::new();
     for topic in request.topics {
-        let named = topic_ref(topic.topic, topic.topic_id);
+        let session_topic = topic_ref(topic.topic, topic.topic_id);
         partitions.extend(topic.partitions.into_iter().map(|partition| {
-            let key = SessionKey { topic: named.clone(), partition: partition.partition };
+            let key = SessionKey { topic: session_topic.clone(), partition: partition.partition };
             let requested = FetchPartition {
                 fetch_offset: partition.fetch_offset,
                 max_bytes: partition.partition_max_bytes,
@@ -50,9 +50,10 @@ pub(super) fn session_request(
     }
     let mut forgotten = Vec::new();
     for topic in request.forgotten_topics_data {
-        let named = topic_ref(topic.topic, topic.topic_id);
+        let session_topic = topic_ref(topic.topic, topic.topic_id);
         let keys = topic.partitions.into_iter();
-        forgotten.extend(keys.map(|partition| SessionKey { topic: named.clone(), partition }));
+        forgotten
+            .extend(keys.map(|partition| SessionKey { topic: session_topic.clone(), partition }));
     }
     SessionRequest {
         id: SessionId(request.session_id),

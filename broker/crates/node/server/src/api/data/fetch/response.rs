@@ -106,11 +106,11 @@ fn partition_data(
                 EpochEndOffset { epoch: end.epoch, end_offset: end.end_offset }
             }),
             aborted_transactions: read.aborted.map(|aborted| {
-                let of = |txn: barnabas_storage::AbortedTxn| AbortedTransaction {
+                let to_wire = |txn: barnabas_storage::AbortedTxn| AbortedTransaction {
                     producer_id: txn.producer_id,
                     first_offset: txn.first_offset,
                 };
-                aborted.into_iter().map(of).collect()
+                aborted.into_iter().map(to_wire).collect()
             }),
             preferred_read_replica: read.preferred.map_or(-1, |node| node.0),
             records: Some(records.unwrap_or_default()),
@@ -118,7 +118,7 @@ fn partition_data(
         },
         Err(error_code) => PartitionData {
             partition_index,
-            error_code: known_error(ctx.version, error_code),
+            error_code: error_for_version(ctx.version, error_code),
             high_watermark: -1,
             current_leader: current_leader(cluster, replicas, ctx, key, error_code),
             records: Some(Records::default()),
@@ -128,12 +128,12 @@ fn partition_data(
 }
 
 /// Maps an error code to an equivalent that the client's version supports.
-fn known_error(version: i16, error_code: ErrorCode) -> ErrorCode {
+fn error_for_version(version: i16, error_code: ErrorCode) -> ErrorCode {
     match error_code {
         ErrorCode::KAFKA_STORAGE_ERROR if version < STORAGE_ERROR_SINCE => {
             ErrorCode::NOT_LEADER_OR_FOLLOWER
         }
-        known => known,
+        code => code,
     }
 }
 
@@ -206,12 +206,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_clients_look_for_another_leader_when_a_disk_fails() {
+    fn maps_storage_error_to_not_leader_for_old_clients() {
         let failed = ErrorCode::KAFKA_STORAGE_ERROR;
-        assert_eq!(known_error(5, failed), ErrorCode::NOT_LEADER_OR_FOLLOWER);
-        assert_eq!(known_error(6, failed), failed);
+        assert_eq!(error_for_version(5, failed), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        assert_eq!(error_for_version(6, failed), failed);
         let other = ErrorCode::OFFSET_OUT_OF_RANGE;
-        assert_eq!(known_error(4, other), other);
+        assert_eq!(error_for_version(4, other), other);
     }
 
     #[test]
@@ -230,12 +230,15 @@ mod tests {
         let mut sources = Sources::default();
         // A request may repeat a partition this often.
         let found: Vec<Records> = (0..1_700).map(|_| sources.records(&range).unwrap()).collect();
-        let held = |records: &Records| match records {
+        let inline_bytes = |records: &Records| match records {
             Records::Inline(bytes) => bytes.len(),
             Records::External { .. } => 0,
         };
-        let held: usize = found.iter().map(held).sum();
-        assert!((INLINE_TOTAL_MAX / 2..=INLINE_TOTAL_MAX).contains(&held), "{held}");
-        assert_eq!(sources.files.len(), 1_700 - held / range.len());
+        let inline_bytes: usize = found.iter().map(inline_bytes).sum();
+        assert!(
+            (INLINE_TOTAL_MAX / 2..=INLINE_TOTAL_MAX).contains(&inline_bytes),
+            "{inline_bytes}"
+        );
+        assert_eq!(sources.files.len(), 1_700 - inline_bytes / range.len());
     }
 }

@@ -118,7 +118,9 @@ impl<'a> Fetch<'a> {
         let mut before = before.into_iter();
         let read = plan.partitions.iter().map(|(key, requested)| {
             before.next().filter(|outcome| self.is_unchanged(outcome)).unwrap_or_else(|| {
-                budget.fill(|most, is_first| self.read_one(&image, key, requested, most, is_first))
+                budget.fill(|byte_limit, is_first| {
+                    self.read_one(&image, key, requested, byte_limit, is_first)
+                })
             })
         });
         read.collect()
@@ -131,13 +133,13 @@ impl<'a> Fetch<'a> {
         round: &[FetchedPartition],
         quiet: &[(usize, SessionPosition)],
     ) -> Vec<SessionPosition> {
-        let watch = |(index, place): &(usize, SessionPosition)| {
+        let watch = |(index, position): &(usize, SessionPosition)| {
             let ((_, requested), outcome) = plan.partitions.get(*index).zip(round.get(*index))?;
             let offset = requested.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
             let replica = self.node.replicas.partitions.get(&outcome.key?)?;
-            let watcher = (plan.watch.as_ref()?, *place);
-            replica.watch(watcher, self.follower, offset, read).then_some(*place)
+            let watcher = (plan.watch.as_ref()?, *position);
+            replica.watch(watcher, self.follower, offset, read).then_some(*position)
         };
         quiet.iter().filter_map(watch).collect()
     }
@@ -214,21 +216,22 @@ impl<'a> Fetch<'a> {
             }
             let throttled = self.is_throttled(&replica, requested.fetch_offset);
             held_back = throttled && !self.node.replicas.throttles.may_send();
-            let most = if held_back { 0 } else { (requested.max_bytes.max(0) as usize).min(left) };
+            let byte_limit =
+                if held_back { 0 } else { (requested.max_bytes.max(0) as usize).min(left) };
             let params = ReadParams {
                 offset: requested.fetch_offset,
-                max_bytes: most,
+                max_bytes: byte_limit,
                 min_one: min_one && !held_back,
                 kind: self.kind,
                 leader_only: self.leader_only(),
                 current_leader_epoch: requested.current_leader_epoch,
                 last_fetched_epoch: requested.last_fetched_epoch,
             };
-            let mut read = replica.read(&params).map_err(|fault| {
-                if fault.is_internal() {
-                    tracing::error!(partition = %found, error = %fault, "failed to read records");
+            let mut read = replica.read(&params).map_err(|error| {
+                if error.is_internal() {
+                    tracing::error!(partition = %found, %error, "failed to read records");
                 }
-                fault.code()
+                error.code()
             })?;
             if read.diverging.is_none() && !self.is_position_reported {
                 self.report_position(image, &replica, requested, &mut read)?;
@@ -253,8 +256,8 @@ impl<'a> Fetch<'a> {
     /// exempt.
     fn is_throttled(&self, replica: &Replica, fetch_offset: i64) -> bool {
         let Some((node, _)) = self.follower else { return false };
-        let me = self.node.cluster.identity.node_id;
-        replica.settings().leader_throttled.contains(replica.key.partition, me)
+        let local_id = self.node.cluster.identity.node_id;
+        replica.settings().leader_throttled.contains(replica.key.partition, local_id)
             && !replica.inspect(|core| core.is_awaited(node, fetch_offset))
     }
 

@@ -24,14 +24,14 @@ use crate::node::{Coordinators, Node};
 pub(super) struct Transaction {
     id: String,
     producer: Producer,
-    joining: TxnOperation,
+    operation: TxnOperation,
 }
 
 /// Records that are appended after their transaction was verified.
 #[derive(Debug)]
 pub(super) struct Deferred {
     /// The topic and partition index in the request and the response.
-    pub(super) place: (usize, usize),
+    pub(super) position: (usize, usize),
     pub(super) replica: Arc<Replica>,
     pub(super) batch: ProducerFields,
     pub(super) records: Bytes,
@@ -55,7 +55,7 @@ impl Transaction {
             return Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
         }
         let producer = Producer { id: first.id, epoch: first.epoch };
-        Ok(Some(Self { id, producer, joining: TxnOperation::of_produce(ctx.version) }))
+        Ok(Some(Self { id, producer, operation: TxnOperation::of_produce(ctx.version) }))
     }
 }
 
@@ -69,36 +69,36 @@ fn transactional(records: &Bytes) -> Option<ProducerFields> {
 /// Returns the batch if it must be deferred: its transaction has no records in the partition yet,
 /// or earlier batches are queued.
 pub(super) fn batch_to_defer(
-    round: &Appends<'_>,
+    appends: &Appends<'_>,
     replica: &Replica,
     records: &Bytes,
 ) -> Option<ProducerFields> {
-    round.transaction.as_ref()?;
+    appends.transaction.as_ref()?;
     let batch = transactional(records)?;
     let is_next =
-        !round.node.coordinators.verification_queues.is_occupied(&(replica.key, batch.id));
+        !appends.node.coordinators.verification_queues.is_occupied(&(replica.key, batch.id));
     (!is_next || !replica.has_transaction(batch)).then_some(batch)
 }
 
 /// Verifies and appends the deferred batches.
-pub(super) async fn append(round: &mut Appends<'_>, pending: &mut PendingResponse) {
-    let deferred = std::mem::take(&mut round.deferred);
-    let Some(transaction) = round.transaction.take() else { return };
+pub(super) async fn append(appends: &mut Appends<'_>, pending: &mut PendingResponse) {
+    let deferred = std::mem::take(&mut appends.deferred);
+    let Some(transaction) = appends.transaction.take() else { return };
     // Enqueue before the first await, which lets the client's next request start.
     let keys = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
-    let mut ticket = round.node.coordinators.verification_queues.enqueue(keys.collect());
+    let mut ticket = appends.node.coordinators.verification_queues.enqueue(keys.collect());
     ticket.ready().await;
-    let guards = guards(&round.node.coordinators, &transaction, &deferred);
-    let unverified = unverified(round.node, &transaction, &deferred, &guards).await;
+    let guards = guards(&appends.node.coordinators, &transaction, &deferred);
+    let unverified = unverified(appends.node, &transaction, &deferred, &guards).await;
     for (deferred, guard) in deferred.into_iter().zip(guards) {
-        let Deferred { place, replica, records, .. } = deferred;
+        let Deferred { position, replica, records, .. } = deferred;
         let index = replica.key.partition;
         let response = match (guard, unverified.get(&partition(&replica))) {
-            (Err(fault), _) => rejected(index, &fault),
-            (Ok(_), Some(error)) => not_verified(index, *error, transaction.joining),
-            (Ok(guard), None) => round.append(replica, &records, guard),
+            (Err(error), _) => rejected(index, &error),
+            (Ok(_), Some(error)) => not_verified(index, *error, transaction.operation),
+            (Ok(guard), None) => appends.append(replica, &records, guard),
         };
-        pending.replace(place, response);
+        pending.replace(position, response);
     }
 }
 
@@ -108,8 +108,8 @@ fn guards(
     transaction: &Transaction,
     deferred: &[Deferred],
 ) -> Vec<Result<Option<VerificationGuard>, PartitionError>> {
-    let has_epoch_per_transaction = transaction.joining == TxnOperation::Add;
-    let verifies = coordinators.transactions.verifies(transaction.joining);
+    let has_epoch_per_transaction = transaction.operation == TxnOperation::Add;
+    let verifies = coordinators.transactions.verifies(transaction.operation);
     let guard = |deferred: &Deferred| {
         if verifies {
             return deferred.replica.verify(deferred.batch, has_epoch_per_transaction);
@@ -133,8 +133,8 @@ async fn unverified(
         return BTreeMap::new();
     }
     let image = node.cluster.image.load_full();
-    let Transaction { id, producer, joining } = transaction;
-    node.join_transaction(&image, (id.as_str(), *producer), &requested, *joining).await
+    let Transaction { id, producer, operation } = transaction;
+    node.join_transaction(&image, (id.as_str(), *producer), &requested, *operation).await
 }
 
 fn needs_verification(guard: &Result<Option<VerificationGuard>, PartitionError>) -> bool {
@@ -146,7 +146,7 @@ fn partition(replica: &Replica) -> TopicPartition {
 }
 
 /// The response to a client whose transaction could not be verified (`ReplicaManager`).
-fn not_verified(index: i32, error: ErrorCode, joining: TxnOperation) -> PartitionProduceResponse {
+fn not_verified(index: i32, error: ErrorCode, operation: TxnOperation) -> PartitionProduceResponse {
     // Old clients do not retry on coordinator errors. They retry on NOT_ENOUGH_REPLICAS, without
     // refreshing metadata.
     let is_coordinator_error = [
@@ -156,7 +156,7 @@ fn not_verified(index: i32, error: ErrorCode, joining: TxnOperation) -> Partitio
         ErrorCode::NOT_COORDINATOR,
     ]
     .contains(&error);
-    let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && joining != TxnOperation::Add;
+    let is_early = error == ErrorCode::CONCURRENT_TRANSACTIONS && operation != TxnOperation::Add;
     let code =
         if is_coordinator_error || is_early { ErrorCode::NOT_ENOUGH_REPLICAS } else { error };
     let message =
