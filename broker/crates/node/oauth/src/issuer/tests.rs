@@ -110,7 +110,7 @@ async fn follow(
 }
 
 #[tokio::test]
-async fn credentials_follow_a_redirect_only_within_the_origin() {
+async fn credentials_follow_redirect_only_within_origin() {
     for (request, location, has_credentials) in
         [(DOCUMENT, "/final", true), (FORM, "final", true), (DOCUMENT, "//b.test/final", false)]
     {
@@ -122,7 +122,7 @@ async fn credentials_follow_a_redirect_only_within_the_origin() {
 }
 
 #[tokio::test]
-async fn a_redirect_that_is_unsafe_or_endless_is_not_followed() {
+async fn rejects_unsafe_redirects_and_loops() {
     for (request, location, expected, sent) in [
         (DOCUMENT, "/other", ALLOWED_URLS, 1),
         (DOCUMENT, "/final?a=b", ALLOWED_URLS, 1),
@@ -140,7 +140,7 @@ async fn a_redirect_that_is_unsafe_or_endless_is_not_followed() {
 }
 
 #[tokio::test]
-async fn each_request_goes_through_the_proxy_unless_its_host_is_exempt() {
+async fn uses_proxy_unless_host_is_exempt() {
     let (result, requests) = follow(DOCUMENT, "https://b.test/final", "proxy.test:3128").await;
     assert_eq!(result.unwrap(), "{}");
     let lines: Vec<_> = requests.iter().filter_map(|head| head.lines().next()).collect();
@@ -154,7 +154,7 @@ async fn each_request_goes_through_the_proxy_unless_its_host_is_exempt() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_issuer_that_the_proxy_does_not_reach_is_reached_directly() {
+async fn falls_back_to_direct_connection() {
     for proxy in ["denying.test:3128", "silent.test:3128", "socks5://proxy.test:1080"] {
         let followed =
             timeout(REQUEST_TIMEOUT, follow(DOCUMENT, "https://b.test/final", proxy)).await;

@@ -17,7 +17,7 @@ use super::*;
 struct Server {
     response: Arc<Mutex<String>>,
     requests: Arc<Mutex<Vec<String>>>,
-    /// How far the clock of the node was set forward, ms.
+    /// The node's wall-clock offset in ms.
     forward_ms: Arc<AtomicI64>,
 }
 
@@ -114,7 +114,7 @@ async fn retries_until_token_is_issued_and_renews_before_expiry() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_token_is_renewed_soon_after_the_clock_was_set_forward() {
+async fn renews_token_after_clock_jump() {
     let server = Server::default();
     let first = server.grant(1_000_000);
     let (mut tokens, token) = tokens(&server);
