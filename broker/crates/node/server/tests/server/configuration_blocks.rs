@@ -8,7 +8,7 @@ use barnabas_server::config::Settings;
 const CLIENTS: [&str; 2] = ["security.protocol=", "sasl.mechanism="];
 
 #[test]
-fn configurations_of_the_manual_are_accepted() {
+fn accepts_documented_configs() {
     let entries = std::fs::read_dir("../../../../docs").unwrap().map(|entry| entry.unwrap().path());
     let pages: Vec<PathBuf> =
         entries.filter(|path| path.extension().is_some_and(|it| it == "md")).collect();

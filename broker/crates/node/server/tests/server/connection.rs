@@ -58,7 +58,10 @@ impl Client {
     }
 
     async fn receive(&mut self, version: i16, correlation_id: i32) -> ApiVersionsResponse {
-        let frame = timeout(TIMEOUT, self.frame()).await.expect("a response in time").unwrap();
+        let frame = timeout(TIMEOUT, self.frame())
+            .await
+            .expect("response should arrive before the timeout")
+            .unwrap();
         let mut decoder = Decoder::new(frame);
         let header = ResponseHeader::decode(&mut decoder, ApiKey::ApiVersions, version).unwrap();
         assert_eq!(header.correlation_id, correlation_id);
@@ -124,7 +127,7 @@ async fn produce_is_advertised_from_version_0() {
 }
 
 #[tokio::test]
-async fn features_that_may_be_at_level_0_are_hidden_from_older_clients() {
+async fn hides_min_level_0_features_from_old_clients() {
     let server = Server::start(Limits::default());
     let response = server.connect().await.call(3, 1).await;
     assert!(response.supported_features.iter().all(|feature| feature.min_version > 0));
@@ -169,7 +172,7 @@ async fn invalid_length_or_unknown_api_closes_connection() {
 }
 
 #[tokio::test]
-async fn connections_beyond_the_limit_of_an_address_are_closed() {
+async fn enforces_per_ip_connection_limit() {
     let server = Server::start(Limits { max_connections_per_ip: 2, ..Limits::default() });
     let (mut first, mut second) = (server.connect().await, server.connect().await);
     first.call(3, 1).await;
@@ -223,7 +226,7 @@ async fn idle_connections_are_closed() {
 }
 
 #[tokio::test]
-async fn a_request_that_never_ends_closes_its_connection() {
+async fn closes_connection_on_stalled_request() {
     let stall = Duration::from_millis(100);
     let server = Server::start(Limits { max_stall: stall, ..Limits::default() });
     let mut client = server.connect().await;
@@ -232,7 +235,7 @@ async fn a_request_that_never_ends_closes_its_connection() {
 }
 
 #[tokio::test]
-async fn a_request_that_trickles_closes_its_connection() {
+async fn closes_connection_on_slow_request() {
     let stall = Duration::from_millis(200);
     let server = Server::start(Limits { max_stall: stall, ..Limits::default() });
     let mut client = server.connect().await;
@@ -243,7 +246,7 @@ async fn a_request_that_trickles_closes_its_connection() {
             pause.tick().await;
         }
     };
-    timeout(TIMEOUT, trickle).await.expect("the broker disconnects");
+    timeout(TIMEOUT, trickle).await.expect("broker should disconnect");
 }
 
 /// TLS with a self-signed certificate that clients do not verify.
@@ -261,7 +264,7 @@ pub(super) fn encryption(is_optional: bool) -> Encryption {
 }
 
 #[tokio::test]
-async fn a_tls_handshake_that_never_ends_closes_its_connection() {
+async fn closes_connection_on_stalled_tls_handshake() {
     let limit = Duration::from_millis(100);
     let server = Server::start(Limits { max_handshake: limit, ..Limits::default() });
     for is_optional in [false, true] {
@@ -370,11 +373,11 @@ async fn shutdown_closes_connections_and_listener() {
             tokio::task::yield_now().await;
         }
     });
-    refused.await.expect("the listener closes");
+    refused.await.expect("listener should close");
 }
 
 #[tokio::test]
-async fn the_limit_of_an_address_applies_to_clients_on_the_inter_broker_listener() {
+async fn applies_per_ip_limit_to_clients_on_inter_broker_listener() {
     let server = Server::start(Limits { max_connections_per_ip: 1, ..Limits::default() });
     let fetch = |replica_id| {
         let request = FetchRequest { replica_id, ..FetchRequest::default() };
@@ -388,7 +391,8 @@ async fn the_limit_of_an_address_applies_to_clients_on_the_inter_broker_listener
         let mut peer = server.connect_as_broker().await;
         assert_eq!(peer.call(4, 0).await.error_code, ErrorCode::NONE);
         peer.stream.write_all(&frame).await.unwrap();
-        let response = timeout(TIMEOUT, peer.frame()).await.expect("a response or the end");
+        let response =
+            timeout(TIMEOUT, peer.frame()).await.expect("broker should respond or disconnect");
         assert_eq!(response.is_ok(), is_served, "connection {}", open.len());
         open.push(peer);
     }

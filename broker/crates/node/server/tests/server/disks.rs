@@ -164,7 +164,7 @@ async fn partially_failed_delete_records_wakes_idle_readers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_sync_is_not_tried_again() {
+async fn does_not_retry_failed_sync() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let bad = broker.in_dir("/b");
@@ -179,7 +179,7 @@ async fn a_failed_sync_is_not_tried_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sync_fails_if_the_directory_fails_before_it_starts() {
+async fn sync_fails_after_directory_failure() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/b");
@@ -216,7 +216,7 @@ async fn failure_of_last_or_metadata_directory_is_fatal() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_volume_rejects_records_until_there_is_space() {
+async fn full_volume_rejects_records_until_there_is_space() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 4).await;
     let replica = broker.in_dir("/a");
@@ -242,7 +242,7 @@ async fn a_full_volume_rejects_records_until_there_is_space() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_stores_committed_offsets_on_a_full_volume() {
+async fn follower_stores_committed_offsets_on_full_volume() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     broker.create("__consumer_offsets", 1).await;
@@ -343,7 +343,7 @@ impl Broker {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_moves_to_another_directory_while_it_is_written() {
+async fn moves_replica_between_directories_during_writes() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/a");
@@ -406,7 +406,7 @@ async fn resumes_move_after_crash() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_recovery_point_is_lowered_before_a_log_is_truncated() {
+async fn lowers_recovery_point_before_truncation() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     for _ in 0..2 {
@@ -462,7 +462,7 @@ async fn recreated_topic_is_unaffected_by_corrupt_old_log() {
     assert!(broker.node.replicas.partitions.get(&key).is_none());
     broker.delete("t").await;
     broker.create("t", 1).await;
-    let replica = broker.node.replicas.partitions.all().pop().expect("it has a log of its own");
+    let replica = broker.node.replicas.partitions.all().pop().expect("replica should exist");
     broker.produce(&replica).unwrap();
     drop(replica);
     broker.stop().await;
@@ -565,7 +565,7 @@ async fn prefers_assigned_directory_for_duplicate_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_recovery_point_beyond_the_end_of_a_log_is_lowered_at_the_start() {
+async fn clamps_recovery_point_to_log_end_at_startup() {
     let broker = Broker::start(SimDisk::new(1)).await;
     broker.create("t", 2).await;
     let replica = broker.in_dir("/b");

@@ -46,17 +46,20 @@ async fn topic_is_usable_once_creation_returns() {
     assert_eq!(broker.create("one", 2).await, ErrorCode::NONE);
     assert!(leads(&broker, "one"));
     assert_eq!(broker.create("one", 2).await, ErrorCode::TOPIC_ALREADY_EXISTS);
-    let held = broker.node.replicas.partitions.all();
+    let stale_replicas = broker.node.replicas.partitions.all();
     broker.delete("one").await;
     let leads = |replica: &Arc<Replica>| replica.inspect(Partition::is_leader);
-    assert!(!held.iter().any(leads), "a stale replica handle would wait for acknowledgements");
+    assert!(
+        !stale_replicas.iter().any(leads),
+        "a stale replica handle would wait for acknowledgements"
+    );
     assert!(broker.node.cluster.image.load().topics.is_empty());
     assert!(broker.node.replicas.partitions.all().is_empty());
     broker.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broker_that_stopped_cleanly_leads_again_in_a_later_epoch() {
+async fn regains_leadership_in_later_epoch_after_clean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     broker.create("kept", 2).await;
@@ -86,7 +89,7 @@ async fn recreated_topic_survives_restart() {
             .replicas
             .partitions
             .named(&broker.node.cluster.image.load(), "t", 0)
-            .expect("is there")
+            .expect("replica should exist")
     };
     let mut records = BatchBuilder::new(BatchOptions::default());
     records.append(0, None, Some(b"value"));

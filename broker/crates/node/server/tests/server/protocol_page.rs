@@ -7,7 +7,7 @@ use barnabas_server::api::ROUTES;
 use barnabas_wire::ApiKey;
 
 #[test]
-fn page_lists_exactly_the_served_apis() {
+fn page_lists_exactly_served_apis() {
     let page = std::fs::read_to_string("../../../../docs/protocol.md").unwrap();
     let rows = rows(&page);
     let served: Vec<_> = ROUTES.iter().map(|route| route.key() as i16).collect();

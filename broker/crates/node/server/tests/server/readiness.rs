@@ -12,7 +12,7 @@ use barnabas_wire::api::broker_heartbeat::BrokerHeartbeatRequest;
 use super::support::StandaloneBroker;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broker_that_is_fenced_in_its_image_is_not_ready_without_a_heartbeat_response() {
+async fn fenced_broker_is_not_ready_without_heartbeat_response() {
     let (disk, clock) = (Arc::new(SimDisk::new(1)), Arc::new(SystemClock::default()));
     let id = Uuid([7; 16]);
     let metadata = MetadataOptions::standalone(disk, clock, "/metadata".into(), id);

@@ -72,7 +72,7 @@ async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
 }
 
 #[tokio::test]
-async fn consumers_get_the_newest_value_of_each_key_from_any_offset() {
+async fn consumers_get_newest_value_of_each_key_from_any_offset() {
     let server = Server::start(1, &COMPACTED).await;
     let mut client = server.connect().await;
     for number in 0..60 {

@@ -108,7 +108,7 @@ async fn pipelined_query_never_sees_older_state_than_previous_request() {
 }
 
 #[tokio::test]
-async fn a_wait_ends_at_its_deadline() {
+async fn delayed_fetch_expires_at_deadline() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let start = Instant::now();
@@ -118,7 +118,7 @@ async fn a_wait_ends_at_its_deadline() {
 }
 
 #[tokio::test]
-async fn an_unknown_partition_does_not_end_the_wait_for_the_others() {
+async fn unknown_partition_does_not_complete_delayed_fetch() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let started = Instant::now();
@@ -133,7 +133,7 @@ async fn an_unknown_partition_does_not_end_the_wait_for_the_others() {
 }
 
 #[tokio::test]
-async fn a_response_that_is_full_does_not_wait_for_more() {
+async fn returns_full_response_immediately() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 3, 1000).await;
@@ -159,7 +159,7 @@ async fn does_not_wait_when_next_batch_exceeds_limit() {
 }
 
 #[tokio::test]
-async fn the_end_of_a_closed_segment_does_not_wait_for_more() {
+async fn returns_immediately_at_end_of_closed_segment() {
     let server = Server::start(1, &[("internal.segment.bytes", "2500")]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 3, 1000).await;
@@ -183,7 +183,7 @@ async fn disconnect_cancels_delayed_fetch() {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("the fetch is cancelled");
+    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("fetch should be cancelled");
 }
 
 #[tokio::test]
@@ -202,11 +202,11 @@ async fn disconnect_cancels_delayed_fetch_while_reads_are_paused() {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("the fetch is cancelled");
+    tokio::time::timeout(Duration::from_secs(20), gone).await.expect("fetch should be cancelled");
 }
 
 #[tokio::test]
-async fn offsets_outside_of_the_log_and_wrong_epochs_are_rejected() {
+async fn rejects_out_of_range_offsets_and_wrong_epochs() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     fill(&server, &mut client, 0, 1, 10).await;
@@ -223,7 +223,7 @@ async fn offsets_outside_of_the_log_and_wrong_epochs_are_rejected() {
 }
 
 #[tokio::test]
-async fn a_session_returns_only_partitions_that_changed() {
+async fn session_returns_only_changed_partitions() {
     let server = Server::start(3, &[]).await;
     let mut client = server.connect().await;
     let mut request = fetch(&[(0, 0), (1, 0), (2, 0)], 1, 0);
@@ -271,5 +271,5 @@ async fn connection_with_unsent_responses_releases_request_memory() {
     client.send_while(9, &produce(2, large.clone()), waiting(1)).await;
     let mut other = server.connect().await;
     let produced = tokio::time::timeout(Duration::from_secs(20), other.produce(2, large)).await;
-    assert_eq!(produced.expect("the memory is released").error_code, ErrorCode::NONE);
+    assert_eq!(produced.expect("memory should be released").error_code, ErrorCode::NONE);
 }

@@ -55,7 +55,7 @@ const STRIMZI_METRICS: &[&str] = &[
 ];
 
 /// The node metrics that the chart's alerts and dashboards reference.
-fn named_in_the_chart() -> BTreeSet<String> {
+fn chart_metric_names() -> BTreeSet<String> {
     let chart = Path::new("../../../../charts/barnabas-operator");
     let dashboards = fs::read_dir(chart.join("dashboards")).unwrap();
     let mut files: Vec<_> = dashboards.map(|entry| entry.unwrap().path()).collect();
@@ -82,9 +82,9 @@ async fn exports_all_metrics_used_by_chart() {
         let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
         text.lines().any(|line| line.starts_with(&family))
     };
-    let named = named_in_the_chart();
-    assert!(named.len() > 40, "the chart names metrics");
-    let missing: Vec<_> = named.iter().filter(|name| !is_exported(name)).collect();
+    let chart_metrics = chart_metric_names();
+    assert!(chart_metrics.len() > 40, "chart should reference metrics");
+    let missing: Vec<_> = chart_metrics.iter().filter(|name| !is_exported(name)).collect();
     assert_eq!(missing, Vec::<&String>::new());
 }
 
@@ -122,7 +122,7 @@ async fn errors_are_counted_by_api() {
 }
 
 #[tokio::test]
-async fn the_local_time_of_a_fetch_ends_when_it_waits() {
+async fn fetch_local_time_excludes_wait() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     client.call(13, &fetch(&[(0, 0)], 1, 50)).await;

@@ -68,27 +68,27 @@ async fn serves_only_local_same_origin_requests() {
     let server = Server::start(1, &[]).await;
     let page = Page::of(&server.node).await;
     assert!(page.address.ip().is_loopback());
-    let own = format!("Host: {}", page.address);
-    let own = own.as_str();
-    let document = page.call("GET /", &[own, "Sec-Fetch-Site: cross-site"]).await;
+    let host_header = format!("Host: {}", page.address);
+    let host_header = host_header.as_str();
+    let document = page.call("GET /", &[host_header, "Sec-Fetch-Site: cross-site"]).await;
     assert!(document.starts_with("HTTP/1.1 200"), "{document}");
     let (_, nonce) = document.split_once("script-src 'nonce-").unwrap();
     let nonce = nonce.split('\'').next().unwrap();
     assert!(document.contains(&format!("<script nonce=\"{nonce}\">")), "{document}");
-    let again = page.call("GET /", &[own]).await;
-    assert!(!again.contains(nonce), "the nonce was reused");
+    let second_response = page.call("GET /", &[host_header]).await;
+    assert!(!second_response.contains(nonce), "the nonce was reused");
     for (request, headers, status) in [
         ("GET /", vec!["Host: example.com"], "403"),
         ("GET /", vec![], "403"),
-        ("GET /api/topics", vec![own, "Sec-Fetch-Site: cross-site"], "403"),
-        ("GET /api/topics/absent/records", vec![own], "404"),
-        ("GET /metrics", vec![own], "404"),
-        ("POST /api/topics", vec![own, "Content-Length: 0"], "405"),
+        ("GET /api/topics", vec![host_header, "Sec-Fetch-Site: cross-site"], "403"),
+        ("GET /api/topics/absent/records", vec![host_header], "404"),
+        ("GET /metrics", vec![host_header], "404"),
+        ("POST /api/topics", vec![host_header, "Content-Length: 0"], "405"),
     ] {
         let response = page.call(request, &headers).await;
         assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{request}: {response}");
     }
-    let topics = page.call("GET /api/topics", &[own]).await.to_lowercase();
+    let topics = page.call("GET /api/topics", &[host_header]).await.to_lowercase();
     assert!(topics.contains("cross-origin-resource-policy: same-origin"), "{topics}");
     assert!(!topics.contains("access-control-allow-origin"), "{topics}");
 }

@@ -46,7 +46,7 @@ async fn stores_batch_unchanged_except_offset_and_epoch() {
 }
 
 #[tokio::test]
-async fn pipelined_batches_of_an_idempotent_producer_are_appended_in_order() {
+async fn appends_pipelined_idempotent_batches_in_order() {
     let server = Server::start(1, &[]).await;
     let mut client = server.connect().await;
     let now = server.clock.wall_ms();
@@ -164,7 +164,7 @@ async fn topics_are_named_by_id_from_version_13() {
 }
 
 #[tokio::test]
-async fn flush_messages_1_syncs_before_the_response() {
+async fn flush_messages_1_syncs_before_response() {
     let server = Server::start(1, &[("flush.messages", "1")]).await;
     let mut client = server.connect().await;
     let response = client.produce(0, plain(&server, b"value")).await;

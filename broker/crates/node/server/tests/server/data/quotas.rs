@@ -273,7 +273,7 @@ async fn failed_auto_creation_refunds_mutation_quota() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(TIMEOUT, created).await.expect("the quota is free again");
+    tokio::time::timeout(TIMEOUT, created).await.expect("throttling should end");
 }
 
 #[tokio::test]

@@ -60,7 +60,7 @@ impl Broker {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_appends_a_marker_on_a_full_volume() {
+async fn leader_appends_marker_on_full_volume() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     assert_eq!(broker.create_with("t", 1, &[("segment.ms", "1000")]).await, ErrorCode::NONE);
     let replica = broker.in_dir("/a");
@@ -77,7 +77,7 @@ async fn a_leader_appends_a_marker_on_a_full_volume() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_stores_a_marker_and_the_records_before_it_on_a_full_volume() {
+async fn follower_stores_marker_and_preceding_records_on_full_volume() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     broker.create("t", 1).await;
     let replica = broker.in_dir("/a");
@@ -101,7 +101,7 @@ async fn a_follower_stores_a_marker_and_the_records_before_it_on_a_full_volume()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_space_report_follows_the_volume_without_appends() {
+async fn updates_space_report_without_appends() {
     let broker = Broker::start_on(SimDisk::new(1), &["/a"]).await;
     let until = async |expected: SpaceReport| {
         let reported =

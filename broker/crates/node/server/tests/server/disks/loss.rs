@@ -120,7 +120,7 @@ impl Broker {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader() {
+async fn replica_with_data_loss_rejoins_as_follower() {
     for (why, lose, end) in LOSSES {
         let disk = stopped(&[1, OTHER]).await;
         lose(&disk);
@@ -138,8 +138,12 @@ async fn a_replica_that_lost_records_is_not_elected_and_follows_the_next_leader(
         broker.node.cluster.controller.call(unclean).await.unwrap();
         broker.until(|image| partition(image).directory(1) == Some(id(0))).await;
         assert_eq!(partition(&broker.node.cluster.image.load()).leader, OTHER, "{why}");
-        let kept = if end == 3 { 0 } else { end };
-        assert_eq!(broker.in_dir("/a").log.end_offset(), kept, "{why}: no gap may stay");
+        let expected_end = if end == 3 { 0 } else { end };
+        assert_eq!(
+            broker.in_dir("/a").log.end_offset(),
+            expected_end,
+            "{why}: log should have no gap"
+        );
         broker.set_other_fenced(true).await;
         broker.stop().await;
     }
@@ -159,7 +163,7 @@ async fn sole_replica_recovers_with_remaining_records() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_leader_is_elected_once_its_files_are_restored() {
+async fn elects_last_leader_after_files_are_restored() {
     let disk = stopped(&[1, OTHER]).await;
     let (log, backup) = (Path::new("/a/t-0"), Path::new("/a/backup"));
     disk.rename(log, backup).unwrap();
@@ -174,7 +178,7 @@ async fn the_last_leader_is_elected_once_its_files_are_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_with_a_corrupt_log_is_not_elected() {
+async fn replica_with_corrupt_log_is_not_elected() {
     let disk = stopped(&[1, OTHER]).await;
     let segment = disk.open(Path::new("/a/t-0/00000000000000000002.log"), OpenMode::Write);
     // The length of the batch.
@@ -185,7 +189,7 @@ async fn a_replica_with_a_corrupt_log_is_not_elected() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_index_that_retention_left_behind_is_no_loss() {
+async fn orphaned_index_is_not_data_loss() {
     let broker = start(&stopped(&[1, OTHER]).await).await;
     broker.in_dir("/a").delete_records(1).unwrap();
     let disk = stop(broker).await;

@@ -87,7 +87,7 @@ async fn audits_abort_markers_but_not_commit_markers() {
 }
 
 #[tokio::test]
-async fn on_the_inter_broker_listener_only_the_abort_of_an_administrator_is_audited() {
+async fn audits_only_admin_aborts_on_inter_broker_listener() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     let session = api::service(&broker.node).connect(ConnectionContext {
@@ -100,8 +100,12 @@ async fn on_the_inter_broker_listener_only_the_abort_of_an_administrator_is_audi
         let marker =
             WritableTxnMarker { producer_id, topics: vec![topic], ..WritableTxnMarker::default() };
         let request = WriteTxnMarkersRequest { markers: vec![marker] };
-        let frame = encode_request(1, 5, Some(client_id), &request).expect("encodable");
-        session.start(frame.bytes.slice(4..)).expect("served").await.expect("a response");
+        let frame = encode_request(1, 5, Some(client_id), &request).expect("message should encode");
+        session
+            .start(frame.bytes.slice(4..))
+            .expect("request should be accepted")
+            .await
+            .expect("broker should respond");
     }
     assert_audited(&log, "WriteTxnMarkers", "transaction of producer 8: t-0");
 }

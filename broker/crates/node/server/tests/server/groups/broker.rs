@@ -126,7 +126,7 @@ impl Broker {
     /// Makes a broker lead all of `__consumer_offsets` in a new epoch.
     pub(super) async fn elect(&self, leader: i32) {
         let image = self.node.cluster.image.load_full();
-        let topic = image.topics.by_name(OFFSETS_TOPIC).expect("known");
+        let topic = image.topics.by_name(OFFSETS_TOPIC).expect("topic should exist");
         let change = |partition: &i32| {
             MetadataRecord::PartitionChange(PartitionChangeRecord {
                 partition_id: *partition,
@@ -146,15 +146,18 @@ impl Broker {
 
     /// Encodes and sends a request, and decodes the response.
     pub(super) async fn call<R: Request>(&self, version: i16, request: &R) -> R::Response {
-        let frame = encode_request(version, 5, Some("app"), request).expect("encodable");
-        let pending = self.connection.start(frame.bytes.slice(4..)).expect("the API is served");
-        let handled = pending.await.expect("handled");
-        let outgoing = handled.outgoing.expect("a response");
+        let frame =
+            encode_request(version, 5, Some("app"), request).expect("message should encode");
+        let pending =
+            self.connection.start(frame.bytes.slice(4..)).expect("request should be accepted");
+        let handled = pending.await.expect("request should be handled");
+        let outgoing = handled.outgoing.expect("broker should respond");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        let header = ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
+        let header =
+            ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
         assert_eq!(header.correlation_id, 5);
-        let response = R::Response::decode(&mut decoder, version).expect("decodable");
-        decoder.finish().expect("nothing left over");
+        let response = R::Response::decode(&mut decoder, version).expect("message should decode");
+        decoder.finish().expect("frame should have no trailing bytes");
         response
     }
 }
@@ -173,8 +176,9 @@ fn node(disk: &SimDisk) -> Node {
 
 fn node_parts(disk: &SimDisk) -> NodeParts {
     let path = Path::new("/data");
-    disk.create_dir(path).expect("a directory");
-    let dir = LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).expect("the directory opens");
+    disk.create_dir(path).expect("directory should be created");
+    let dir =
+        LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).expect("log directory should open");
     NodeParts { properties: properties(&SHORT_TIMEOUTS), dirs: vec![Arc::new(dir)], ..parts() }
 }
 

@@ -79,20 +79,20 @@ async fn commit(broker: &Broker, epoch: i32) -> ErrorCode {
 }
 
 #[tokio::test]
-async fn a_member_keeps_its_partitions_when_the_coordinator_restarts() {
+async fn assignment_survives_coordinator_restart() {
     let broker = start(1).await;
     let joined = heartbeat(&broker, &first()).await;
     assert_eq!(joined.error_code, ErrorCode::NONE);
     let all = TopicPartitions { topic_id: TOPIC_ID, partitions: vec![0, 1] };
-    assert_eq!(joined.assignment.expect("an assignment").topic_partitions, [all]);
+    assert_eq!(joined.assignment.expect("assignment should be present").topic_partitions, [all]);
     let epoch = joined.member_epoch;
     assert_eq!(commit(&broker, epoch).await, ErrorCode::NONE);
     assert_eq!(commit(&broker, epoch + 1).await, ErrorCode::STALE_MEMBER_EPOCH);
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
-    let again = heartbeat(&broker, &next(epoch)).await;
-    assert_eq!((again.error_code, again.member_epoch), (ErrorCode::NONE, epoch));
-    assert!(again.assignment.is_none(), "nothing has changed");
+    let next_response = heartbeat(&broker, &next(epoch)).await;
+    assert_eq!((next_response.error_code, next_response.member_epoch), (ErrorCode::NONE, epoch));
+    assert!(next_response.assignment.is_none(), "nothing has changed");
     let request = ConsumerGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..ConsumerGroupDescribeRequest::default()
@@ -104,7 +104,7 @@ async fn a_member_keeps_its_partitions_when_the_coordinator_restarts() {
 }
 
 #[tokio::test]
-async fn a_pattern_is_matched_with_all_topics() {
+async fn matches_regex_against_all_topics() {
     let broker = start(1).await;
     let pattern = ConsumerGroupHeartbeatRequest {
         subscribed_topic_names: None,
@@ -114,12 +114,12 @@ async fn a_pattern_is_matched_with_all_topics() {
     let epoch = heartbeat(&broker, &pattern).await.member_epoch;
     let response = heartbeat(&broker, &next(epoch)).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
-    let assignment = response.assignment.expect("the topics that match");
+    let assignment = response.assignment.expect("matching topics should be assigned");
     assert_eq!(assignment.topic_partitions[0].topic_id, TOPIC_ID);
 }
 
 #[tokio::test]
-async fn a_pattern_matches_only_topics_that_the_member_may_describe() {
+async fn regex_matches_only_authorized_topics() {
     let topics = [(TOPIC, TOPIC_ID), ("other", Uuid([5; 16]))];
     for visible in [&topics[..1], &topics] {
         let broker = ready(Broker::with_acls().await, 1).await;
@@ -139,7 +139,8 @@ async fn a_pattern_matches_only_topics_that_the_member_may_describe() {
         let epoch = heartbeat(&broker, &pattern).await.member_epoch;
         let response = heartbeat(&broker, &next(epoch)).await;
         assert_eq!(response.error_code, ErrorCode::NONE);
-        let assigned = response.assignment.expect("the topics that match").topic_partitions;
+        let assigned =
+            response.assignment.expect("matching topics should be assigned").topic_partitions;
         let assigned: BTreeSet<Uuid> = assigned.iter().map(|topic| topic.topic_id).collect();
         let expected: BTreeSet<Uuid> = visible.iter().map(|(_, id)| *id).collect();
         assert_eq!(assigned, expected);
@@ -154,7 +155,7 @@ async fn rejects_join_if_feature_is_disabled() {
 
 /// The other replica never fetches, so every write waits.
 #[tokio::test]
-async fn a_leave_takes_effect_before_it_waits_for_earlier_writes() {
+async fn applies_leave_before_awaiting_earlier_writes() {
     let broker = ready(Broker::with(vec![NODE, OTHER_NODE]).await, 1).await;
     let members = || {
         let shard = broker

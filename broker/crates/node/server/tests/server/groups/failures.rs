@@ -64,7 +64,7 @@ async fn another_brokers_groups_are_not_served() {
 }
 
 #[tokio::test]
-async fn offsets_of_partitions_that_do_not_exist_are_rejected() {
+async fn rejects_commit_for_unknown_partitions() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     let partition = |partition_index| OffsetCommitRequestPartition {
@@ -90,7 +90,7 @@ async fn offsets_of_partitions_that_do_not_exist_are_rejected() {
 }
 
 #[tokio::test]
-async fn deleting_offsets_of_partitions_that_do_not_exist_is_rejected() {
+async fn rejects_offset_delete_for_unknown_partitions() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
@@ -135,7 +135,7 @@ async fn loading_skips_unknown_records() {
     let clock = broker.node.clock.as_ref();
     let offsets = broker.node.replicas.partitions.all();
     for replica in offsets.iter().filter(|replica| replica.topic() == OFFSETS_TOPIC) {
-        replica.produce(&junk(&broker), false, true, clock).expect("it leads");
+        replica.produce(&junk(&broker), false, true, clock).expect("broker should be the leader");
     }
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
@@ -150,7 +150,7 @@ fn junk(broker: &Broker) -> Bytes {
 }
 
 /// Returns a broker with one stable member, and a second member's join request that will block.
-async fn with_a_waiting_member() -> (Broker, JoinGroupRequest) {
+async fn with_waiting_member() -> (Broker, JoinGroupRequest) {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     let first = join(&broker).await;
@@ -181,7 +181,7 @@ async fn describe(broker: &Broker) -> String {
 
 #[tokio::test]
 async fn pending_join_fails_when_coordinator_moves() {
-    let (broker, request) = with_a_waiting_member().await;
+    let (broker, request) = with_waiting_member().await;
     let error = join_error_after(&broker, &request, broker.lose_leadership()).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
     let after = broker.call(9, &join_request("")).await;
@@ -190,7 +190,7 @@ async fn pending_join_fails_when_coordinator_moves() {
 
 #[tokio::test]
 async fn pending_join_does_not_block_shutdown() {
-    let (broker, request) = with_a_waiting_member().await;
+    let (broker, request) = with_waiting_member().await;
     let stop = async { broker.node.coordinators.groups.stop() };
     let error = join_error_after(&broker, &request, stop).await;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
@@ -213,7 +213,7 @@ async fn commit_waits_for_replication() {
 }
 
 #[tokio::test]
-async fn groups_are_not_served_from_a_log_directory_that_failed() {
+async fn does_not_serve_groups_from_failed_log_directory() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
@@ -274,7 +274,7 @@ async fn rejects_offsets_of_unknown_topics() {
 }
 
 #[tokio::test]
-async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() {
+async fn disk_error_during_load_takes_log_directory_offline() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
@@ -286,11 +286,11 @@ async fn a_disk_error_while_groups_are_loaded_takes_the_log_directory_offline() 
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, 0);
     let dir = replica.unwrap().dir();
     let offline = tokio::time::timeout(Duration::from_secs(20), dir.offline());
-    offline.await.expect("the controller can elect another replica");
+    offline.await.expect("replica should be reported offline");
 }
 
 #[tokio::test]
-async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
+async fn does_not_load_groups_from_corrupt_batch() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     assert_eq!(commit(&broker, GROUP, TOPIC, 1).await, ErrorCode::NONE);
@@ -308,6 +308,6 @@ async fn groups_are_not_loaded_from_a_batch_with_a_wrong_checksum() {
     };
     tokio::time::timeout(Duration::from_secs(20), reported)
         .await
-        .expect("the corruption is logged");
+        .expect("corruption should be logged");
     assert_eq!(commit(&broker, GROUP, TOPIC, 2).await, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
 }

@@ -18,13 +18,20 @@ fn has(broker: &Broker, expected: &str) -> bool {
 /// Appends two records to partition 0.
 fn produce_two(broker: &Broker) {
     let image = broker.node.cluster.image.load_full();
-    let replica = broker.node.replicas.partitions.named(&image, TOPIC, 0).expect("it is open");
+    let replica = broker
+        .node
+        .replicas
+        .partitions
+        .named(&image, TOPIC, 0)
+        .expect("partition 0 should be open");
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for value in [b"one", b"two"] {
         builder.append(broker.node.clock.wall_ms(), None, Some(value));
     }
     let records = builder.build().to_bytes();
-    replica.produce(&records, false, true, broker.node.clock.as_ref()).expect("it leads");
+    replica
+        .produce(&records, false, true, broker.node.clock.as_ref())
+        .expect("broker should be the leader");
 }
 
 #[tokio::test]
@@ -43,7 +50,7 @@ async fn lag_follows_committed_offset() {
 }
 
 #[tokio::test]
-async fn the_page_for_developers_shows_the_lag() {
+async fn dev_page_shows_lag() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     let page = Page::of(&broker.node).await;

@@ -28,7 +28,7 @@ async fn describe(broker: &Broker) -> DescribedGroup {
 }
 
 #[tokio::test]
-async fn a_consumer_finds_its_coordinator_and_works() {
+async fn consumer_finds_coordinator_joins_and_leaves() {
     let broker = Broker::start().await;
     let request = FindCoordinatorRequest {
         coordinator_keys: vec![GROUP.into()],
@@ -52,22 +52,22 @@ async fn a_consumer_finds_its_coordinator_and_works() {
 }
 
 #[tokio::test]
-async fn a_second_member_waits_for_the_first() {
+async fn second_member_waits_for_first() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     let first = join(&broker).await;
     sync(&broker, &first).await;
     let second = join(&broker);
-    let again = async {
+    let rejoin = async {
         while heartbeat(&broker, &first).await != ErrorCode::REBALANCE_IN_PROGRESS {
             tokio::task::yield_now().await;
         }
         broker.call(9, &join_request(&first.member_id)).await
     };
-    let (second, again) = tokio::join!(second, again);
-    assert_eq!((second.generation_id, again.generation_id), (2, 2));
-    assert_eq!((second.leader.as_str(), again.members.len()), (again.member_id.as_str(), 2));
-    tokio::join!(sync(&broker, &second), sync(&broker, &again));
+    let (second, rejoin) = tokio::join!(second, rejoin);
+    assert_eq!((second.generation_id, rejoin.generation_id), (2, 2));
+    assert_eq!((second.leader.as_str(), rejoin.members.len()), (rejoin.member_id.as_str(), 2));
+    tokio::join!(sync(&broker, &second), sync(&broker, &rejoin));
     assert_eq!(describe(&broker).await.members.len(), 2);
 }
 
@@ -83,8 +83,8 @@ async fn groups_and_offsets_survive_kill_9() {
     wait_until_loaded(&broker).await;
     assert_eq!(describe(&broker).await, before);
     assert_eq!(heartbeat(&broker, &joined).await, ErrorCode::NONE);
-    let again = broker.call(5, &sync_request(&joined)).await;
-    assert_eq!(again.assignment, joined.member_id);
+    let resynced = broker.call(5, &sync_request(&joined)).await;
+    assert_eq!(resynced.assignment, joined.member_id);
     assert_eq!(committed(&broker, "simple").await, 42);
 }
 
@@ -128,7 +128,7 @@ async fn session_timeout_removes_member() {
         }
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
     }
-    panic!("the session never ended");
+    panic!("session did not expire");
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn group_survives_leader_epoch_bump() {
 fn first_partition(broker: &Broker) -> Arc<Replica> {
     let all = broker.node.replicas.partitions.all();
     let mut found = all.into_iter().filter(|replica| replica.key.topic == TOPIC_ID);
-    found.find(|replica| replica.key.partition == 0).expect("it is open")
+    found.find(|replica| replica.key.partition == 0).expect("partition 0 should be open")
 }
 
 /// At startup, a broker replays metadata from its earlier leader epochs.
@@ -189,16 +189,18 @@ async fn stale_metadata_does_not_truncate_leader_epochs() {
         let mut builder = BatchBuilder::new(BatchOptions::default());
         builder.append(broker.node.clock.wall_ms(), None, Some(b"value"));
         let records = builder.build().to_bytes();
-        replica.produce(&records, false, true, broker.node.clock.as_ref()).expect("it leads");
+        replica
+            .produce(&records, false, true, broker.node.clock.as_ref())
+            .expect("broker should be the leader");
     };
     append();
-    let again = PartitionChangeRecord {
+    let leader_change = PartitionChangeRecord {
         partition_id: 0,
         topic_id: TOPIC_ID,
         leader: NODE,
         ..PartitionChangeRecord::default()
     };
-    broker.apply(vec![MetadataRecord::PartitionChange(again)]).await;
+    broker.apply(vec![MetadataRecord::PartitionChange(leader_change)]).await;
     append();
     let epochs = replica.log.epochs();
     assert_eq!(epochs.iter().map(|entry| entry.start_offset).collect::<Vec<_>>(), [0, 1]);
@@ -207,7 +209,7 @@ async fn stale_metadata_does_not_truncate_leader_epochs() {
 }
 
 #[tokio::test]
-async fn offsets_are_loaded_from_a_compacted_log() {
+async fn offsets_are_loaded_from_compacted_log() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
     for offset in 0..40 {
@@ -231,10 +233,10 @@ async fn offsets_are_loaded_from_a_compacted_log() {
             }
         }
     }
-    let kept: u64 =
+    let retained_bytes: u64 =
         broker.node.replicas.partitions.all().iter().map(|replica| replica.log.size()).sum();
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
     assert_eq!((committed(&broker, "g").await, committed(&broker, "h").await), (39, 39));
-    assert!(kept < 4_000, "{kept} bytes for two offsets");
+    assert!(retained_bytes < 4_000, "{retained_bytes} bytes for two offsets");
 }

@@ -91,7 +91,7 @@ fn confirm(received: Received) {
 }
 
 #[tokio::test]
-async fn a_new_leader_gets_no_second_marker_while_the_first_awaits_its_response() {
+async fn does_not_resend_in_flight_marker_to_new_leader() {
     let (broker, mut requests, _, first) = committing().await;
     elect(&broker, REMOTE_ID, THIRD_NODE).await;
     let another = commit_another(&broker).await;
@@ -102,7 +102,7 @@ async fn a_new_leader_gets_no_second_marker_while_the_first_awaits_its_response(
 }
 
 #[tokio::test]
-async fn a_marker_without_a_response_does_not_hold_up_others_for_its_leader() {
+async fn in_flight_marker_does_not_block_other_markers() {
     let (broker, mut requests, _, _first) = committing().await;
     let another = commit_another(&broker).await;
     let second = requests.next().await;
@@ -110,7 +110,7 @@ async fn a_marker_without_a_response_does_not_hold_up_others_for_its_leader() {
 }
 
 #[tokio::test]
-async fn the_marker_for_a_fenced_broker_is_sent_again_without_waiting_for_the_timeout() {
+async fn resends_marker_immediately_when_broker_is_fenced() {
     let (broker, mut requests, producer, first) = committing().await;
     elect(&broker, REMOTE_ID, THIRD_NODE).await;
     let fenced = RegisterBrokerRecord { fenced: true, ..records::broker(OTHER_NODE, "host", 9092) };
@@ -144,7 +144,7 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
 }
 
 #[tokio::test]
-async fn a_leader_rejects_a_marker_that_arrives_after_its_retry() {
+async fn rejects_marker_superseded_by_retry() {
     let broker = Broker::start().await;
     assert!(appends(&broker, 6, TOPIC_ID, 0).await);
     assert!(!appends(&broker, 5, TOPIC_ID, 0).await);
@@ -153,7 +153,7 @@ async fn a_leader_rejects_a_marker_that_arrives_after_its_retry() {
 }
 
 #[tokio::test]
-async fn the_number_of_an_administrators_marker_does_not_block_the_coordinator() {
+async fn admin_marker_number_does_not_block_coordinator() {
     let broker = Broker::with_acls().await;
     let grant = |id, operation| records::grant(id, operation, ResourceType::Cluster, "*");
     broker.apply(vec![grant(1, Operation::Alter).into()]).await;
@@ -164,7 +164,7 @@ async fn the_number_of_an_administrators_marker_does_not_block_the_coordinator()
 }
 
 #[tokio::test]
-async fn a_leader_rejects_a_marker_for_an_earlier_leadership() {
+async fn rejects_marker_with_stale_leader_epoch() {
     let broker = Broker::start().await;
     elect(&broker, TOPIC_ID, -1).await;
     elect(&broker, TOPIC_ID, NODE).await;
@@ -226,7 +226,7 @@ async fn offsets_whose_verification_is_late_do_not_replace_newer_ones() {
 }
 
 #[tokio::test]
-async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
+async fn verification_ends_when_its_coordinator_is_fenced_or_replaced() {
     let registered = || records::broker(OTHER_NODE, "host", 9092);
     let fenced = RegisterBrokerRecord { fenced: true, ..registered() };
     let broker_epoch = records::epoch_of(OTHER_NODE) + 1;
@@ -247,6 +247,9 @@ async fn a_verification_ends_when_its_coordinator_is_fenced_or_replaced() {
             pending
         };
         let (errors, _pending) = tokio::join!(verify, fail);
-        assert_eq!(errors.expect("the wait ends")[&partitions[0]], ErrorCode::NETWORK_EXCEPTION);
+        assert_eq!(
+            errors.expect("verification should complete")[&partitions[0]],
+            ErrorCode::NETWORK_EXCEPTION
+        );
     }
 }

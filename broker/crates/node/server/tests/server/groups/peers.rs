@@ -47,7 +47,7 @@ impl Requests {
     pub(super) async fn next(&mut self) -> Received {
         // Less than the timeout of requests between brokers.
         let next = tokio::time::timeout(Duration::from_secs(20), self.0.recv());
-        next.await.expect("a request arrives").expect("the broker runs")
+        next.await.expect("request should arrive").expect("broker should be running")
     }
 }
 
@@ -55,18 +55,18 @@ impl Received {
     pub(super) fn request<R: Request>(&self) -> R {
         let (header, mut body) = self.open();
         assert_eq!(header.api_key, R::KEY);
-        R::decode(&mut body, header.api_version).expect("a request")
+        R::decode(&mut body, header.api_version).expect("request should be readable")
     }
 
     pub(super) fn respond(self, response: &impl Message) {
         let (RequestHeader { api_key, api_version, correlation_id, .. }, _) = self.open();
         let frame = encode_response(api_key, api_version, correlation_id, response);
-        let _ = self.response.send(frame.expect("encodable"));
+        let _ = self.response.send(frame.expect("message should encode"));
     }
 
     fn open(&self) -> (RequestHeader, Decoder) {
         let mut decoder = Decoder::new(self.frame.clone());
-        (RequestHeader::decode(&mut decoder).expect("a header"), decoder)
+        (RequestHeader::decode(&mut decoder).expect("header should decode"), decoder)
     }
 }
 
@@ -82,8 +82,8 @@ impl Dialer for Peers {
 /// Serves one request at a time, so that responses are in order.
 async fn serve(mut client: DuplexStream, to: i32, test: mpsc::UnboundedSender<Received>) {
     while let Ok(size) = client.read_i32().await {
-        let mut frame = vec![0; usize::try_from(size).expect("a length")];
-        client.read_exact(&mut frame).await.expect("a complete request");
+        let mut frame = vec![0; usize::try_from(size).expect("length should be non-negative")];
+        client.read_exact(&mut frame).await.expect("request should be readable");
         let (response, responded) = oneshot::channel();
         let received = Received { to, frame: frame.into(), response };
         if received.open().0.api_key == ApiKey::ApiVersions {

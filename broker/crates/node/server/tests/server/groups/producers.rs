@@ -178,7 +178,7 @@ async fn stable(broker: &Broker) -> i64 {
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    panic!("a transaction stays open");
+    panic!("transaction is still open");
 }
 
 pub(super) async fn add_partition(broker: &Broker, producer: Producer, topic: &str) -> ErrorCode {
@@ -205,11 +205,11 @@ pub(super) async fn ended(broker: &Broker) -> String {
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    panic!("the transaction is never complete");
+    panic!("transaction did not complete");
 }
 
 #[tokio::test]
-async fn a_transactional_id_has_a_coordinator() {
+async fn finds_transaction_coordinator() {
     let broker = start().await;
     let request = FindCoordinatorRequest {
         key_type: 1,
@@ -256,7 +256,7 @@ async fn timestamp_lookup_hides_open_transaction() {
 }
 
 #[tokio::test]
-async fn an_old_client_has_to_add_a_partition_first() {
+async fn old_client_must_add_partition_first() {
     let broker = start().await;
     let producer = init(&broker).await;
     assert_eq!(produce(&broker, V1, producer, 0).await, ErrorCode::INVALID_TXN_STATE);
@@ -278,7 +278,7 @@ async fn rejects_adding_offsets_topic_directly() {
 }
 
 #[tokio::test]
-async fn a_new_producer_fences_the_one_before() {
+async fn new_producer_fences_previous_producer() {
     let broker = start().await;
     let first = init(&broker).await;
     assert_eq!(produce(&broker, V2, first, 0).await, ErrorCode::NONE);
@@ -294,20 +294,20 @@ async fn a_new_producer_fences_the_one_before() {
 }
 
 #[tokio::test]
-async fn a_committed_transaction_is_completed_by_the_next_process() {
+async fn completes_committed_transaction_after_restart() {
     let broker = start().await;
     let producer = init(&broker).await;
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
     end(&broker, V2, producer, COMMIT).await.unwrap();
     let broker = broker.crash_and_restart().await;
-    let again = with_retries(async || end(&broker, V2, producer, COMMIT).await).await;
-    assert_eq!(again, Ok(Producer { epoch: producer.epoch + 1, ..producer }));
+    let retry_result = with_retries(async || end(&broker, V2, producer, COMMIT).await).await;
+    assert_eq!(retry_result, Ok(Producer { epoch: producer.epoch + 1, ..producer }));
     assert_eq!(ended(&broker).await, "CompleteCommit");
     assert_eq!(end_offset(&broker, 1).await, end_offset(&broker, 0).await);
 }
 
 #[tokio::test]
-async fn a_transaction_that_takes_too_long_is_aborted() {
+async fn aborts_timed_out_transaction() {
     let broker = start().await;
     let producer = with_retries(async || init_once(&broker, 100).await).await.unwrap();
     assert_eq!(produce(&broker, V2, producer, 0).await, ErrorCode::NONE);
@@ -408,7 +408,7 @@ async fn replaced_coordinator_returns_not_coordinator() {
 
 /// CVE-2018-17196: omitting the transactional ID must not bypass its authorization.
 #[tokio::test]
-async fn records_of_a_transaction_need_its_id() {
+async fn transactional_produce_requires_transactional_id() {
     let broker = start().await;
     let producer = init(&broker).await;
     let request =
@@ -451,7 +451,7 @@ async fn listed(broker: &Broker, pattern: &str) -> Result<usize, ErrorCode> {
 }
 
 #[tokio::test]
-async fn transactional_ids_are_listed_by_a_pattern_that_is_not_too_large() {
+async fn lists_transactions_by_size_limited_pattern() {
     let broker = start().await;
     init(&broker).await;
     for (pattern, count) in [("", 1), ("pay.*", 1), ("pay", 0)] {

@@ -67,7 +67,7 @@ async fn join(broker: &Broker) -> i32 {
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    panic!("the member gets no partitions");
+    panic!("member was not assigned partitions");
 }
 
 /// Returns the index, start offset and lag of each partition.
@@ -93,15 +93,15 @@ async fn alter(broker: &Broker, start_offset: i64) -> (ErrorCode, Vec<ErrorCode>
 }
 
 #[tokio::test]
-async fn a_member_gets_partitions_with_state_and_keeps_them_when_the_coordinator_restarts() {
+async fn initialized_assignment_survives_coordinator_restart() {
     let (broker, coordinator) = start(1).await;
     let epoch = join(&broker).await;
     assert_eq!(coordinator.states.lock().unwrap().len(), 2);
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
-    let again = heartbeat(&broker, epoch).await;
-    assert_eq!((again.error_code, again.member_epoch), (ErrorCode::NONE, epoch));
-    assert!(again.assignment.is_none(), "nothing has changed");
+    let next_response = heartbeat(&broker, epoch).await;
+    assert_eq!((next_response.error_code, next_response.member_epoch), (ErrorCode::NONE, epoch));
+    assert!(next_response.assignment.is_none(), "nothing has changed");
     let request = ShareGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..ShareGroupDescribeRequest::default()
@@ -115,7 +115,7 @@ async fn a_member_gets_partitions_with_state_and_keeps_them_when_the_coordinator
 }
 
 #[tokio::test]
-async fn offsets_are_changed_and_deleted_with_the_state() {
+async fn offsets_are_changed_and_deleted_with_state() {
     let log = Log::start();
     let (broker, coordinator) = start(1).await;
     join(&broker).await;
@@ -149,7 +149,7 @@ async fn offsets_are_changed_and_deleted_with_the_state() {
 }
 
 #[tokio::test]
-async fn a_deleted_group_leaves_no_state() {
+async fn deleted_group_leaves_no_state() {
     let (broker, coordinator) = start(1).await;
     join(&broker).await;
     assert_eq!(heartbeat(&broker, -1).await.error_code, ErrorCode::NONE);

@@ -41,17 +41,17 @@ impl Dialer for ShareCoordinator {
 
 async fn serve(mut client: DuplexStream, states: States) {
     while let Ok(size) = client.read_i32().await {
-        let mut frame = vec![0; usize::try_from(size).expect("a length")];
-        client.read_exact(&mut frame).await.expect("a complete request");
+        let mut frame = vec![0; usize::try_from(size).expect("length should be non-negative")];
+        client.read_exact(&mut frame).await.expect("request should be readable");
         let mut decoder = Decoder::new(frame.into());
-        let header = RequestHeader::decode(&mut decoder).expect("a header");
+        let header = RequestHeader::decode(&mut decoder).expect("header should decode");
         let response = handle(&header, &mut decoder, &states);
-        client.write_all(&response.bytes).await.expect("the client reads");
+        client.write_all(&response.bytes).await.expect("connection should be open");
     }
 }
 
 fn handle(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame {
-    let mut states = states.lock().expect("lock not poisoned");
+    let mut states = states.lock().expect("lock should not be poisoned");
     match header.api_key {
         ApiKey::ApiVersions => respond(header, &versions()),
         ApiKey::InitializeShareGroupState => {
@@ -67,12 +67,13 @@ fn handle(header: &RequestHeader, body: &mut Decoder, states: &States) -> Frame 
 }
 
 fn read<R: Request>(header: &RequestHeader, body: &mut Decoder) -> R {
-    R::decode(body, header.api_version).expect("a request")
+    R::decode(body, header.api_version).expect("request should be readable")
 }
 
 fn respond(header: &RequestHeader, response: &impl Message) -> Frame {
     let RequestHeader { api_key, api_version, correlation_id, .. } = header;
-    encode_response(*api_key, *api_version, *correlation_id, response).expect("encodable")
+    encode_response(*api_key, *api_version, *correlation_id, response)
+        .expect("message should encode")
 }
 
 fn versions() -> ApiVersionsResponse {

@@ -33,7 +33,7 @@ use super::producers::{
 use crate::support::records;
 
 const STATE_ID: Uuid = Uuid([6; 16]);
-/// Resource type of groups.
+/// The group resource type.
 const GROUPS: i8 = 32;
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
@@ -237,7 +237,7 @@ async fn await_metric(broker: &Broker, expected: &str) {
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("the metrics do not have {expected}");
+    panic!("missing metric {expected}");
 }
 
 #[tokio::test]
@@ -278,7 +278,7 @@ async fn full_response_does_not_wait_for_min_bytes() {
     let greedy = ShareFetchRequest { min_bytes: 2 << 20, ..request("a", 0, &[]) };
     let response = broker.call(newest::<ShareFetchRequest>(), &greedy);
     let response = tokio::time::timeout(Duration::from_secs(30), response).await;
-    let response = response.expect("no need to wait for a minute");
+    let response = response.expect("response should arrive before the timeout");
     assert_eq!(acquired(&response.responses[0].partitions[0]), [(0, 59_999, 1)]);
 }
 
@@ -344,7 +344,7 @@ async fn limits_partitions_with_records_per_response() {
 }
 
 #[tokio::test]
-async fn a_fetch_ends_with_the_first_loaded_partitions_that_reach_min_bytes() {
+async fn completes_fetch_once_loaded_partitions_reach_min_bytes() {
     // Each partition has one batch of between 1,000 and 2,000 bytes.
     for (min_bytes, expected) in [(1, 1), (2_000, 2)] {
         let broker = start().await;
@@ -436,7 +436,7 @@ async fn evicts_unloadable_partition_when_last_member_leaves() {
 }
 
 #[tokio::test]
-async fn an_unknown_partition_does_not_end_the_wait_of_a_member() {
+async fn unknown_partition_does_not_complete_delayed_share_fetch() {
     let broker = start().await;
     let mut request = request("a", 0, &[]);
     let unknown = FetchPartition { partition_index: 9, acknowledgement_batches: Vec::new() };

@@ -18,10 +18,10 @@ use super::client::{GROUP, newest, wait_until_loaded};
 use crate::support::records;
 
 const CHANGELOG: &str = "app-counts-changelog";
-/// Resource type of groups.
+/// The group resource type.
 const GROUPS: i8 = 32;
 
-/// A broker with this level of `streams.version`, whose group assigns at once.
+/// A broker with this level of `streams.version`, with no assignment delay.
 async fn start(feature_level: i16) -> Broker {
     ready(Broker::start().await, feature_level).await
 }
@@ -82,14 +82,21 @@ async fn heartbeat(
 }
 
 #[tokio::test]
-async fn an_application_gets_its_internal_topic_and_its_tasks() {
+async fn creates_internal_topic_and_assigns_tasks() {
     let broker = start(1).await;
     let joined = heartbeat(&broker, &first(TOPIC)).await;
     assert_eq!(joined.error_code, ErrorCode::NONE, "{:?}", joined.error_message);
-    let status = joined.status.expect("a status");
+    let status = joined.status.expect("status should be present");
     assert!(status[0].status_detail.contains(CHANGELOG), "{status:?}");
-    let changelog =
-        broker.node.cluster.image.load().topics.by_name(CHANGELOG).expect("created").clone();
+    let changelog = broker
+        .node
+        .cluster
+        .image
+        .load()
+        .topics
+        .by_name(CHANGELOG)
+        .expect("topic should exist")
+        .clone();
     assert_eq!(changelog.partitions.len(), 2);
     let assigned = heartbeat(&broker, &next(joined.member_epoch)).await;
     assert_eq!(assigned.status, Some(Vec::new()));
@@ -97,16 +104,16 @@ async fn an_application_gets_its_internal_topic_and_its_tasks() {
     assert_eq!(assigned.active_tasks, Some(vec![all]));
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
-    let again = heartbeat(&broker, &next(assigned.member_epoch)).await;
-    assert_eq!((again.error_code, again.active_tasks), (ErrorCode::NONE, None));
+    let next_response = heartbeat(&broker, &next(assigned.member_epoch)).await;
+    assert_eq!((next_response.error_code, next_response.active_tasks), (ErrorCode::NONE, None));
     let request = StreamsGroupDescribeRequest {
         group_ids: vec![GROUP.into(), "ghost".into()],
         ..StreamsGroupDescribeRequest::default()
     };
     let described = broker.call(newest::<StreamsGroupDescribeRequest>(), &request).await.groups;
     assert_eq!(described[0].group_state, "Stable");
-    let topology = described[0].topology.as_ref().expect("a topology");
-    let subtopologies = topology.subtopologies.as_ref().expect("at least one");
+    let topology = described[0].topology.as_ref().expect("topology should be present");
+    let subtopologies = topology.subtopologies.as_ref().expect("subtopologies should be present");
     assert_eq!(subtopologies[0].state_changelog_topics[0].partitions, 2);
     assert_eq!(described[1].error_code, ErrorCode::GROUP_ID_NOT_FOUND);
 }
@@ -115,7 +122,7 @@ async fn an_application_gets_its_internal_topic_and_its_tasks() {
 async fn backs_off_after_failed_internal_topic_creation() {
     let broker = start(1).await;
     let mut request = first(TOPIC);
-    let topology = request.topology.as_mut().expect("a topology");
+    let topology = request.topology.as_mut().expect("topology should be present");
     topology.subtopologies[0].state_changelog_topics[0].replication_factor = 3;
     let joined = heartbeat(&broker, &request).await;
     // A retry would succeed with a third broker.
@@ -124,7 +131,7 @@ async fn backs_off_after_failed_internal_topic_creation() {
     broker.apply(vec![third.into()]).await;
     let epoch = joined.member_epoch;
     for response in [joined, heartbeat(&broker, &next(epoch)).await] {
-        let status = response.status.expect("a status");
+        let status = response.status.expect("status should be present");
         let detail = &status[0].status_detail;
         assert!(detail.contains(&format!("Creation failed: {CHANGELOG} (")), "{detail}");
     }
@@ -132,7 +139,7 @@ async fn backs_off_after_failed_internal_topic_creation() {
 }
 
 #[tokio::test]
-async fn an_application_gets_internal_topics_only_if_its_user_may_create_them() {
+async fn internal_topics_require_create_permission() {
     let broker = ready(Broker::with_acls().await, 1).await;
     let acls = [
         records::grant(1, Operation::Read, ResourceType::Group, GROUP),
@@ -142,7 +149,7 @@ async fn an_application_gets_internal_topics_only_if_its_user_may_create_them() 
     broker.apply(acls.map(MetadataRecord::from).into()).await;
     let exists = || broker.node.cluster.image.load().topics.by_name(CHANGELOG).is_some();
     let joined = heartbeat(&broker, &first(TOPIC)).await;
-    let status = joined.status.expect("a status");
+    let status = joined.status.expect("status should be present");
     let rejection = format!("Unauthorized to CREATE on topics {CHANGELOG}.");
     assert!(status[0].status_detail.contains(&rejection), "{status:?}");
     assert!(!exists());
@@ -170,14 +177,14 @@ async fn internal_topics_use_mutation_quota() {
     let broker = start(1).await;
     broker.apply(vec![creation_quota(true)]).await;
     let mut request = first(TOPIC);
-    let topology = request.topology.as_mut().expect("a topology");
+    let topology = request.topology.as_mut().expect("topology should be present");
     let second = TopicInfo { name: SECOND.into(), ..TopicInfo::default() };
     topology.subtopologies[0].state_changelog_topics.push(second);
     let joined = heartbeat(&broker, &request).await;
     let exists = |topic: &str| broker.node.cluster.image.load().topics.by_name(topic).is_some();
     assert!(exists(CHANGELOG), "the quota was unused");
     assert!(!exists(SECOND));
-    let status = joined.status.expect("a status");
+    let status = joined.status.expect("status should be present");
     let rejection = format!("Creation failed: {SECOND} (the client exceeds its quota ");
     assert!(status[0].status_detail.contains(&rejection), "{status:?}");
     broker.apply(vec![creation_quota(false)]).await;
@@ -191,7 +198,7 @@ async fn rejects_reserved_and_invalid_topic_names() {
     for topic in ["__consumer_offsets", "no/name"] {
         let rejected = heartbeat(&broker, &first(topic)).await;
         assert_eq!(rejected.error_code, ErrorCode::STREAMS_INVALID_TOPOLOGY);
-        assert!(rejected.error_message.expect("the reason").contains(topic));
+        assert!(rejected.error_message.expect("error message should be present").contains(topic));
     }
 }
 

@@ -129,9 +129,9 @@ async fn migrated_with(
     append(&broker, offset(9));
     broker.apply(topic).await;
     let partition = replica(&broker).key.partition;
-    let kept =
+    let state_replica =
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
-    append_to(&broker, &kept, state(partition));
+    append_to(&broker, &state_replica, state(partition));
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
     broker
@@ -146,7 +146,7 @@ async fn ended(broker: &Broker) {
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    panic!("the transaction stays open");
+    panic!("transaction is still open");
 }
 
 /// The state of the transactional id, once it is complete.
@@ -159,11 +159,11 @@ async fn completed(broker: &Broker) -> String {
             None => tokio::time::sleep(Duration::from_millis(2)).await,
         }
     }
-    panic!("the transaction is never complete");
+    panic!("transaction did not complete");
 }
 
 #[tokio::test]
-async fn a_decided_transaction_is_completed_with_its_offsets() {
+async fn completes_prepared_transaction_with_offsets() {
     let broker = migrated(|partition| state(PREPARE_COMMIT, 0, 0, partition)).await;
     ended(&broker).await;
     let found = fetch_response(&broker, GROUP, false).await;
@@ -174,7 +174,7 @@ async fn a_decided_transaction_is_completed_with_its_offsets() {
 }
 
 #[tokio::test]
-async fn an_open_transaction_is_aborted_after_its_own_timeout() {
+async fn aborts_open_transaction_after_its_timeout() {
     let now_ms = SystemClock::default().wall_ms();
     let broker = migrated(|partition| state(ONGOING, 500, now_ms, partition)).await;
     ended(&broker).await;
@@ -252,9 +252,9 @@ async fn writes_markers_once_after_min_isr_is_restored() {
     broker.apply(under_min_isr_topic()).await;
     broker.apply(min_in_sync("1")).await;
     listed(&broker).await;
-    let kept =
+    let state_replica =
         broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
-    append_to(&broker, &kept, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
+    append_to(&broker, &state_replica, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
     broker.apply(min_in_sync("2")).await;
     elect_again(&broker).await;
     listed(&broker).await;
@@ -297,7 +297,7 @@ async fn aborts_hanging_transaction_after_max_timeout() {
 
 /// The transaction has no timeout and awaits an external decision.
 #[tokio::test]
-async fn a_transaction_that_its_coordinator_knows_stays_open() {
+async fn does_not_abort_transaction_tracked_by_coordinator() {
     let broker = migrated(|partition| state(ONGOING, i32::MAX, 0, partition)).await;
     assert!(stays_open(&broker, &OVERDUE).await);
 }

@@ -95,7 +95,7 @@ impl Cluster {
     /// Stops the broker's fetches and ISR updates, as if its process were suspended.
     pub(super) async fn suspend(&self, id: i32) {
         let handle = self.running(id).replication.lock().unwrap().take();
-        let handle = handle.expect("it runs");
+        let handle = handle.expect("task should be running");
         handle.abort();
         let _ = handle.await;
     }

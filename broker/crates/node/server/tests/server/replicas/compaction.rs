@@ -82,7 +82,7 @@ fn has_record(cluster: &Cluster, id: i32, offset: i64) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn tombstones_and_markers_stay_until_an_absent_replica_has_applied_them() {
+async fn retains_tombstones_and_markers_for_offline_replica() {
     let settings = [("replica.fetch.wait.max.ms", "10")];
     let cluster = Cluster::start_with(&COMPACTED, &settings).await;
     let (all, present) = ([0, 1, 2], [0, 1]);

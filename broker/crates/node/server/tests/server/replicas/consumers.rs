@@ -51,7 +51,7 @@ fn batches(data: &PartitionData) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_consumer_is_sent_to_its_rack_and_served_there() {
+async fn redirects_consumer_to_same_rack_replica() {
     let cluster = Cluster::start_with(&[], RACKS).await;
     for _ in 0..3 {
         cluster.produce(0, -1, batch(b"near")).await;

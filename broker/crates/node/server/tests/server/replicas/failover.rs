@@ -43,7 +43,7 @@ async fn empty_leader_epochs_do_not_block_replication() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_retry_at_the_new_leader_is_recognised() {
+async fn new_leader_deduplicates_retry() {
     let cluster = Cluster::start(&[]).await;
     let producer = |sequence| BatchOptions {
         producer: ProducerFields { id: 7, epoch: 0, base_sequence: sequence },
@@ -54,8 +54,8 @@ async fn a_retry_at_the_new_leader_is_recognised() {
         assert_eq!(response.base_offset, i64::from(sequence));
     }
     cluster.elect(2, &[0, 1, 2]).await;
-    let again = cluster.produce(2, -1, batch_with(producer(2), b"once")).await;
-    assert_eq!((again.error_code, again.base_offset), (ErrorCode::NONE, 2));
+    let retry_response = cluster.produce(2, -1, batch_with(producer(2), b"once")).await;
+    assert_eq!((retry_response.error_code, retry_response.base_offset), (ErrorCode::NONE, 2));
     let next = cluster.produce(2, -1, batch_with(producer(3), b"once")).await;
     assert_eq!((next.error_code, next.base_offset), (ErrorCode::NONE, 3));
     let gap = cluster.produce(2, -1, batch_with(producer(9), b"gap")).await;

@@ -30,7 +30,7 @@ async fn acks_all_records_reach_every_replica() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_the_leader_takes_records() {
+async fn only_leader_accepts_produce() {
     let cluster = Cluster::start(&[]).await;
     let rejected = cluster.produce(1, -1, batch(b"stray")).await;
     assert_eq!(rejected.error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -80,7 +80,7 @@ async fn resumed_follower_catches_up_and_rejoins_isr() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_bytes_of_a_reassignment_are_counted_on_either_side() {
+async fn counts_reassignment_bytes_in_and_out() {
     let cluster = Cluster::start(&[]).await;
     cluster.suspend(2).await;
     let adding = PartitionChangeRecord {
@@ -174,7 +174,7 @@ async fn catching_up_is_throttled_on_either_side() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_changed_follower_throttle_releases_the_partitions_that_it_holds() {
+async fn follower_throttle_change_resumes_throttled_partitions() {
     const REPLICAS: &str = "follower.replication.throttled.replicas";
     for rate in [Some(i64::MAX), Some(1 << 20), None] {
         let small = [("replica.fetch.max.bytes", "6000")];
@@ -189,7 +189,7 @@ async fn a_changed_follower_throttle_releases_the_partitions_that_it_holds() {
         let throttles = &cluster.node(2).replicas.throttles;
         throttles.set_rates(i64::MAX, 1);
         cluster.resume(2);
-        cluster.until("held", |_| throttles.follower_wait_ms() > 3_600_000).await;
+        cluster.until("throttled", |_| throttles.follower_wait_ms() > 3_600_000).await;
         assert_eq!(cluster.replica(2).log.end_offset(), 1);
         match rate {
             Some(rate) => throttles.set_rates(i64::MAX, rate),
@@ -227,7 +227,7 @@ async fn narrow_link(to: u16, piece_bytes: usize, pause: Duration) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_catches_up_although_a_response_takes_longer_than_the_timeout() {
+async fn follower_catches_up_when_transfer_exceeds_timeout() {
     let settings = [("replica.socket.timeout.ms", "600"), ("replica.fetch.wait.max.ms", "10")];
     let cluster = Cluster::start_with(&[], &settings).await;
     for id in [1, 2] {
@@ -271,7 +271,7 @@ async fn throttled_follower_joining_isr_does_not_delay_produce() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_number_of_fetchers_changes_while_they_fetch() {
+async fn resizes_fetcher_pool_while_fetching() {
     let cluster = Cluster::start(&[("min.insync.replicas", "2")]).await;
     for n in 0..60_u8 {
         for id in [1, 2] {
@@ -292,7 +292,7 @@ async fn the_number_of_fetchers_changes_while_they_fetch() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_truncation_spares_records_that_were_acknowledged_since() {
+async fn late_truncation_keeps_acknowledged_records() {
     let cluster = Cluster::start(&[]).await;
     cluster.produce(0, -1, batch(b"before")).await;
     let (follower, node) = (cluster.replica(2), cluster.node(2));

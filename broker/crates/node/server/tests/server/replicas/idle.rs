@@ -15,7 +15,7 @@ use super::followers::delete;
 /// Followers fetch often, so that their partitions are soon idle.
 const SHORT_FETCH_WAIT: &[(&str, &str)] = &[("replica.fetch.wait.max.ms", "20")];
 
-/// A fetch session of the one partition, on a connection of its own.
+/// A single-partition fetch session on a dedicated connection.
 struct Reader<'a> {
     cluster: &'a Cluster,
     broker: i32,
@@ -62,7 +62,7 @@ impl<'a> Reader<'a> {
             cluster.until("the fetch waits", waits).await;
             change.await;
         };
-        tokio::join!(self.fetch(i32::MAX), change).0.expect("the partition is in the response")
+        tokio::join!(self.fetch(i32::MAX), change).0.expect("response should include the partition")
     }
 }
 
@@ -88,7 +88,7 @@ fn bytes(data: &PartitionData) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_for_an_idle_partition_ends_the_wait_at_leaders_and_followers() {
+async fn append_to_idle_partition_completes_delayed_fetches() {
     for broker in [0, 1] {
         let cluster = idle_cluster().await;
         let mut consumer = Reader::idle(&cluster, broker, -1, 1).await;
@@ -153,7 +153,7 @@ async fn leader_change_wakes_idle_reader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_was_taken_out_of_the_isr_of_an_idle_partition_joins_again() {
+async fn follower_rejoins_isr_of_idle_partition() {
     let cluster = idle_cluster().await;
     let isr = Some(vec![0, 1]);
     let without =
@@ -164,7 +164,7 @@ async fn a_follower_that_was_taken_out_of_the_isr_of_an_idle_partition_joins_aga
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
+async fn idle_partition_fetches_count_as_follower_activity() {
     let cluster = idle_cluster().await;
     cluster.suspend(2).await;
     let mut follower = Reader::idle(&cluster, 0, 2, 1).await;
@@ -179,7 +179,7 @@ async fn a_follower_is_not_silent_while_it_fetches_an_idle_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_stops_fetching_an_idle_partition_when_its_directory_fails() {
+async fn follower_stops_fetching_idle_partition_when_its_directory_fails() {
     let cluster = Cluster::start_with(&[], SHORT_FETCH_WAIT).await;
     cluster.produce(0, -1, batch(b"first")).await;
     cluster.until("it is idle", |cluster| idle_partitions(cluster, 0) == 2).await;

@@ -19,7 +19,7 @@ struct DenyAll {
 
 impl DenyAll {
     fn deny(&self, operation: Operation, resource_type: ResourceType) -> bool {
-        self.checks.lock().expect("lock not poisoned").insert((operation, resource_type));
+        self.checks.lock().expect("lock should not be poisoned").insert((operation, resource_type));
         false
     }
 }
@@ -378,7 +378,9 @@ async fn every_api_denies_like_apache_kafka() {
                     Denial::Omitted | Denial::Open => is_none,
                 };
                 assert!(is_denied, "{key} {version}, {role:?}, {expected:?}: {response}");
-                let checked = std::mem::take(&mut *authorizer.checks.lock().expect("locked"));
+                let checked = std::mem::take(
+                    &mut *authorizer.checks.lock().expect("lock should not be poisoned"),
+                );
                 let permissions = permissions(key, version, role).iter().copied().collect();
                 assert_eq!(checked, permissions, "{key} {version}, {role:?}");
                 checks += 1;
@@ -393,7 +395,8 @@ async fn every_api_denies_like_apache_kafka() {
 async fn acl_apis_return_security_disabled_without_authorizer() {
     let broker = Broker::start(|_| {}).await;
     for key in [ApiKey::DescribeAcls, ApiKey::CreateAcls, ApiKey::DeleteAcls] {
-        let route = ROUTES.iter().find(|route| route.key() == key).expect("it is served");
+        let route =
+            ROUTES.iter().find(|route| route.key() == key).expect("request should be accepted");
         for version in route.versions().iter() {
             let response = broker.sample_response(ListenerRole::Broker, key, version).await;
             let (top_level, inner) = codes(&response);

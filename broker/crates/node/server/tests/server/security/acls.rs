@@ -43,7 +43,7 @@ fn grant(
             host: host.to_owned(),
             ..records::grant(id, operation, resource_type, "*")
         };
-        delta.replay(&MetadataRecord::from(entry)).expect("a new entry");
+        delta.replay(&MetadataRecord::from(entry)).expect("record should replay");
     }
     delta.finish(Provenance::default()).0.acls
 }

@@ -27,8 +27,10 @@ fn audited(log: &Log, message: &str) -> Vec<String> {
 
 async fn guess(fixture: &SaslFixture) {
     let client = fixture.connect();
-    let (response, _) =
-        client.authenticate(Mechanism::Plain, "alice", "a guess").await.expect("a response");
+    let (response, _) = client
+        .authenticate(Mechanism::Plain, "alice", "a guess")
+        .await
+        .expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
 
@@ -64,7 +66,7 @@ async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
     client.shutdown().await.unwrap();
     let mut rest = Vec::new();
     let hung_up = client.read_to_end(&mut rest);
-    timeout(TIMEOUT, hung_up).await.expect("the broker disconnects").unwrap();
+    timeout(TIMEOUT, hung_up).await.expect("broker should disconnect").unwrap();
     drop(client);
     let ended = async {
         while node.connections.admission.connections() > 0 {
@@ -75,7 +77,7 @@ async fn send(node: &Node, address: SocketAddr, bytes: &[u8]) {
 }
 
 #[tokio::test]
-async fn a_client_without_tls_is_audited_and_a_probe_is_not() {
+async fn audits_plaintext_client_but_not_probe() {
     let log = Log::start();
     let node = Arc::new(Node::new(parts()));
     let stop = watch::Sender::new(false);

@@ -51,9 +51,9 @@ impl Broker {
         change: impl FnOnce(&mut Node),
     ) -> Self {
         let (disk, path) = (SimDisk::new(1), Path::new("/data"));
-        disk.create_dir(path).expect("a new directory");
+        disk.create_dir(path).expect("directory should be created");
         let dir = LogDir::open(Arc::new(disk), path, DIR_ID, 1);
-        let dirs = vec![Arc::new(dir.expect("the directory opens"))];
+        let dirs = vec![Arc::new(dir.expect("log directory should open"))];
         let mut node = Node::new(NodeParts { dirs, dialer: Arc::new(RefusingDialer), ..parts() });
         change(&mut node);
         let quorum = Quorum::start().await;
@@ -109,12 +109,12 @@ impl Broker {
         frame: Frame,
     ) -> (CompletedRequest, R::Response) {
         let session = self.connect("PLAINTEXT", role);
-        let pending = session.start(frame.bytes.slice(4..)).expect("it is served");
-        let handled = pending.await.expect("handled");
-        let outgoing = handled.outgoing.as_ref().expect("a response");
+        let pending = session.start(frame.bytes.slice(4..)).expect("request should be accepted");
+        let handled = pending.await.expect("request should be handled");
+        let outgoing = handled.outgoing.as_ref().expect("broker should respond");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-        let response = R::Response::decode(&mut decoder, version).expect("decodable");
+        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+        let response = R::Response::decode(&mut decoder, version).expect("message should decode");
         (handled, response)
     }
 

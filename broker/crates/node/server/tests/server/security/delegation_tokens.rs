@@ -35,14 +35,14 @@ impl Grants {
         let owned = |(principal, operation, name): &(&str, Operation, &str)| {
             ((*principal).to_owned(), *operation, (*name).to_owned())
         };
-        *self.0.lock().expect("lock not poisoned") = grants.iter().map(owned).collect();
+        *self.0.lock().expect("lock should not be poisoned") = grants.iter().map(owned).collect();
     }
 }
 
 impl Authorizer for Grants {
     fn allows(&self, by: Requester<'_>, operation: Operation, resource: Resource<'_>) -> bool {
         let checked = (by.principal.to_string(), operation, resource.name().to_owned());
-        self.0.lock().expect("lock not poisoned").contains(&checked)
+        self.0.lock().expect("lock should not be poisoned").contains(&checked)
     }
 
     fn allows_any(&self, _: Requester<'_>, _: Operation, _: ResourceType) -> bool {
@@ -69,7 +69,7 @@ async fn call<R: Request>(
     request: &R,
 ) -> R::Response {
     let connection = broker.connect_as(principal.clone(), "SSL", ListenerRole::Broker);
-    Client::of(connection).call(version, request).await.expect("a response").0
+    Client::of(connection).call(version, request).await.expect("broker should respond").0
 }
 
 fn token_for(owner: &str) -> CreateDelegationTokenRequest {
@@ -180,18 +180,30 @@ async fn tokens_are_disabled_without_secret_key() {
 async fn authenticate(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuthenticateResponse {
     let mechanism = ScramMechanism::Sha256;
     let handshake = SaslHandshakeRequest { mechanism: mechanism.name().to_owned() };
-    client.call(1, &handshake).await.expect("enabled");
+    client.call(1, &handshake).await.expect("mechanism should be enabled");
     let send = async |message: String| {
         let auth_bytes = SecretBytes(message.into());
-        client.call(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("a response").0
+        client
+            .call(2, &SaslAuthenticateRequest { auth_bytes })
+            .await
+            .expect("broker should respond")
+            .0
     };
     let bare = format!("n={id},r=client,tokenauth=true");
     let first = send(format!("n,,{bare}")).await;
-    let response = String::from_utf8(first.auth_bytes.0.to_vec()).expect("text");
+    let response =
+        String::from_utf8(first.auth_bytes.0.to_vec()).expect("response should be UTF-8");
     let mut values = response.split(',').map(|attribute| &attribute[2..]);
-    let (nonce, salt) = (values.next().expect("a nonce"), values.next().expect("a salt"));
-    let iterations = values.next().expect("steps").parse().expect("a number");
-    let salt = STANDARD.decode(salt).expect("base64");
+    let (nonce, salt) = (
+        values.next().expect("nonce should be present"),
+        values.next().expect("salt should be present"),
+    );
+    let iterations = values
+        .next()
+        .expect("iteration count should be present")
+        .parse()
+        .expect("value should be numeric");
+    let salt = STANDARD.decode(salt).expect("salt should be base64");
     let salted = mechanism.salted_password(&STANDARD.encode(&hmac.0), &salt, iterations);
     let sign = |key: &[u8], data: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), data);
     let key = sign(&salted, b"Client Key");
@@ -204,9 +216,12 @@ async fn authenticate(client: &Client, id: &str, hmac: &SecretBytes) -> SaslAuth
 
 async fn token_of_alice(fixture: &SaslFixture) -> CreateDelegationTokenResponse {
     let client = fixture.connect();
-    client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
+    client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("authentication should succeed");
     let request = CreateDelegationTokenRequest::default();
-    let (token, _) = client.call(3, &request).await.expect("a response");
+    let (token, _) = client.call(3, &request).await.expect("broker should respond");
     assert_eq!(token.error_code, ErrorCode::NONE);
     token
 }
@@ -220,13 +235,14 @@ async fn authenticates_as_token_owner_until_expiry() {
     let response = authenticate(&client, &token.token_id, &token.hmac).await;
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(response.session_lifetime_ms, DAY_MS - 1000);
-    client.work().await.expect("served");
-    let checked = std::mem::take(&mut *fixture.recorder.0.lock().expect("lock not poisoned"));
+    client.work().await.expect("request should be accepted");
+    let checked =
+        std::mem::take(&mut *fixture.recorder.0.lock().expect("lock should not be poisoned"));
     assert_eq!(checked.last().map(String::as_str), Some("User:alice"));
-    let (another, _) = client.call(3, &token_for("alice")).await.expect("a response");
+    let (another, _) = client.call(3, &token_for("alice")).await.expect("broker should respond");
     assert_eq!(another.error_code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
     fixture.clock.0.store(DAY_MS + 1, Ordering::Relaxed);
-    client.work().await.expect_err("the session has ended");
+    client.work().await.expect_err("session should have expired");
     let response = authenticate(&fixture.connect(), &token.token_id, &token.hmac).await;
     assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
 }
@@ -244,10 +260,13 @@ async fn rejects_invalid_and_expired_tokens() {
     // A user name is not a valid token ID.
     assert_eq!(rejected("alice", &token.hmac).await, wrong);
     let owner = fixture.connect();
-    owner.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
+    owner
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("authentication should succeed");
     let hmac = token.hmac.clone();
     let expiry = ExpireDelegationTokenRequest { hmac, expiry_time_period_ms: -1 };
-    let (response, _) = owner.call(2, &expiry).await.expect("a response");
+    let (response, _) = owner.call(2, &expiry).await.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(rejected(&token.token_id, &token.hmac).await, wrong);
 }

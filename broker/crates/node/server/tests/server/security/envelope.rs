@@ -81,7 +81,7 @@ fn broker(controller: &Broker, loses_first: bool) -> Arc<Node> {
         image: Arc::clone(&node.cluster.image),
         loses_next: AtomicBool::new(loses_first),
     };
-    node.cluster.controller.set(Arc::new(link)).expect("the first one");
+    node.cluster.controller.set(Arc::new(link)).expect("controller link should not be set yet");
     node
 }
 
@@ -118,7 +118,7 @@ impl ControllerLink for MockLink {
                 return ForwardOutcome::Unknown;
             }
             self.image.store(self.controller.cluster.image.load_full());
-            ForwardOutcome::Responded(response.response_data.expect("a response"))
+            ForwardOutcome::Responded(response.response_data.expect("broker should respond"))
         })
     }
 
@@ -153,15 +153,16 @@ async fn call<R: Request>(
         peer: SocketAddr::from((address, 4711)),
         ..connection(Principal::user(user), "PLAINTEXT", role)
     });
-    let handled = session.start(frame(version, request)).expect("it is served").await;
-    let outgoing = handled.expect("handled").outgoing.expect("a response");
+    let handled = session.start(frame(version, request)).expect("request should be accepted").await;
+    let outgoing =
+        handled.expect("request should be handled").outgoing.expect("broker should respond");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-    R::Response::decode(&mut decoder, version).expect("decodable")
+    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+    R::Response::decode(&mut decoder, version).expect("message should decode")
 }
 
 fn frame<R: Request>(version: i16, request: &R) -> Bytes {
-    let frame = encode_request(version, 5, Some("app"), request).expect("encodable");
+    let frame = encode_request(version, 5, Some("app"), request).expect("message should encode");
     frame.bytes.slice(4..)
 }
 
@@ -212,7 +213,7 @@ async fn forwarded_request_succeeds_despite_lost_response() {
 }
 
 #[tokio::test]
-async fn a_forwarded_request_is_charged_for_its_own_time_only() {
+async fn forwarded_request_is_charged_for_its_own_time_only() {
     let charges = Arc::new(RecordingQuotas::default());
     let controller = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
     let connection = connection(Principal::user("broker"), "CONTROLLER", ListenerRole::Controller);
@@ -221,7 +222,11 @@ async fn a_forwarded_request_is_charged_for_its_own_time_only() {
     let session = api::service(controller.node()).connect(connection);
     let started = Instant::now();
     let request = frame(0, &envelope(frame(VERSION, &creation("new"))));
-    session.start(request).expect("it is served").await.expect("handled");
+    session
+        .start(request)
+        .expect("request should be accepted")
+        .await
+        .expect("request should be handled");
     assert_eq!(charges.users(), ["ann"]);
     let time = charges.times()[0];
     assert!(!time.is_zero() && time <= started.elapsed(), "{time:?}");
@@ -236,7 +241,7 @@ fn envelope(request_data: Bytes) -> EnvelopeRequest {
     };
     EnvelopeRequest {
         request_data: SecretBytes(request_data),
-        request_principal: Some(principal.to_bytes().expect("encodable")),
+        request_principal: Some(principal.to_bytes().expect("message should encode")),
         client_host_address: Bytes::from_static(&[10, 0, 0, 9]),
     }
 }

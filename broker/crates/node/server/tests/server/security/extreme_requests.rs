@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::broker::{Broker, DIR_ID, NODE, TOPIC, TOPIC_ID};
 use crate::support::{TIMEOUT, records};
 
-/// Requests of each API in each version.
+/// Number of requests per API version.
 const REQUESTS: usize = 6;
 const SEED: u64 = 1;
 /// Timeout for fetches, whose generated wait time can be weeks.
@@ -70,7 +70,8 @@ async fn gets_response<R: Request + Debug>(
     version: i16,
     request: &R,
 ) -> bool {
-    let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
+    let frame =
+        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
     let session = broker.connect("PLAINTEXT", role);
     let Ok(pending) = session.start(frame.slice(4..)) else { return false };
     if matches!(R::KEY, ApiKey::Fetch | ApiKey::ShareFetch) {
@@ -95,8 +96,9 @@ fn metadata() -> Vec<MetadataRecord> {
 
 /// Returns the peak RSS of this process.
 fn peak_kib() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").expect("the state of the process");
+    let status =
+        std::fs::read_to_string("/proc/self/status").expect("process status should be readable");
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     let peak = peak.and_then(|peak| peak.trim().strip_suffix(" kB"));
-    peak.expect("a peak").parse().expect("a number")
+    peak.expect("peak memory should be reported").parse().expect("value should be numeric")
 }

@@ -42,7 +42,7 @@ fn entry(
 fn acls(entries: &[AccessControlEntryRecord]) -> AclsImage {
     let mut delta = Delta::new(&Image::default());
     for entry in entries {
-        delta.replay(&MetadataRecord::from(entry.clone())).expect("a new entry");
+        delta.replay(&MetadataRecord::from(entry.clone())).expect("record should replay");
     }
     delta.finish(Provenance::default()).0.acls
 }
@@ -55,13 +55,18 @@ fn authorizer(entries: &[AccessControlEntryRecord]) -> Arc<StandardAuthorizer> {
 }
 
 async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
-    let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
+    let frame =
+        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
     let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let handled = session.start(frame.slice(4..)).expect("served").await.expect("handled");
-    let outgoing = handled.outgoing.expect("a response");
+    let handled = session
+        .start(frame.slice(4..))
+        .expect("request should be accepted")
+        .await
+        .expect("request should be handled");
+    let outgoing = handled.outgoing.expect("broker should respond");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-    R::Response::decode(&mut decoder, version).expect("decodable")
+    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+    R::Response::decode(&mut decoder, version).expect("message should decode")
 }
 
 /// CVE-2018-1288: a follower's fetch reports to the leader what is replicated.

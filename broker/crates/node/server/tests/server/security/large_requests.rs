@@ -42,13 +42,15 @@ impl Authorizer for CountingAuthorizer {
 }
 
 async fn call<R: Request>(broker: &Broker, version: i16, request: &R) -> R::Response {
-    let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
+    let frame =
+        encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
     let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let pending = session.start(frame.slice(4..)).expect("it is served");
-    let outgoing = pending.await.expect("handled").outgoing.expect("a response");
+    let pending = session.start(frame.slice(4..)).expect("request should be accepted");
+    let outgoing =
+        pending.await.expect("request should be handled").outgoing.expect("broker should respond");
     let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-    R::Response::decode(&mut decoder, version).expect("decodable")
+    ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+    R::Response::decode(&mut decoder, version).expect("message should decode")
 }
 
 #[tokio::test]
@@ -94,8 +96,8 @@ async fn oversized_describe_request_closes_connection() {
     let broker = Broker::start(|_| {}).await;
     let groups = vec!["g".repeat(32_000); 530];
     let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
-    let frame = encode_request(5, 5, Some("app"), &request).expect("encodable").bytes;
+    let frame = encode_request(5, 5, Some("app"), &request).expect("message should encode").bytes;
     let session = broker.connect("PLAINTEXT", ListenerRole::Broker);
-    let pending = session.start(frame.slice(4..)).expect("it is served");
+    let pending = session.start(frame.slice(4..)).expect("request should be accepted");
     assert!(pending.await.is_err());
 }

@@ -27,7 +27,7 @@ impl Quotas for ThrottleAll {
 }
 
 #[tokio::test]
-async fn every_response_contains_the_throttle_time() {
+async fn every_response_contains_throttle_time() {
     let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     let mut throttled = 0;
     macro_rules! visit {
@@ -66,13 +66,14 @@ fn has_field<M: Message + Default>(version: i16) -> bool {
     let mut probe = M::default();
     probe.set_throttle_time_ms(7);
     let mut encoder = Encoder::new();
-    probe.encode(&mut encoder, version).expect("encodable");
-    let decoded = M::decode(&mut Decoder::new(encoder.into_bytes()), version).expect("decodable");
+    probe.encode(&mut encoder, version).expect("message should encode");
+    let decoded =
+        M::decode(&mut Decoder::new(encoder.into_bytes()), version).expect("message should decode");
     decoded.throttle_time_ms() == Some(7)
 }
 
 #[tokio::test]
-async fn the_time_for_a_follower_is_not_charged_to_its_next_request() {
+async fn follower_fetch_time_is_not_charged_to_next_request() {
     const WORK: Duration = Duration::from_millis(1);
     let charges = Arc::new(RecordingQuotas::default());
     let broker = Broker::start(|node| node.security.quotas = Arc::clone(&charges) as _).await;
@@ -112,17 +113,17 @@ async fn is_throttled_internally(broker: &Broker, frame: Frame) -> bool {
         is_internal: true,
         ..connection(Principal::user("ann"), "PLAINTEXT", ListenerRole::Broker)
     });
-    let response = session.start(frame.bytes.slice(4..)).expect("served").await;
-    !response.expect("a response").throttle.is_zero()
+    let response = session.start(frame.bytes.slice(4..)).expect("request should be accepted").await;
+    !response.expect("broker should respond").throttle.is_zero()
 }
 
 fn fetch_as(replica_id: i32) -> Frame {
     let request = FetchRequest { replica_id, ..FetchRequest::default() };
-    encode_request(13, 1, None, &request).expect("encodable")
+    encode_request(13, 1, None, &request).expect("message should encode")
 }
 
 #[tokio::test]
-async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
+async fn inter_broker_listener_exempts_only_broker_requests() {
     let broker = Broker::start(|node| node.security.quotas = Arc::new(ThrottleAll)).await;
     for (key, version) in INTER_BROKER_APIS {
         assert!(!is_throttled_internally(&broker, samples::frame(key, version)).await, "{key}");
@@ -137,7 +138,7 @@ async fn on_the_inter_broker_listener_only_requests_of_brokers_are_exempt() {
 }
 
 #[tokio::test]
-async fn a_client_without_cluster_action_cannot_pose_as_a_broker() {
+async fn acting_as_broker_requires_cluster_action() {
     let broker = Broker::start(|node| {
         node.security.quotas = Arc::new(ThrottleAll);
         let rules = AccessRules::new(SuperUsers::default(), false);

@@ -5,10 +5,10 @@ use barnabas_wire::{ApiKey, Frame, Request, encode_request};
 
 use super::broker::{TOPIC, TOPIC_ID};
 
-/// Resource type of topics.
+/// The topic resource type.
 const TOPICS: i8 = 2;
 
-/// The request of an API as a client sends it, in a version.
+/// Encodes a sample request for an API version.
 pub(super) fn frame(key: ApiKey, version: i16) -> Frame {
     data(key, version)
         .or_else(|| transactions(key, version))
@@ -22,7 +22,7 @@ pub(super) fn frame(key: ApiKey, version: i16) -> Frame {
 }
 
 fn encode<R: Request>(version: i16, request: &R) -> Option<Frame> {
-    Some(encode_request(version, 5, Some("app"), request).expect("encodable"))
+    Some(encode_request(version, 5, Some("app"), request).expect("message should encode"))
 }
 
 fn data(key: ApiKey, version: i16) -> Option<Frame> {
@@ -146,8 +146,8 @@ fn groups(key: ApiKey, version: i16) -> Option<Frame> {
             encode(version, &FindCoordinatorRequest { coordinator_keys, ..Default::default() })
         }
         ApiKey::SyncGroup => {
-            let named = Some("range".to_owned());
-            let (protocol_type, protocol_name) = (named.clone(), named);
+            let range_protocol = Some("range".to_owned());
+            let (protocol_type, protocol_name) = (range_protocol.clone(), range_protocol);
             let request = SyncGroupRequest { protocol_type, protocol_name, ..Default::default() };
             encode(version, &request)
         }
@@ -357,7 +357,7 @@ fn empty(key: ApiKey, version: i16) -> Frame {
         ($($request:ident)*) => {$(
             if key == <barnabas_wire::api::$request as Request>::KEY {
                 let request = barnabas_wire::api::$request::default();
-                return encode(version, &request).expect("a frame");
+                return encode(version, &request).expect("message should encode");
             }
         )*};
     }

@@ -87,7 +87,7 @@ pub(super) struct RecordingAuthorizer(pub(super) Mutex<Vec<String>>);
 
 impl Authorizer for RecordingAuthorizer {
     fn allows(&self, requester: Requester<'_>, _: Operation, _: Resource<'_>) -> bool {
-        self.0.lock().expect("lock not poisoned").push(requester.principal.to_string());
+        self.0.lock().expect("lock should not be poisoned").push(requester.principal.to_string());
         true
     }
 
@@ -112,8 +112,10 @@ pub(super) struct SaslFixture {
 impl SaslFixture {
     pub(super) async fn new(extra: &str) -> Self {
         let settings = Settings::parse(&format!("{CONFIG}{extra}"), Path::new("f"));
-        let config = BrokerConfig::new(settings.expect("well formed")).expect("valid");
-        TokenKeysReader::open(config.sasl.token_keys(), &Machine::real()).expect("keys, if any");
+        let config = BrokerConfig::new(settings.expect("test input should parse"))
+            .expect("config should be valid");
+        TokenKeysReader::open(config.sasl.token_keys(), &Machine::real())
+            .expect("token keys should load");
         let (clock, recorder) =
             (Arc::new(ManualClock::default()), Arc::new(RecordingAuthorizer::default()));
         let charges = Arc::new(RecordingQuotas::default());
@@ -141,7 +143,7 @@ impl SaslFixture {
 }
 
 fn credential(mechanism: ScramMechanism) -> MetadataRecord {
-    let steps = NonZeroU32::new(4096).expect("not zero");
+    let steps = NonZeroU32::new(4096).expect("iteration count should be non-zero");
     let credential = ScramCredential::new(mechanism, "pencil", b"salt", steps);
     MetadataRecord::UserScramCredential(UserScramCredentialRecord {
         name: "alice".to_owned(),
@@ -169,7 +171,7 @@ impl Client {
     ) -> Result<(R::Response, bool), BadRequest> {
         let frame = encode_request(version, 5, Some("app"), request)?.bytes.slice(4..);
         let (response, closes) = self.send(frame).await?;
-        let mut decoder = Decoder::new(response.expect("a response"));
+        let mut decoder = Decoder::new(response.expect("broker should respond"));
         ResponseHeader::decode(&mut decoder, R::KEY, version)?;
         Ok((R::Response::decode(&mut decoder, version)?, closes))
     }
@@ -218,14 +220,19 @@ async fn authenticates_with_each_mechanism() {
     let fixture = SaslFixture::new("").await;
     for mechanism in Mechanism::WITH_PASSWORD {
         let client = fixture.connect();
-        client.call(0, &ApiVersionsRequest::default()).await.expect("versions come first");
-        let (response, closes) =
-            client.authenticate(mechanism, "alice", "pencil").await.expect("authenticated");
+        client
+            .call(0, &ApiVersionsRequest::default())
+            .await
+            .expect("ApiVersions should be allowed before authentication");
+        let (response, closes) = client
+            .authenticate(mechanism, "alice", "pencil")
+            .await
+            .expect("authentication should succeed");
         assert_eq!((response.error_code, response.session_lifetime_ms), (ErrorCode::NONE, 0));
         assert!(!closes);
-        client.work().await.expect("served");
+        client.work().await.expect("request should be accepted");
         let principals =
-            std::mem::take(&mut *fixture.recorder.0.lock().expect("lock not poisoned"));
+            std::mem::take(&mut *fixture.recorder.0.lock().expect("lock should not be poisoned"));
         assert_eq!(principals.first().map(String::as_str), Some("User:alice"), "{mechanism}");
     }
 }
@@ -234,16 +241,22 @@ async fn authenticates_with_each_mechanism() {
 async fn authentication_is_not_charged_to_anonymous_quota() {
     let fixture = SaslFixture::new("").await;
     let client = fixture.connect();
-    client.call(0, &ApiVersionsRequest::default()).await.expect("versions come first");
-    client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
-    client.work().await.expect("served");
+    client
+        .call(0, &ApiVersionsRequest::default())
+        .await
+        .expect("ApiVersions should be allowed before authentication");
+    client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("authentication should succeed");
+    client.work().await.expect("request should be accepted");
     assert_eq!(fixture.charges.users(), ["alice"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn broker_authenticates_to_controller_with_scram() {
-    let settings = Settings::parse(BROKER, Path::new("f")).expect("well formed");
-    let broker = BrokerConfig::new(settings).expect("valid");
+    let settings = Settings::parse(BROKER, Path::new("f")).expect("test input should parse");
+    let broker = BrokerConfig::new(settings).expect("config should be valid");
     let login = broker.sasl.to_controllers.as_ref();
     let Some(Credentials::Fixed(login)) = login else {
         panic!("expected fixed credentials: {login:?}")
@@ -256,10 +269,11 @@ async fn broker_authenticates_to_controller_with_scram() {
     assert!(unauthenticated.call(0, &heartbeat).await.is_err());
     let (user, password) = (&login.user, login.password.reveal());
     let (response, _) =
-        client.authenticate(login.mechanism, user, password).await.expect("a response");
+        client.authenticate(login.mechanism, user, password).await.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::NONE);
-    client.call(0, &heartbeat).await.expect("served");
-    let principals = controller.recorder.0.lock().expect("lock not poisoned").first().cloned();
+    client.call(0, &heartbeat).await.expect("request should be accepted");
+    let principals =
+        controller.recorder.0.lock().expect("lock should not be poisoned").first().cloned();
     assert_eq!(principals.as_deref(), Some("User:alice"));
 }
 
@@ -271,8 +285,10 @@ async fn rejects_invalid_credentials_after_delay() {
         for (user, password) in [("alice", "pencils"), ("mallory", "pencil")] {
             let client = fixture.connect();
             let started = Instant::now();
-            let (response, closes) =
-                client.authenticate(mechanism, user, password).await.expect("a response");
+            let (response, closes) = client
+                .authenticate(mechanism, user, password)
+                .await
+                .expect("broker should respond");
             assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED);
             assert!(closes);
             assert_eq!(started.elapsed(), Duration::from_millis(300));
@@ -290,11 +306,11 @@ async fn rejects_invalid_credentials_after_delay() {
         };
         assert_eq!(messages, [Some(expected.clone()), Some(expected)]);
     }
-    assert!(fixture.recorder.0.lock().expect("lock not poisoned").is_empty());
+    assert!(fixture.recorder.0.lock().expect("lock should not be poisoned").is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wrong_first_message_gets_the_same_error_as_from_apache_kafka() {
+async fn invalid_first_message_error_matches_kafka() {
     let fixture = SaslFixture::new("").await;
     let (plain, scram) = (Mechanism::Plain, Mechanism::Scram(ScramMechanism::Sha512));
     let other_identity = "Authentication failed: Client requested an authorization id that is \
@@ -313,10 +329,10 @@ async fn a_wrong_first_message_gets_the_same_error_as_from_apache_kafka() {
         (scram, "", malformed),
     ] {
         let client = fixture.connect();
-        client.handshake(mechanism).await.expect("enabled");
+        client.handshake(mechanism).await.expect("mechanism should be enabled");
         let auth_bytes = SecretBytes(Bytes::from_static(message.as_bytes()));
         let result = client.call(2, &SaslAuthenticateRequest { auth_bytes }).await;
-        let (response, closes) = result.expect("a response");
+        let (response, closes) = result.expect("broker should respond");
         assert_eq!(response.error_code, ErrorCode::SASL_AUTHENTICATION_FAILED, "{message}");
         assert_eq!((response.error_message.as_deref(), closes), (Some(expected), true));
     }
@@ -327,17 +343,17 @@ async fn unexpected_request_aborts_authentication() {
     let fixture = SaslFixture::new("").await;
     let rejected = (ErrorCode::ILLEGAL_SASL_STATE, true);
     let client = fixture.connect();
-    client.handshake(Mechanism::Plain).await.expect("enabled");
+    client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (response, closes) = client.call(1, &again).await.expect("a response");
+    let (response, closes) = client.call(1, &again).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), rejected);
     let late =
         timeout(Duration::from_secs(9), client.authenticate(Mechanism::Plain, "alice", "pencil"));
     assert!(late.await.is_err(), "got a response after a failure");
     let client = fixture.connect();
-    client.handshake(Mechanism::Plain).await.expect("enabled");
+    client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     let (response, closes) =
-        client.call(0, &ApiVersionsRequest::default()).await.expect("a response");
+        client.call(0, &ApiVersionsRequest::default()).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), rejected);
     fixture.assert_failures(2);
 }
@@ -352,27 +368,30 @@ async fn rejects_requests_in_wrong_sasl_state() {
     let early = fixture.connect().call(2, &SaslAuthenticateRequest { auth_bytes }).await;
     assert!(early.is_err(), "no mechanism was chosen");
     let client = fixture.connect();
-    client.handshake(Mechanism::Plain).await.expect("enabled");
+    client.handshake(Mechanism::Plain).await.expect("mechanism should be enabled");
     assert!(client.work().await.is_err());
     let client = fixture.connect();
     let unknown = SaslHandshakeRequest { mechanism: "GSSAPI".to_owned() };
-    let (response, closes) = client.call(1, &unknown).await.expect("a response");
+    let (response, closes) = client.call(1, &unknown).await.expect("broker should respond");
     assert_eq!((response.error_code, closes), (ErrorCode::UNSUPPORTED_SASL_MECHANISM, true));
     fixture.assert_failures(1);
     let client = fixture.connect();
-    client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
+    client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("authentication should succeed");
     assert_eq!(client.0.max_frame_bytes(), usize::MAX);
     // Re-authentication is disabled, because sessions do not expire.
     let again = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    let (response, _) = client.call(1, &again).await.expect("a response");
+    let (response, _) = client.call(1, &again).await.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let auth_bytes = SecretBytes(Bytes::from_static(b"\0alice\0pencil"));
     let again = client.call(2, &SaslAuthenticateRequest { auth_bytes }).await;
-    let (response, _) = again.expect("a response");
+    let (response, _) = again.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::ILLEGAL_SASL_STATE);
     let expected = "SaslAuthenticate request received after successful authentication";
     assert_eq!(response.error_message.as_deref(), Some(expected));
-    client.work().await.expect("still served");
+    client.work().await.expect("request should be accepted");
 }
 
 #[tokio::test(start_paused = true)]
@@ -380,15 +399,17 @@ async fn old_clients_send_their_messages_without_headers() {
     let fixture = SaslFixture::new("").await;
     let client = fixture.connect();
     let handshake = SaslHandshakeRequest { mechanism: "PLAIN".to_owned() };
-    client.call(0, &handshake).await.expect("enabled");
-    let (response, closes) =
-        client.send(Bytes::from_static(b"\0alice\0pencil")).await.expect("authenticated");
+    client.call(0, &handshake).await.expect("mechanism should be enabled");
+    let (response, closes) = client
+        .send(Bytes::from_static(b"\0alice\0pencil"))
+        .await
+        .expect("authentication should succeed");
     assert_eq!((response.as_deref(), closes), (Some(&b""[..]), false));
-    client.work().await.expect("served");
+    client.work().await.expect("request should be accepted");
     let client = fixture.connect();
-    client.call(0, &handshake).await.expect("enabled");
+    client.call(0, &handshake).await.expect("mechanism should be enabled");
     let (response, closes) =
-        client.send(Bytes::from_static(b"\0alice\0pen")).await.expect("a response");
+        client.send(Bytes::from_static(b"\0alice\0pen")).await.expect("broker should respond");
     assert_eq!((response, closes), (None, true));
 }
 
@@ -397,25 +418,31 @@ async fn session_expires_without_reauthentication() {
     let fixture = SaslFixture::new("listener.name.clients.connections.max.reauth.ms=5000").await;
     let advance = |ms| fixture.clock.0.fetch_add(ms, Ordering::Relaxed);
     let client = fixture.connect();
-    let (response, _) =
-        client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("authenticated");
+    let (response, _) = client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("authentication should succeed");
     assert_eq!(response.session_lifetime_ms, 5000);
     advance(4000);
-    let (response, _) =
-        client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("renewed");
+    let (response, _) = client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("re-authentication should succeed");
     assert_eq!((response.error_code, response.session_lifetime_ms), (ErrorCode::NONE, 5000));
     advance(4000);
-    client.work().await.expect("served");
+    client.work().await.expect("request should be accepted");
     advance(4000);
-    let error = client.work().await.expect_err("the session has ended");
+    let error = client.work().await.expect_err("session should have expired");
     assert!(error.to_string().contains("session expired"), "{error}");
     // Re-authentication is allowed after expiry.
-    let (response, _) =
-        client.authenticate(Mechanism::Plain, "alice", "pencil").await.expect("renewed");
+    let (response, _) = client
+        .authenticate(Mechanism::Plain, "alice", "pencil")
+        .await
+        .expect("re-authentication should succeed");
     assert_eq!(response.error_code, ErrorCode::NONE);
     advance(2000);
     let (response, closes) =
-        client.authenticate(Mechanism::Plain, "node", "n").await.expect("a response");
+        client.authenticate(Mechanism::Plain, "node", "n").await.expect("broker should respond");
     assert_eq!((response.error_code, closes), (ErrorCode::SASL_AUTHENTICATION_FAILED, true));
     let expected = "Cannot change principals during re-authentication from User.alice: User.node";
     assert_eq!(response.error_message.as_deref(), Some(expected));

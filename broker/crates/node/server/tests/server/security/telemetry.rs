@@ -45,12 +45,18 @@ impl Client {
 
     async fn call<R: Request>(&self, request: &R) -> R::Response {
         let version = R::KEY.latest_stable_version();
-        let frame = encode_request(version, 5, Some("app"), request).expect("encodable").bytes;
-        let handled = self.0.start(frame.slice(4..)).expect("served").await.expect("handled");
-        let outgoing = handled.outgoing.expect("a response");
+        let frame =
+            encode_request(version, 5, Some("app"), request).expect("message should encode").bytes;
+        let handled = self
+            .0
+            .start(frame.slice(4..))
+            .expect("request should be accepted")
+            .await
+            .expect("request should be handled");
+        let outgoing = handled.outgoing.expect("broker should respond");
         let mut decoder = Decoder::new(outgoing.frame.bytes.slice(4..));
-        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("a header");
-        R::Response::decode(&mut decoder, version).expect("decodable")
+        ResponseHeader::decode(&mut decoder, R::KEY, version).expect("header should decode");
+        R::Response::decode(&mut decoder, version).expect("message should decode")
     }
 
     /// Fetches the subscription and returns an empty push request for it.
@@ -87,7 +93,7 @@ fn gzip(bytes: &[u8]) -> Bytes {
     compress_into(Codec::Gzip, Levels::default(), &mut out, |writer| {
         writer.write_all(bytes).map_err(|_| BatchError::Decompression)
     })
-    .expect("compressed");
+    .expect("compression should succeed");
     out.into()
 }
 
@@ -111,18 +117,20 @@ async fn enforces_push_size_and_rate_limits() {
 }
 
 #[tokio::test]
-async fn the_metrics_of_a_client_reach_the_collector() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let address = listener.local_addr().expect("an address");
-    let url = Url::parse(&format!("http://{address}/v1/metrics")).expect("well formed");
+async fn forwards_client_metrics_to_collector() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("listener should bind");
+    let address = listener.local_addr().expect("listener should have an address");
+    let url = Url::parse(&format!("http://{address}/v1/metrics")).expect("test input should parse");
     let settings = CollectorSettings { url, tls: None };
     let broker = Broker::start_with(subscription(), |node| {
         let metrics = node.monitoring.metrics.telemetry.clone();
         let collector = Collector::new(settings, Arc::new(TcpDialer), Vec::new(), metrics);
-        node.monitoring.telemetry.collector = Some(Arc::new(collector.expect("no TLS")));
+        node.monitoring.telemetry.collector =
+            Some(Arc::new(collector.expect("plain HTTP collector should be created")));
     })
     .await;
-    let collector = broker.node().monitoring.telemetry.collector.clone().expect("it was set");
+    let collector =
+        broker.node().monitoring.telemetry.collector.clone().expect("collector should be set");
     let running = tokio::spawn(collector.run());
     let client = Client::connect(&broker).await;
     assert!(client.is_offered_telemetry().await);
@@ -132,15 +140,18 @@ async fn the_metrics_of_a_client_reach_the_collector() {
     let metrics = gzip(METRICS);
     let last = PushTelemetryRequest { compression_type: 1, metrics, terminating: true, ..push };
     assert_eq!(client.call(&last).await.error_code, ErrorCode::NONE);
-    let (mut stream, _) = listener.accept().await.expect("a connection");
+    let (mut stream, _) = listener.accept().await.expect("client should connect");
     let mut request = Vec::new();
     // The principal is the last label.
     while !String::from_utf8_lossy(&request).contains("User:ANONYMOUS") {
-        let read = stream.read_buf(&mut request).await.expect("a request");
+        let read = stream.read_buf(&mut request).await.expect("request should be readable");
         assert_ne!(read, 0, "{request:?}");
     }
     let request = String::from_utf8_lossy(&request);
     assert!(request.starts_with("POST /v1/metrics ") && request.contains("librdkafka"));
-    stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").await.expect("open");
+    stream
+        .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        .await
+        .expect("connection should be open");
     running.abort();
 }

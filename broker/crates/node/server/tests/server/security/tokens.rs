@@ -14,11 +14,11 @@ use crate::support::Log;
 
 /// A broker that accepts the tokens of one key.
 async fn oauth_fixture(key: &KeyPair) -> SaslFixture {
-    let dir = TempDir::new().expect("a directory");
+    let dir = TempDir::new().expect("directory should be created");
     let file = dir.path().join("keys.json");
     let x = URL_SAFE_NO_PAD.encode(key.public_key_raw());
     let keys = format!(r#"{{"keys": [{{"kty": "OKP", "crv": "Ed25519", "x": "{x}"}}]}}"#);
-    std::fs::write(&file, keys).expect("writable");
+    std::fs::write(&file, keys).expect("file should be writable");
     let settings = format!(
         "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n\
          sasl.oauthbearer.jwks.endpoint.url=file://{}\n\
@@ -31,7 +31,7 @@ async fn oauth_fixture(key: &KeyPair) -> SaslFixture {
 fn token(key: &KeyPair, claims: &str) -> String {
     let header = URL_SAFE_NO_PAD.encode(r#"{"alg": "EdDSA"}"#);
     let signed = format!("{header}.{}", URL_SAFE_NO_PAD.encode(claims));
-    let signature = key.sign(signed.as_bytes()).expect("signed");
+    let signature = key.sign(signed.as_bytes()).expect("signing should succeed");
     format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))
 }
 
@@ -39,45 +39,46 @@ fn token(key: &KeyPair, claims: &str) -> String {
 async fn present_token(client: &Client, token: &str) -> (SaslAuthenticateResponse, bool) {
     let mechanism = "OAUTHBEARER".to_owned();
     let (response, _) =
-        client.call(1, &SaslHandshakeRequest { mechanism }).await.expect("a response");
+        client.call(1, &SaslHandshakeRequest { mechanism }).await.expect("broker should respond");
     assert_eq!(response.error_code, ErrorCode::NONE);
     send_auth_bytes(client, format!("n,,\u{1}auth=Bearer {token}\u{1}\u{1}")).await
 }
 
 async fn send_auth_bytes(client: &Client, message: String) -> (SaslAuthenticateResponse, bool) {
     let auth_bytes = SecretBytes(message.into());
-    client.call(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("a response")
+    client.call(2, &SaslAuthenticateRequest { auth_bytes }).await.expect("broker should respond")
 }
 
 #[tokio::test(start_paused = true)]
 async fn authenticates_as_token_subject_until_expiry() {
-    let key = KeyPair::generate_for(&PKCS_ED25519).expect("a key");
+    let key = KeyPair::generate_for(&PKCS_ED25519).expect("key generation should succeed");
     let fixture = oauth_fixture(&key).await;
     let client = fixture.connect();
     let first = token(&key, r#"{"sub": "app", "aud": "kafka", "iat": 0, "exp": 60}"#);
     let (response, _) = present_token(&client, &first).await;
     assert_eq!((response.error_code, response.session_lifetime_ms), (ErrorCode::NONE, 60_000));
-    client.work().await.expect("served");
-    let principal = fixture.recorder.0.lock().expect("lock not poisoned").first().cloned();
+    client.work().await.expect("request should be accepted");
+    let principal =
+        fixture.recorder.0.lock().expect("lock should not be poisoned").first().cloned();
     assert_eq!(principal.as_deref(), Some("User:app"));
     fixture.clock.0.fetch_add(61_000, Ordering::Relaxed);
-    client.work().await.expect_err("the token has expired");
+    client.work().await.expect_err("token should have expired");
     let second = token(&key, r#"{"sub": "app", "aud": "kafka", "iat": 61, "exp": 121}"#);
     let (response, _) = present_token(&client, &second).await;
     assert_eq!(response.session_lifetime_ms, 60_000);
-    client.work().await.expect("served again");
+    client.work().await.expect("request should be accepted");
 }
 
 #[tokio::test(start_paused = true)]
 async fn rejects_invalid_tokens() {
-    let key = KeyPair::generate_for(&PKCS_ED25519).expect("a key");
-    let other = KeyPair::generate_for(&PKCS_ED25519).expect("a key");
+    let key = KeyPair::generate_for(&PKCS_ED25519).expect("key generation should succeed");
+    let other = KeyPair::generate_for(&PKCS_ED25519).expect("key generation should succeed");
     let log = Log::start();
     let fixture = oauth_fixture(&key).await;
     fixture.clock.0.fetch_add(100_000, Ordering::Relaxed);
     let valid = r#"{"sub": "app", "aud": "kafka", "iat": 10, "exp": 160}"#;
     let unsigned = token(&key, valid);
-    let (unsigned, _) = unsigned.rsplit_once('.').expect("three parts");
+    let (unsigned, _) = unsigned.rsplit_once('.').expect("JWT should have a signature part");
     let cases = [
         (token(&other, valid), "its signature is invalid"),
         (format!("{unsigned}."), "its signature is invalid"),

@@ -28,7 +28,7 @@ impl Log {
 
     /// The lines of a logger, each with its fields.
     pub(crate) fn lines(&self, logger: &str) -> Vec<String> {
-        let lines = self.lines.0.lock().expect("lock not poisoned");
+        let lines = self.lines.0.lock().expect("lock should not be poisoned");
         lines.iter().filter(|line| line.0 == logger).map(|line| line.1.clone()).collect()
     }
 }
@@ -54,7 +54,7 @@ impl Subscriber for Lines {
         let mut text = Text::default();
         event.record(&mut text);
         let line = (event.metadata().target().to_owned(), text.0);
-        self.0.lock().expect("lock not poisoned").push(line);
+        self.0.lock().expect("lock should not be poisoned").push(line);
     }
 
     fn enter(&self, _: &Id) {}

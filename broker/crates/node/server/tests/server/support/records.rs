@@ -7,7 +7,7 @@ use barnabas_metadata::record::{
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::Uuid;
 
-/// Resource type of topics.
+/// The topic resource type.
 const TOPIC: i8 = 2;
 const LITERAL: i8 = 3;
 const ALLOW: i8 = 3;
