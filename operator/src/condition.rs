@@ -76,12 +76,11 @@ impl Health {
         Self { unobserved: Some(duration), ..self }
     }
 
-    /// Reports the failure in `halted`. A ready resource stays ready, because clients are
-    /// unaffected.
+    /// Reports `failure`. A ready resource stays ready, because clients are unaffected.
     #[must_use]
-    pub(crate) fn with_failure(self, halted: Self) -> Self {
-        let ready = if self.ready.0 { self.ready } else { (false, halted.ready.1) };
-        Self { ready, unobserved: self.unobserved, ..halted }
+    pub(crate) fn with_failure(self, failure: Self) -> Self {
+        let ready = if self.ready.0 { self.ready } else { (false, failure.ready.1) };
+        Self { ready, unobserved: self.unobserved, ..failure }
     }
 
     /// Sets `Stalled`, unless the resource is already reconciling or stalled.
@@ -136,8 +135,8 @@ impl Health {
 
     /// Status and reason of `Ready`.
     fn readiness<'a>(&'a self, before: &'a [Condition]) -> (&'a str, &'a str) {
-        let seen = |old: &&Condition| old.type_ == READY && old.reason != NOT_RECONCILED;
-        match (self.unobserved, before.iter().find(seen)) {
+        let is_reported = |old: &&Condition| old.type_ == READY && old.reason != NOT_RECONCILED;
+        match (self.unobserved, before.iter().find(is_reported)) {
             (Some(duration), _) if duration >= UNOBSERVED_MAX => ("Unknown", "Unreachable"),
             (Some(_), Some(last)) => (&last.status, LAST_KNOWN),
             _ => (if self.ready.0 { "True" } else { "False" }, self.ready.1),
@@ -183,7 +182,7 @@ mod tests {
 
     #[test]
     fn unobservable_readiness_is_kept_then_becomes_unknown() {
-        let unseen = |second: u64| {
+        let unreachable = |second: u64| {
             Health::reconciling("Unreachable", "no response")
                 .unobserved_for(Duration::from_secs(second))
         };
@@ -196,18 +195,21 @@ mod tests {
             (Health::reconciling("PartitionsOffline", ""), "False"),
         ] {
             let (_, before) = ready(&before, &[]);
-            let (status, now) = ready(&unseen(0), &before);
+            let (status, now) = ready(&unreachable(0), &before);
             assert_eq!(status, last);
             assert_eq!(now[1].reason, "Unreachable");
-            assert_eq!(ready(&unseen(59), &now).0, last);
-            let (status, later) = ready(&unseen(60), &now);
+            assert_eq!(ready(&unreachable(59), &now).0, last);
+            let (status, later) = ready(&unreachable(60), &now);
             assert_eq!(status, "Unknown");
             // A new operator process restarts the timer.
-            assert_eq!(ready(&unseen(0), &later).0, "Unknown");
-            assert_eq!(ready(&unseen(0).with_failure(Health::stalled("No", "")), &before).0, last);
+            assert_eq!(ready(&unreachable(0), &later).0, "Unknown");
+            assert_eq!(
+                ready(&unreachable(0).with_failure(Health::stalled("No", "")), &before).0,
+                last
+            );
         }
         // The resource has never been observed.
-        assert_eq!(ready(&unseen(0), &[]).0, "False");
+        assert_eq!(ready(&unreachable(0), &[]).0, "False");
     }
 
     #[test]
@@ -223,12 +225,12 @@ mod tests {
     #[test]
     fn failed_step_keeps_resource_ready() {
         let rejected = || Health::stalled("Refused", "no");
-        let serves = Health::ready("BrokersReady", "all brokers serve").with_failure(rejected());
-        assert_eq!(serves, Health { ready: (true, "BrokersReady"), ..rejected() });
+        let available = Health::ready("BrokersReady", "all brokers serve").with_failure(rejected());
+        assert_eq!(available, Health { ready: (true, "BrokersReady"), ..rejected() });
         let offline = || Health::reconciling("PartitionsOffline", "no leader");
         assert_eq!(offline().with_failure(rejected()), rejected());
-        let again = || Health::reconciling("TryingAgain", "no; retrying");
-        assert_eq!(offline().with_failure(again()), again());
+        let retrying = || Health::reconciling("TryingAgain", "no; retrying");
+        assert_eq!(offline().with_failure(retrying()), retrying());
     }
 
     #[test]

@@ -24,8 +24,8 @@ impl ClusterTrust {
     /// The CA bundle that clients of `listener` must trust.
     #[must_use]
     pub(crate) fn ca_bundle(&self, listener: &str) -> String {
-        let more = self.listeners.get(listener).map_or("", String::as_str);
-        self.nodes.certificates() + more
+        let listener_cas = self.listeners.get(listener).map_or("", String::as_str);
+        self.nodes.certificates() + listener_cas
     }
 }
 

@@ -69,7 +69,7 @@ type Work<K> =
 pub(crate) async fn run<R: Reconciler>(
     client: Client,
     namespaces: &[Option<String>],
-    (reach, tenants): (Arc<Connections>, Arc<Tenants>),
+    (connections, tenants): (Arc<Connections>, Arc<Tenants>),
     (events, metrics): (Events, Metrics),
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
@@ -82,15 +82,15 @@ pub(crate) async fn run<R: Reconciler>(
         .map(|_| oneshot::channel::<()>())
         .map(|(open, gate)| (Some(open), gate.map(drop).boxed()))
         .unzip();
-    let at_once = namespaces.iter().map(|scope| (scope.clone(), ready(()).boxed())).collect();
-    let cluster_events = watch(&client, at_once, &clusters, cluster_writer);
+    let ungated = namespaces.iter().map(|scope| (scope.clone(), ready(()).boxed())).collect();
+    let cluster_events = watch(&client, ungated, &clusters, cluster_writer);
     let gated = namespaces.iter().cloned().zip(gates).collect();
     let member_events = watch(&client, gated, &members, member_writer);
     let context = Arc::new(WorkerContext {
         client,
         members,
         clusters,
-        connections: reach,
+        connections,
         tenants,
         events,
         metrics,
@@ -178,15 +178,15 @@ impl<K: ManagedResource> Workers<K> {
             matches!(event, Event::Delete(_)) || cluster.metadata.deletion_timestamp.is_some();
         let namespace = cluster.namespace().unwrap_or_default();
         let key = ClusterKey { namespace, cluster: cluster.name_any() };
-        let serves =
+        let is_serving =
             !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::has_ready_broker);
-        let begins = serves && !self.serving.contains(&key);
-        if serves {
+        let started_serving = is_serving && !self.serving.contains(&key);
+        if is_serving {
             self.serving.insert(key.clone());
         } else {
             self.serving.remove(&key);
         }
-        if !begins && !deleted {
+        if !started_serving && !deleted {
             return;
         }
         // Resources that wait for a cluster that is gone are released at once.

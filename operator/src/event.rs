@@ -38,7 +38,7 @@ impl Events {
     pub(crate) async fn publish_about<K>(
         &self,
         resource: &K,
-        part: Option<ObjectReference>,
+        related: Option<ObjectReference>,
         (type_, reason): (EventType, &str),
         note: &str,
     ) where
@@ -50,7 +50,7 @@ impl Events {
             reason: reason.to_owned(),
             note: Some(note[..end.unwrap_or(0)].to_owned()),
             action: "Reconcile".to_owned(),
-            secondary: part,
+            secondary: related,
         };
         match self.recorder.publish(&event, &resource.object_ref(&())).await {
             Err(error) if !is_namespace_terminating(&error) => {

@@ -39,8 +39,8 @@ pub(crate) trait ManagedResource:
 
     /// The namespace of the KafkaCluster.
     fn cluster_namespace(&self) -> &str {
-        let own = self.meta().namespace.as_deref().unwrap_or_default();
-        self.cluster_ref().namespace.as_deref().unwrap_or(own)
+        let resource_namespace = self.meta().namespace.as_deref().unwrap_or_default();
+        self.cluster_ref().namespace.as_deref().unwrap_or(resource_namespace)
     }
 
     /// Whether the KafkaCluster is in another namespace.
@@ -96,14 +96,14 @@ impl<K: ManagedResource> WorkerContext<K> {
         })
     }
 
-    /// A cluster's resources in other namespaces. The versions in `taken` override the cache, so
+    /// A cluster's resources in other namespaces. The versions in `batch` override the cache, so
     /// that admission checks the same specs that the reconciliation applies.
     pub(crate) fn cross_namespace<'a>(
         &self,
         key: &ClusterKey,
-        taken: impl Iterator<Item = &'a Arc<K>>,
+        batch: impl Iterator<Item = &'a Arc<K>>,
     ) -> Vec<Arc<K>> {
-        let all = self.members_of(key).into_iter().chain(taken.cloned());
+        let all = self.members_of(key).into_iter().chain(batch.cloned());
         let all = all.filter(|member| member.is_cross_namespace());
         let all: BTreeMap<Option<String>, Arc<K>> =
             all.map(|member| (member.uid(), member)).collect();
@@ -123,9 +123,9 @@ impl<K: ManagedResource> WorkerContext<K> {
     }
 
     /// The grants for the namespaces of these resources.
-    pub(crate) async fn grants(&self, key: &ClusterKey, elsewhere: &[Arc<K>]) -> Grants {
+    pub(crate) async fn grants(&self, key: &ClusterKey, resources: &[Arc<K>]) -> Grants {
         let namespaces: BTreeSet<String> =
-            elsewhere.iter().filter_map(|member| member.namespace()).collect();
+            resources.iter().filter_map(|member| member.namespace()).collect();
         self.tenants.grants(&self.client, key, namespaces).await
     }
 

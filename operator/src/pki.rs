@@ -155,8 +155,8 @@ impl CaSet {
     pub(crate) fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
         let count = self.all.len();
         self.all.retain(|ca| ca.fields.ends > now);
-        let is_late = |last: &Ca| last.fields.ends - now < CA_RENEWAL;
-        if self.signers().next_back().is_none_or(is_late) {
+        let needs_successor = |last: &Ca| last.fields.ends - now < CA_RENEWAL;
+        if self.signers().next_back().is_none_or(needs_successor) {
             self.add(name, now)?;
             return Ok(true);
         }
@@ -237,18 +237,19 @@ impl CaSet {
         hosts: &[String],
         now: i64,
     ) -> bool {
-        let is_good = |issuer: &str| self.in_use().iter().any(|ca| ca.fields.subject == issuer);
-        let has_begun = matches!(self.takeover, Some(Takeover::Started { .. }));
-        let renewal = if has_begun { RENEWAL_LATEST } else { RENEWAL };
-        let lasts = |ends: i64| {
+        let is_active_issuer =
+            |issuer: &str| self.in_use().iter().any(|ca| ca.fields.subject == issuer);
+        let is_rotating = matches!(self.takeover, Some(Takeover::Started { .. }));
+        let renewal = if is_rotating { RENEWAL_LATEST } else { RENEWAL };
+        let is_fresh = |ends: i64| {
             let is_last = |signer: &Ca| signer.fields.ends <= ends;
             ends - now > renewal || ends > now && self.signer(now).is_some_and(is_last)
         };
         read(&identity.certificate).is_some_and(|fields| {
             fields.subject == subject
                 && fields.names == hosts
-                && lasts(fields.ends)
-                && is_good(&fields.issuer)
+                && is_fresh(fields.ends)
+                && is_active_issuer(&fields.issuer)
                 && identity.has_key(&fields.public_key)
         })
     }
@@ -275,8 +276,8 @@ impl CaSet {
         };
         let signer = self.signer(now)?;
         let later = self.signers().skip_while(|it| !std::ptr::eq(*it, signer)).skip(1);
-        let in_time = later.map(|next| next.signs_after(signer));
-        Timestamp::from_second(in_time.chain(rotation).min()?).ok()
+        let scheduled = later.map(|next| next.signs_after(signer));
+        Timestamp::from_second(scheduled.chain(rotation).min()?).ok()
     }
 
     /// The newest CA whose distribution period is over.
@@ -539,11 +540,14 @@ mod tests {
     fn late_successor_signs_before_old_ca_expires() {
         let mut all = cas();
         let end = all.all[0].fields.ends;
-        let back = end - 90 * DAY;
-        assert!(all.renew("events-clients", back).unwrap());
-        let first = all.issue("app", &[], back).unwrap();
+        let restarted_at = end - 90 * DAY;
+        assert!(all.renew("events-clients", restarted_at).unwrap());
+        let first = all.issue("app", &[], restarted_at).unwrap();
         assert!(first.expires().unwrap().as_second() <= end, "the successor is not trusted yet");
-        assert!(all.is_current(&first, "app", &[], back + DAY), "renewal would not extend it");
+        assert!(
+            all.is_current(&first, "app", &[], restarted_at + DAY),
+            "renewal would not extend it"
+        );
         assert!(!all.is_current(&first, "app", &[], end));
         let late = end - 20 * DAY;
         assert!(!all.renew("events-clients", late).unwrap());

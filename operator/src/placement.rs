@@ -45,8 +45,9 @@ impl EligibleBrokers {
 
     /// Live brokers that may receive replicas of the topic.
     pub(crate) fn brokers(&self) -> impl Iterator<Item = i32> {
-        let known = |rack: &Option<String>| self.racks.is_empty() || rack.is_some();
-        let ids = self.brokers.iter().filter(move |(_, rack)| known(rack)).map(|(id, _)| *id);
+        let is_rack_known = |rack: &Option<String>| self.racks.is_empty() || rack.is_some();
+        let ids =
+            self.brokers.iter().filter(move |(_, rack)| is_rack_known(rack)).map(|(id, _)| *id);
         ids.filter(|id| !self.excludes(*id) && !self.leaving.contains(id))
     }
 
@@ -68,18 +69,18 @@ impl EligibleBrokers {
     fn excludes(&self, id: i32) -> bool {
         let ineligible = self.members.as_ref().is_some_and(|members| !members.contains(&id));
         let rack = self.brokers.get(&id);
-        let elsewhere = |rack: &Option<String>| {
+        let is_wrong_rack = |rack: &Option<String>| {
             !self.racks.is_empty() && rack.as_ref().is_some_and(|rack| !self.racks.contains(rack))
         };
-        ineligible || rack.is_some_and(elsewhere)
+        ineligible || rack.is_some_and(is_wrong_rack)
     }
 
     /// Counts the `replicas` in a broker's rack. A broker without a rack is treated as its own
     /// rack.
     fn replicas_in_rack(&self, id: i32, replicas: &[i32]) -> usize {
         let rack = |id: &i32| self.brokers.get(id).and_then(Option::as_ref);
-        let Some(own) = rack(&id) else { return 0 };
-        replicas.iter().filter(|other| rack(other) == Some(own)).count()
+        let Some(broker_rack) = rack(&id) else { return 0 };
+        replicas.iter().filter(|other| rack(other) == Some(broker_rack)).count()
     }
 }
 
@@ -113,23 +114,23 @@ impl Load {
     }
 }
 
-/// The partitions that do not have `wanted` replicas on eligible brokers, with the replicas that
-/// they should have. `None` if there are not enough brokers.
+/// Returns new assignments for partitions that do not have `replication_factor` replicas on
+/// eligible brokers, or `None` if there are too few brokers.
 #[must_use]
 pub(crate) fn reassign(
     partitions: &[Partition],
-    wanted: usize,
+    replication_factor: usize,
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
     let mut load = Load::of(partitions);
     let mut changed = Assignment::new();
     for partition in partitions {
         let mut replicas = partition.replicas.clone();
-        while replicas.len() > wanted {
+        while replicas.len() > replication_factor {
             let position = replica_to_remove(&replicas, &partition.isr, eligible, &load)?;
             load.remove(replicas.remove(position), position);
         }
-        for position in 0..wanted {
+        for position in 0..replication_factor {
             let id = replicas.get(position).copied();
             if id.is_some_and(|id| !eligible.excludes(id)) {
                 continue;
@@ -157,14 +158,14 @@ pub(crate) fn reassign(
 pub(crate) fn assign_new_partitions(
     partitions: &[Partition],
     count: usize,
-    wanted: usize,
+    replication_factor: usize,
     eligible: &EligibleBrokers,
 ) -> Option<Vec<Vec<i32>>> {
     let mut load = Load::of(partitions);
     let mut new = Vec::new();
     for _ in 0..count {
         let mut replicas = Vec::new();
-        for position in 0..wanted {
+        for position in 0..replication_factor {
             let id = next_broker(&replicas, position, eligible, &load)?;
             load.add(id, position);
             replicas.push(id);
@@ -184,11 +185,18 @@ fn next_broker(
     load: &Load,
 ) -> Option<i32> {
     let count = |loads: &BTreeMap<i32, usize>, id: i32| loads.get(&id).copied().unwrap_or_default();
-    let kept: Vec<i32> = replicas.iter().copied().filter(|id| !eligible.excludes(*id)).collect();
-    let last = kept.last().copied().unwrap_or_default();
+    let retained: Vec<i32> =
+        replicas.iter().copied().filter(|id| !eligible.excludes(*id)).collect();
+    let last = retained.last().copied().unwrap_or_default();
     eligible.brokers().filter(|id| !replicas.contains(id)).min_by_key(|id| {
         let leads = if position == 0 { count(&load.leaders, *id) } else { 0 };
-        (eligible.replicas_in_rack(*id, &kept), leads, count(&load.replicas, *id), *id < last, *id)
+        (
+            eligible.replicas_in_rack(*id, &retained),
+            leads,
+            count(&load.replicas, *id),
+            *id < last,
+            *id,
+        )
     })
 }
 
@@ -206,8 +214,8 @@ fn replica_to_remove(
         let in_sync = isr.contains(&id) && eligible.brokers.contains_key(&id);
         let load = load.replicas.get(&id).copied().unwrap_or_default();
         let in_rack = eligible.replicas_in_rack(id, replicas);
-        let stays = !eligible.excludes(id) && !eligible.leaving.contains(&id);
-        (stays, in_sync, *position == 0, Reverse(in_rack), Reverse(load), Reverse(*position))
+        let is_eligible = !eligible.excludes(id) && !eligible.leaving.contains(&id);
+        (is_eligible, in_sync, *position == 0, Reverse(in_rack), Reverse(load), Reverse(*position))
     })
 }
 

@@ -54,11 +54,11 @@ impl StatusMetrics for KafkaCluster {
 
     fn certificates(&self) -> Vec<(&str, &str)> {
         let Some(status) = &self.status else { return Vec::new() };
-        let own = status.certificate_expires.as_deref().map(|at| ("", at));
+        let issued = status.certificate_expires.as_deref().map(|at| ("", at));
         let listeners = status.listeners.iter();
-        let given =
+        let user_provided =
             listeners.filter_map(|it| Some((&*it.name, it.certificate_expires.as_deref()?)));
-        own.into_iter().chain(given).collect()
+        issued.into_iter().chain(user_provided).collect()
     }
 
     fn brokers(&self) -> Option<&str> {
@@ -114,8 +114,8 @@ impl ResourceMetrics {
         let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
-            let shown = resources.iter().take(RESOURCES_MAX);
-            shown.flat_map(|resource| status_series(&**resource, now)).collect()
+            let exported = resources.iter().take(RESOURCES_MAX);
+            exported.flat_map(|resource| status_series(&**resource, now)).collect()
         };
         let mut kinds = self.kinds.lock().unpoisoned();
         kinds.insert(K::kind(&()).into_owned(), Box::new(scrape));
@@ -210,10 +210,10 @@ const TO_RESTART: Family<2> = Family {
 };
 
 impl<const N: usize> Family<N> {
-    /// The family with one series. The registry puts those with the same name together.
+    /// Builds a single-series family. The registry merges families by name.
     ///
-    /// The library's vectors of gauges distinguish series by a hash of their label values, joined
-    /// without a separator: `a`, `bc` and `ab`, `c` would be one series.
+    /// `GaugeVec` is avoided because it hashes label values without a separator, so (`a`, `bc`) and
+    /// (`ab`, `c`) would collide.
     fn series(&self, values: [&str; N], number: f64) -> Vec<MetricFamily> {
         let labels = self.labels.into_iter().zip(values);
         let labels = labels.map(|(label, value)| (label.to_owned(), value.to_owned()));
@@ -359,8 +359,8 @@ mod tests {
             metrics.resources.record_cas(&key, expiry);
         }
         let text = metrics.text();
-        let shown = |name: &str| text.lines().filter(|line| line.contains(name)).count();
-        assert_eq!((shown("\"bc\""), shown("\"c\"")), (8, 8), "{text}");
+        let exported = |name: &str| text.lines().filter(|line| line.contains(name)).count();
+        assert_eq!((exported("\"bc\""), exported("\"c\"")), (8, 8), "{text}");
     }
 
     #[test]
@@ -375,9 +375,9 @@ mod tests {
         let files =
             ["alerts.yaml", "dashboards/kafka-cluster.json", "dashboards/kafka-operator.json"];
         for file in files {
-            let named = fs::read_to_string(chart.join(file)).unwrap();
+            let content = fs::read_to_string(chart.join(file)).unwrap();
             let words =
-                named.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+                content.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
             for name in words.filter(|word| word.starts_with("barnabas_")) {
                 let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
                 assert!(text.lines().any(|line| line.starts_with(&family)), "{file}: {name}");
@@ -422,15 +422,15 @@ mod tests {
         let (store, mut writer) = reflector::store();
         let metrics = Metrics::new().unwrap();
         writer.apply_watcher_event(&Event::Apply(stalled()));
-        let shown = || metrics.text().lines().filter(|line| line.contains("\"events\"")).count();
+        let exported = || metrics.text().lines().filter(|line| line.contains("\"events\"")).count();
         for _ in 0..2 {
             metrics.resources.watch(store.clone());
             metrics.record_certificate(&events(), Some(Timestamp::UNIX_EPOCH));
             let expiry = CaExpiries::from([("nodes", Timestamp::UNIX_EPOCH)]);
             metrics.resources.record_cas(&events(), expiry);
-            assert_eq!(shown(), 8);
+            assert_eq!(exported(), 8);
             metrics.step_down();
-            assert_eq!(shown(), 0);
+            assert_eq!(exported(), 0);
         }
     }
 }

@@ -104,7 +104,7 @@ async fn operate(
         () = stop.clone() => {}
     }
     loop {
-        let won = async {
+        let acquired = async {
             if options.no_leader_election {
                 return None;
             }
@@ -114,7 +114,7 @@ async fn operate(
         let held_since = tokio::select! {
             biased;
             () = stop.clone() => break,
-            held_since = won => held_since,
+            held_since = acquired => held_since,
         };
         let lost = async {
             match held_since {
@@ -144,10 +144,10 @@ async fn operate(
 
 /// Removes finalizers from topics and users if the operator's own namespace is terminating.
 /// Kubernetes deletes the pods first and then waits for finalizers.
-async fn release_on_shutdown(client: &Client, own: &str, namespaces: &[String]) {
+async fn release_on_shutdown(client: &Client, operator_ns: &str, namespaces: &[String]) {
     match timeout(
         RELEASE_TIMEOUT,
-        uninstall::release_if_terminating(client, own, &scopes(namespaces)),
+        uninstall::release_if_terminating(client, operator_ns, &scopes(namespaces)),
     )
     .await
     {

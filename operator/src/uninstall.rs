@@ -26,7 +26,7 @@ const ATTEMPTS: usize = 5;
 /// Delay between attempts, unless the API server specifies one.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Removes finalizers if the operator's namespace `own` is terminating, starting with that
+/// Removes finalizers if the operator's namespace is terminating, starting with that
 /// namespace. Returns the number of released resources.
 ///
 /// # Errors
@@ -34,18 +34,18 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// See [`release`].
 pub(crate) async fn release_if_terminating(
     client: &Client,
-    own: &str,
+    operator_namespace: &str,
     namespaces: &[Option<String>],
 ) -> kube::Result<usize> {
-    let found = Api::<Namespace>::all(client.clone()).get_opt(own).await?;
+    let found = Api::<Namespace>::all(client.clone()).get_opt(operator_namespace).await?;
     if found.is_none_or(|found| found.metadata.deletion_timestamp.is_none()) {
         return Ok(0);
     }
     let mut scopes = namespaces.to_vec();
     if scopes.contains(&None) {
-        scopes.insert(0, Some(own.to_owned()));
+        scopes.insert(0, Some(operator_namespace.to_owned()));
     }
-    scopes.sort_by_key(|scope| scope.as_deref() != Some(own));
+    scopes.sort_by_key(|scope| scope.as_deref() != Some(operator_namespace));
     release(client, &scopes).await
 }
 

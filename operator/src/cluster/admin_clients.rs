@@ -16,7 +16,7 @@ use crate::poison::Unpoisoned;
 
 /// Creates and caches admin clients.
 pub(crate) struct AdminClients {
-    reach: Arc<Connections>,
+    connections: Arc<Connections>,
     clients: Mutex<BTreeMap<ClusterKey, Arc<Admin>>>,
     last_changes: Mutex<BTreeMap<ClusterKey, (u64, Instant)>>,
 }
@@ -24,21 +24,21 @@ pub(crate) struct AdminClients {
 impl AdminClients {
     /// Creates an empty cache whose clients use these connection settings.
     #[must_use]
-    pub(crate) fn new(reach: Arc<Connections>) -> Self {
-        Self { reach, clients: Mutex::default(), last_changes: Mutex::default() }
+    pub(crate) fn new(connections: Arc<Connections>) -> Self {
+        Self { connections, clients: Mutex::default(), last_changes: Mutex::default() }
     }
 
     /// Returns the broker connection settings.
     #[must_use]
     pub(crate) fn reach(&self) -> &Connections {
-        &self.reach
+        &self.connections
     }
 
     /// Returns the cluster's admin client, creating it on first use.
     #[must_use]
     pub(crate) fn get(&self, key: &ClusterKey) -> Arc<Admin> {
         let mut clients = self.clients.lock().unpoisoned();
-        let create = || Arc::new(self.reach.admin(key));
+        let create = || Arc::new(self.connections.admin(key));
         Arc::clone(clients.entry(key.clone()).or_insert_with(create))
     }
 
@@ -63,7 +63,7 @@ impl AdminClients {
     pub(crate) fn remove(&self, key: &ClusterKey) {
         self.last_changes.lock().unpoisoned().remove(key);
         self.clients.lock().unpoisoned().remove(key);
-        self.reach.remove(key);
+        self.connections.remove(key);
     }
 }
 

@@ -119,15 +119,15 @@ async fn apply_to_kubernetes(
     let title = action.title();
     match actions::apply(&context.client, &namespace, action, observed).await {
         Ok(()) => {
-            let (reason, about) = event(&namespace, action);
-            report_step(context, cluster, &title, reason, about).await;
+            let (reason, related) = event(&namespace, action);
+            report_step(context, cluster, &title, reason, related).await;
             Ok(Ok(()))
         }
         Err(error) if is_namespace_terminating(&error) => Ok(Err(StepError::NamespaceTerminating)),
         Err(kube::Error::Api(response)) => {
             let message = format!("{title}: rejected: {}", response.message);
-            let lasting = context.failures.record(&key_of(cluster), &response);
-            let mut health = retry::health(&response, &message, lasting);
+            let failing_for = context.failures.record(&key_of(cluster), &response);
+            let mut health = retry::health(&response, &message, failing_for);
             if let (KubeAction::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
                 "StorageCannotGrow".clone_into(reason);
             }
@@ -209,19 +209,19 @@ async fn report_step(
     cluster: &KafkaCluster,
     title: &str,
     reason: Option<&'static str>,
-    about: Option<ObjectReference>,
+    related: Option<ObjectReference>,
 ) {
     let namespace = cluster.namespace().unwrap_or_default();
     tracing::info!(cluster = cluster.name_any(), namespace, "{title}");
     if let Some(reason) = reason {
         let kind = (EventType::Normal, reason);
-        context.events.publish_about(cluster, about, kind, title).await;
+        context.events.publish_about(cluster, related, kind, title).await;
     }
 }
 
 /// Returns the reason and the related object of an action's Event.
 fn event(namespace: &str, action: &KubeAction) -> (Option<&'static str>, Option<ObjectReference>) {
-    let about = |kind: &str, name: &str, uid: Option<&String>| {
+    let related = |kind: &str, name: &str, uid: Option<&String>| {
         Some(ObjectReference {
             api_version: Some("v1".to_owned()),
             kind: Some(kind.to_owned()),
@@ -241,15 +241,15 @@ fn event(namespace: &str, action: &KubeAction) -> (Option<&'static str>, Option<
         KubeAction::DropPolicy { .. } => (Some("DeletingNetworkPolicy"), None),
         KubeAction::DeleteExternalObject { .. } => (Some("RemovingAddress"), None),
         KubeAction::ResizeClaim { name, .. } => {
-            (Some("GrowingStorage"), about("PersistentVolumeClaim", name, None))
+            (Some("GrowingStorage"), related("PersistentVolumeClaim", name, None))
         }
         KubeAction::DropClaim { name, uid, .. } => {
-            (Some("DeletingClaim"), about("PersistentVolumeClaim", name, Some(uid)))
+            (Some("DeletingClaim"), related("PersistentVolumeClaim", name, Some(uid)))
         }
         KubeAction::DropPool { .. } => (Some("RemovingPool"), None),
         KubeAction::Replace { .. } => (Some("ReplacingStatefulSet"), None),
         KubeAction::Restart { pod, uid, .. } => {
-            (Some("RestartingBroker"), about("Pod", pod, Some(uid)))
+            (Some("RestartingBroker"), related("Pod", pod, Some(uid)))
         }
     }
 }

@@ -51,19 +51,20 @@ pub(crate) struct ClusterPlan {
 
 /// Plans the steps towards the desired state.
 #[must_use]
-pub(crate) fn plan(target: &DesiredState, facts: &ClusterState) -> ClusterPlan {
-    let (cluster, observed, live) = (&target.cluster, &facts.observed, facts.live.as_ref());
+pub(crate) fn plan(target: &DesiredState, cluster_state: &ClusterState) -> ClusterPlan {
+    let (cluster, observed, live) =
+        (&target.cluster, &cluster_state.observed, cluster_state.live.as_ref());
     let mut nodes = nodes(cluster, observed);
     racks::mark_outdated(&mut nodes, cluster, observed, live);
     addresses::mark_outdated(&mut nodes, cluster, observed);
-    let decided = decide(cluster, &target.objects, observed, (&nodes, live), facts.rolling);
+    let decided = decide(cluster, &target.objects, observed, (&nodes, live), cluster_state.rolling);
     let (steps, next, conflict) = match decided {
         Ok((mut steps, next)) => {
             // Do not drain during a rolling update or while replicas are being added.
-            let adds = steps
+            let adds_replicas = steps
                 .iter()
                 .any(|step| matches!(step, PlanStep::Kafka(AdminRequest::Replicate(_))));
-            if next == RollAction::Done && !adds && !target.moves.is_empty() {
+            if next == RollAction::Done && !adds_replicas && !target.moves.is_empty() {
                 steps.push(PlanStep::Kafka(AdminRequest::Drain(target.moves.clone())));
             }
             (steps, next, None)
@@ -80,13 +81,13 @@ pub(crate) fn plan(target: &DesiredState, facts: &ClusterState) -> ClusterPlan {
 /// Fails if an object of the same name has another owner, or the PVCs belong to another cluster.
 pub(crate) fn decide(
     cluster: &Cluster,
-    wanted: &[Rendered],
+    desired_objects: &[Rendered],
     observed: &Observed,
     (nodes, live): (&[Node], Option<&KafkaState>),
     rolling: bool,
 ) -> Result<(Vec<PlanStep>, RollAction), Conflict> {
     quorum::check_not_moved(cluster, observed)?;
-    let mut actions = changes(cluster, wanted, observed)?;
+    let mut actions = changes(cluster, desired_objects, observed)?;
     actions.extend(racks::missing(cluster, observed));
     actions.extend(addresses::missing(cluster, observed));
     actions.extend(quorum::marks(cluster, observed, live));
@@ -128,10 +129,11 @@ pub(crate) fn decide(
             steps.push(PlanStep::Kafka(AdminRequest::Elect(partitions.clone())));
         }
         RollAction::Done => {
-            let forgotten = scale::to_unregister(cluster, observed, live).into_iter();
-            let short = internal_topics::expansions(cluster, live);
-            let replicate = (!short.is_empty()).then_some(AdminRequest::Replicate(short));
-            let requests = forgotten.map(AdminRequest::Unregister);
+            let removed_brokers = scale::to_unregister(cluster, observed, live).into_iter();
+            let assignments = internal_topics::expansions(cluster, live);
+            let replicate =
+                (!assignments.is_empty()).then_some(AdminRequest::Replicate(assignments));
+            let requests = removed_brokers.map(AdminRequest::Unregister);
             steps.extend(requests.chain(replicate).map(PlanStep::Kafka));
         }
         RollAction::RemoveVoters(_) | RollAction::Wait(_) | RollAction::Pause(_) => {}

@@ -78,53 +78,54 @@ pub(super) async fn reconcile(
 /// Moves the cluster towards a valid spec and updates the status.
 async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Result<Next, Error> {
     let observed = observe::load(context, cluster, spec).await?;
-    let mut facts =
+    let mut cluster_state =
         ClusterState { observed, rolling: is_rolling(cluster), ..ClusterState::default() };
-    let conflict = match reconcile_certificates(context, (cluster, spec), &mut facts).await? {
-        Err(conflict) if !have_certificates(&facts.observed) => {
-            return report_conflict(context, cluster, &conflict).await;
-        }
-        // Running nodes already have certificates, so nothing else is blocked.
-        Err(conflict) => Some(conflict),
-        Ok(conflict) => conflict,
-    };
-    let first = match early_steps(spec, &facts.observed) {
+    let conflict =
+        match reconcile_certificates(context, (cluster, spec), &mut cluster_state).await? {
+            Err(conflict) if !have_certificates(&cluster_state.observed) => {
+                return report_conflict(context, cluster, &conflict).await;
+            }
+            // Running nodes already have certificates, so nothing else is blocked.
+            Err(conflict) => Some(conflict),
+            Ok(conflict) => conflict,
+        };
+    let first = match early_steps(spec, &cluster_state.observed) {
         Ok(first) => first,
         Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
-    if !first.is_empty() && is_outdated(context, cluster, &facts.observed) {
+    if !first.is_empty() && is_outdated(context, cluster, &cluster_state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
     let early_failures =
-        execute(context, cluster, &first, (spec.cluster(), &facts.observed)).await?;
+        execute(context, cluster, &first, (spec.cluster(), &cluster_state.observed)).await?;
     if !first.is_empty() && early_failures.non_blocking.is_none() {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     }
-    query_brokers(&context.admins.get(&key_of(cluster)), spec, &mut facts).await;
-    if drain::is_due(spec.cluster(), facts.live.as_ref()) {
-        facts.placements =
+    query_brokers(&context.admins.get(&key_of(cluster)), spec, &mut cluster_state).await;
+    if drain::is_due(spec.cluster(), cluster_state.live.as_ref()) {
+        cluster_state.placements =
             observe::placements(&context.client, cluster, &context.namespaces).await?;
     }
     let conflict =
-        conflict.or(issue_first_certificates(context, (cluster, spec), &mut facts).await?);
+        conflict.or(issue_first_certificates(context, (cluster, spec), &mut cluster_state).await?);
     let stalled = |conflict: Conflict| Health::stalled(conflict.reason(), conflict.to_string());
     let lacks_certificates =
         StepFailures { non_blocking: conflict.map(stalled), ..StepFailures::default() };
-    let target = match desired_state(spec, &facts) {
+    let target = match desired_state(spec, &cluster_state) {
         Ok(target) => target,
         Err(conflict) => return report_conflict(context, cluster, &conflict).await,
     };
-    observe::mark_converged(&context.client, &target, &mut facts.observed).await?;
-    let plan = plan(&target, &facts);
-    if !plan.steps.is_empty() && is_outdated(context, cluster, &facts.observed) {
+    observe::mark_converged(&context.client, &target, &mut cluster_state.observed).await?;
+    let plan = plan(&target, &cluster_state);
+    if !plan.steps.is_empty() && is_outdated(context, cluster, &cluster_state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let seen = (&target.cluster, &facts.observed);
-    let failures = execute(context, cluster, &plan.steps, seen)
+    let inputs = (&target.cluster, &cluster_state.observed);
+    let failures = execute(context, cluster, &plan.steps, inputs)
         .await?
         .or(early_failures)
         .or(lacks_certificates);
-    let report = report(&target, &facts, &plan, failures.blocking.as_ref());
+    let report = report(&target, &cluster_state, &plan, failures.blocking.as_ref());
     finish(context, cluster, &target.cluster, report, failures).await
 }
 
@@ -133,25 +134,25 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
 async fn reconcile_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
-    facts: &mut ClusterState,
+    cluster_state: &mut ClusterState,
 ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
-    let (valid, observed) = (spec.cluster(), &facts.observed);
+    let (validated, observed) = (spec.cluster(), &cluster_state.observed);
     let (client, reach) = (&context.client, context.admins.reach());
-    let progress = progress(valid, observed, facts.live.as_ref());
-    let nodes = (valid, progress, addresses::hosts(valid, observed));
-    let settled = match context.certificates.reconcile(client, reach, nodes).await? {
-        Err(conflict) if can_run_without_certificates(valid, observed) => {
-            let as_before = (valid, MigrationState::OPEN, BTreeSet::new());
-            let settled = context.certificates.reconcile(client, reach, as_before).await?;
-            facts.lacks_certificates = true;
-            settled.map(|_| Some(conflict))
+    let progress = progress(validated, observed, cluster_state.live.as_ref());
+    let nodes = (validated, progress, addresses::hosts(validated, observed));
+    let result = match context.certificates.reconcile(client, reach, nodes).await? {
+        Err(conflict) if can_run_without_certificates(validated, observed) => {
+            let as_before = (validated, MigrationState::OPEN, BTreeSet::new());
+            let result = context.certificates.reconcile(client, reach, as_before).await?;
+            cluster_state.lacks_certificates = true;
+            result.map(|_| Some(conflict))
         }
-        settled => settled,
+        result => result,
     };
     for (reason, note) in context.certificates.notices(&key_of(cluster)) {
         context.events.publish(cluster, EventType::Warning, reason, &note).await;
     }
-    Ok(settled)
+    Ok(result)
 }
 
 /// Issues certificates for plaintext nodes that just reported TLS support, before their configs
@@ -159,13 +160,14 @@ async fn reconcile_certificates(
 async fn issue_first_certificates(
     context: &Context,
     (cluster, spec): (&KafkaCluster, &Spec),
-    facts: &mut ClusterState,
+    cluster_state: &mut ClusterState,
 ) -> Result<Option<Conflict>, Error> {
-    let progress = |live: Option<&KafkaState>| progress(spec.cluster(), &facts.observed, live);
-    if facts.lacks_certificates || progress(facts.live.as_ref()) == progress(None) {
+    let progress =
+        |live: Option<&KafkaState>| progress(spec.cluster(), &cluster_state.observed, live);
+    if cluster_state.lacks_certificates || progress(cluster_state.live.as_ref()) == progress(None) {
         return Ok(None);
     }
-    Ok(reconcile_certificates(context, (cluster, spec), facts).await?.unwrap_or_else(Some))
+    Ok(reconcile_certificates(context, (cluster, spec), cluster_state).await?.unwrap_or_else(Some))
 }
 
 /// Invalidates the cache ahead of a change. Returns whether `observed` came from the cache and must
@@ -179,7 +181,7 @@ fn is_outdated(context: &Context, cluster: &KafkaCluster, observed: &Observed) -
 async fn finish(
     context: &Context,
     cluster: &KafkaCluster,
-    valid: &Cluster,
+    validated: &Cluster,
     (mut status, mut health): (KafkaClusterStatus, Health),
     failures: StepFailures,
 ) -> Result<Next, Error> {
@@ -194,16 +196,16 @@ async fn finish(
     }
     let has_non_blocking = failures.non_blocking.is_some();
     health = failures.non_blocking.into_iter().fold(health, add_non_blocking);
-    if let Some(more) = expires.ca_rollover
+    if let Some(notice) = expires.ca_rollover
         && health.reconciling.is_none()
         && health.stalled.is_none()
     {
-        health.message = format!("{}; {more}", health.message);
+        health.message = format!("{}; {notice}", health.message);
     }
     health.unobserved = health.unobserved.map(|_| context.admins.get(&key).unresponsive_for());
     let description = format!("{status:?}{:?}", Health { unobserved: None, ..health.clone() });
     let unchanged = context.admins.unchanged_for(&key, &description, Instant::now());
-    let again = with_backoff(requeue_interval(valid, &health), unchanged);
+    let requeue_after = with_backoff(requeue_interval(validated, &health), unchanged);
     if health.stalled.is_some() {
         // The cause may be a foreign object, which is not watched.
         context.cache.invalidate(&key);
@@ -217,7 +219,7 @@ async fn finish(
     if !has_non_blocking {
         context.failures.reset(&key);
     }
-    Ok(Next::requeue(again))
+    Ok(Next::requeue(requeue_after))
 }
 
 /// Reports a conflict that blocks the whole reconciliation.
@@ -248,12 +250,12 @@ fn add_non_blocking(mut health: Health, non_blocking: Health) -> Health {
 /// Reports a repeated reconciliation failure in the conditions, keeping the rest of the status.
 pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, error: &Error) {
     let Error::Kube(kube::Error::Api(response)) = error else { return };
-    let lasting = context.failures.record(&key_of(cluster), response);
-    if !retry::repeats(lasting) {
+    let failing_for = context.failures.record(&key_of(cluster), response);
+    if !retry::repeats(failing_for) {
         return;
     }
     let message = format!("failed to reconcile the cluster: {}", response.message);
-    let blocking = still_rolling(cluster, retry::health(response, &message, lasting));
+    let blocking = still_rolling(cluster, retry::health(response, &message, failing_for));
     let health = Health::last_known().with_failure(blocking);
     let status = cluster.status.clone().unwrap_or_default();
     if let Err(error) = store_status(context, cluster, status, &health).await {
@@ -263,10 +265,10 @@ pub(super) async fn report_failure(context: &Context, cluster: &KafkaCluster, er
 
 /// Returns the polling interval. Kafka state changes trigger no watch events.
 fn requeue_interval(cluster: &Cluster, health: &Health) -> Duration {
-    let many = cluster.nodes().count() > 1;
+    let is_multi_node = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
         (Some(_), _) => REQUEUE_WAITING,
-        _ if many => REQUEUE_IDLE,
+        _ if is_multi_node => REQUEUE_IDLE,
         (_, Some(_)) => REQUEUE_STALLED,
         _ => RESYNC_INTERVAL,
     }

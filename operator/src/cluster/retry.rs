@@ -54,7 +54,7 @@ impl Failures {
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
         failing.retry_after =
-            retry_after_delay(response).map(|pause| now + pause).max(failing.retry_after);
+            retry_after_delay(response).map(|delay| now + delay).max(failing.retry_after);
         now - failing.since
     }
 
@@ -64,17 +64,17 @@ impl Failures {
         let mut clusters = self.clusters();
         let failing = clusters.entry(key.clone()).or_insert_with(|| Failing::new(now));
         let retry_after = failing.retry_after.take().map_or(Duration::ZERO, |until| until - now);
-        let pause = failing.delays.next().unwrap_or(MAX_DELAY).max(retry_after);
-        failing.next = Some((now + pause, generation));
-        pause
+        let delay = failing.delays.next().unwrap_or(MAX_DELAY).max(retry_after);
+        failing.next = Some((now + delay, generation));
+        delay
     }
 
     /// Returns the remaining delay if a reconciliation was triggered early, for example by a status
     /// update. A changed spec does not wait.
     pub(crate) fn too_early(&self, key: &ClusterKey, generation: Option<i64>) -> Option<Duration> {
-        let (due, about) = self.clusters().get(key)?.next?;
+        let (due, failed_generation) = self.clusters().get(key)?.next?;
         let rest = due.saturating_duration_since(Instant::now());
-        (about == generation && !rest.is_zero()).then_some(rest)
+        (failed_generation == generation && !rest.is_zero()).then_some(rest)
     }
 
     /// Resets the backoff after a success or deletion.
@@ -125,15 +125,15 @@ mod tests {
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let mut pauses = Vec::new();
         for _ in 0..6 {
-            let pause = failures.next_delay(&key, Some(1));
-            pauses.push(pause.as_secs());
+            let delay = failures.next_delay(&key, Some(1));
+            pauses.push(delay.as_secs());
             assert_eq!(
                 failures.too_early(&key, Some(1)),
-                Some(pause),
+                Some(delay),
                 "triggered by a status update"
             );
             assert_eq!(failures.too_early(&key, Some(2)), None, "the spec was changed");
-            tokio::time::advance(pause).await;
+            tokio::time::advance(delay).await;
             assert_eq!(failures.too_early(&key, Some(1)), None);
         }
         assert_eq!(pauses, [2, 2, 4, 8, 10, 10]);

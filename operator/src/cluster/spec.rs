@@ -227,7 +227,7 @@ impl Pool {
         format!("{}-{node_id}", self.full_name)
     }
 
-    /// The node whose pod has this name, if it is one of the pool's.
+    /// Parses the node ID from the name of a pod in this pool.
     #[must_use]
     pub(crate) fn node_id(&self, pod: &str) -> Option<i32> {
         pod.strip_prefix(&self.full_name)?.strip_prefix('-')?.parse().ok()
@@ -239,7 +239,7 @@ impl Pool {
         format!("data-{}", self.pod(node_id))
     }
 
-    /// The node whose PersistentVolumeClaim has this name, if it is one of the pool's.
+    /// Parses the node ID from the name of a PVC in this pool.
     #[must_use]
     pub(crate) fn node_of_claim(&self, claim: &str) -> Option<i32> {
         self.node_id(claim.strip_prefix("data-")?)
@@ -453,7 +453,7 @@ fn known_addresses(raw: &KafkaCluster) -> BTreeMap<String, String> {
     listeners.map(|it| (it.name.clone(), it.bootstrap_servers.clone())).collect()
 }
 
-/// Enough for the scheduler to place a small broker; no limits, memory is bounded by configs.
+/// Returns requests for a small broker. Sets no limits, because broker configs bound memory use.
 fn default_resources() -> Resources {
     let requests = [("cpu", "100m"), ("memory", "128Mi")];
     let requests = requests.map(|(name, size)| (name.to_owned(), Quantity(size.to_owned())));

@@ -49,17 +49,17 @@ pub(crate) struct StatusInputs<'a> {
 
 /// The status without its conditions, which follow from [`health`].
 #[must_use]
-pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaClusterStatus {
+pub(crate) fn status(cluster: &Cluster, inputs: &StatusInputs<'_>) -> KafkaClusterStatus {
     let pools: Vec<NodePoolStatus> =
-        cluster.pools.iter().map(|pool| pool_status(cluster, pool, seen.observed)).collect();
-    let nodes = nodes::statuses(cluster, seen.nodes, seen.observed, seen.live);
-    let serves = |(node, status): &(&Node, &NodeStatus)| {
+        cluster.pools.iter().map(|pool| pool_status(cluster, pool, inputs.observed)).collect();
+    let nodes = nodes::statuses(cluster, inputs.nodes, inputs.observed, inputs.live);
+    let is_available = |(node, status): &(&Node, &NodeStatus)| {
         node.broker && matches!(status.state, NodeState::Running | NodeState::CatchingUp)
     };
-    let serving = seen.nodes.iter().zip(&nodes).filter(serves).count();
+    let serving = inputs.nodes.iter().zip(&nodes).filter(is_available).count();
     let listeners = cluster.listeners.iter().map(|listener| ListenerStatus {
         name: listener.name.clone(),
-        bootstrap_servers: addresses::bootstrap(cluster, listener, seen.observed).unwrap_or_else(
+        bootstrap_servers: addresses::bootstrap(cluster, listener, inputs.observed).unwrap_or_else(
             || {
                 let (service, namespace) = (cluster.bootstrap_service(), &cluster.namespace);
                 format!("{service}.{namespace}.svc:{}", listener.port)
@@ -75,12 +75,12 @@ pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaCluster
         brokers: Some(format!("{serving}/{}", cluster.brokers())),
         image: Some(cluster.image.clone()),
         listeners: listeners.collect(),
-        default_user_quotas: Some(quotas::status(cluster, seen.live)),
+        default_user_quotas: Some(quotas::status(cluster, inputs.live)),
         node_pools: pools,
         nodes,
-        partitions: seen.live.map(KafkaState::partitions_status),
-        quorum: quorum_status(cluster, seen.live),
-        quorum_formed: cluster.quorum_formed || formed(seen),
+        partitions: inputs.live.map(KafkaState::partitions_status),
+        quorum: quorum_status(cluster, inputs.live),
+        quorum_formed: cluster.quorum_formed || formed(inputs),
         ..KafkaClusterStatus::default()
     }
 }
@@ -88,21 +88,21 @@ pub(crate) fn status(cluster: &Cluster, seen: &StatusInputs<'_>) -> KafkaCluster
 /// Returns the quorum status. Keeps the last known voters during an outage, since they are needed
 /// to detect metadata loss.
 fn quorum_status(cluster: &Cluster, live: Option<&KafkaState>) -> Option<QuorumStatus> {
-    let known = live.map(KafkaState::quorum_status);
-    let is_unknown = known.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
+    let reported = live.map(KafkaState::quorum_status);
+    let is_unknown = reported.as_ref().is_none_or(|quorum| quorum.voters.is_empty());
     if is_unknown && !cluster.known_voters.is_empty() {
         let voters = cluster.known_voters.iter().copied().collect();
         return Some(QuorumStatus { voters, ..QuorumStatus::default() });
     }
-    known
+    reported
 }
 
 /// Whether all controllers are ready and one is active. From then on, the metadata must be
 /// preserved.
-fn formed(seen: &StatusInputs<'_>) -> bool {
+fn formed(inputs: &StatusInputs<'_>) -> bool {
     let ready = |node: &Node| matches!(&node.pod, Some(pod) if pod.phase == PodState::Ready);
-    seen.nodes.iter().filter(|node| node.controller).all(ready)
-        && seen.live.is_some_and(|live| live.quorum.leader.is_some())
+    inputs.nodes.iter().filter(|node| node.controller).all(ready)
+        && inputs.live.is_some_and(|live| live.quorum.leader.is_some())
 }
 
 fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolStatus {
@@ -127,31 +127,31 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
 #[must_use]
 pub(crate) fn health(
     cluster: &Cluster,
-    seen: &StatusInputs<'_>,
+    inputs: &StatusInputs<'_>,
     steps: &[PlanStep],
     next: &RollAction,
 ) -> Health {
-    let mut health = not_serving(cluster, seen)
+    let mut health = not_serving(cluster, inputs)
         .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers are ready"));
-    if cluster.quorum_formed && seen.nodes.len() > 1 {
-        health = match seen.live {
-            Some(live) => serving(health, seen.nodes, live),
-            None if seen.observed.is_queryable() => unreachable(health),
+    if cluster.quorum_formed && inputs.nodes.len() > 1 {
+        health = match inputs.live {
+            Some(live) => serving(health, inputs.nodes, live),
+            None if inputs.observed.is_queryable() => unreachable(health),
             None => health,
         };
-    } else if seen.nodes.len() > 1 && health.ready.0 && !formed(seen) {
+    } else if inputs.nodes.len() > 1 && health.ready.0 && !formed(inputs) {
         health = Health::reconciling("Starting", "the nodes are forming a cluster");
     }
-    let Some((reason, mut message)) = work(cluster, seen.observed, steps, next) else {
+    let Some((reason, mut message)) = work(cluster, inputs.observed, steps, next) else {
         return health;
     };
     // Keep the reason stable while objects are applied between voter removals.
-    let leave = reason == APPLYING && voters::has_surplus(cluster, seen.live);
-    let reason = if leave { VOTERS } else { reason };
+    let removes_voters = reason == APPLYING && voters::has_surplus(cluster, inputs.live);
+    let reason = if removes_voters { VOTERS } else { reason };
     // An action may fix a stall, but waiting does not.
-    let waits =
+    let is_waiting =
         matches!(next, RollAction::Wait(_) | RollAction::Pause(_) | RollAction::RemoveVoters(_));
-    let blocks = waits && unready(seen).is_none_or(|node| is_relied_on(node, seen));
+    let blocks = is_waiting && unready(inputs).is_none_or(|node| is_relied_on(node, inputs));
     if health.stalled.is_some()
         && (blocks || matches!(next, RollAction::RemoveVoters(_)) || reason == GROWING)
     {
@@ -160,8 +160,8 @@ pub(crate) fn health(
         }
         return health;
     }
-    if let Some(held) = blocking_problem(cluster, seen).filter(|_| waits) {
-        message = format!("{message}: {held}");
+    if let Some(blocker) = blocking_problem(cluster, inputs).filter(|_| is_waiting) {
+        message = format!("{message}: {blocker}");
     }
     health.reconciling = Some(reason);
     health.stalled = None;
@@ -185,11 +185,11 @@ fn unreachable(health: Health) -> Health {
 }
 
 /// Returns the Kubernetes message for a possibly transient problem of the awaited node.
-fn blocking_problem(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<String> {
-    let awaited = unready(seen).filter(|node| is_relied_on(node, seen))?.id;
+fn blocking_problem(cluster: &Cluster, inputs: &StatusInputs<'_>) -> Option<String> {
+    let awaited = unready(inputs).filter(|node| is_relied_on(node, inputs))?.id;
     let (id, pool) = cluster.nodes().find(|(id, _)| *id == awaited)?;
-    let pod = seen.observed.pods.get(&pool.pod(id))?;
-    problem(id, pod, seen.observed).map(|(_, message)| message)
+    let pod = inputs.observed.pods.get(&pool.pod(id))?;
+    problem(id, pod, inputs.observed).map(|(_, message)| message)
 }
 
 /// Derives a multi-node cluster's health from its partitions. It is ready while each has a leader
@@ -244,31 +244,31 @@ fn not_current(nodes: &[Node], live: &KafkaState) -> Option<i32> {
 }
 
 /// Returns the health for the first unready node, or else the first fenced one.
-fn not_serving(cluster: &Cluster, seen: &StatusInputs<'_>) -> Option<Health> {
+fn not_serving(cluster: &Cluster, inputs: &StatusInputs<'_>) -> Option<Health> {
     let pods = cluster.nodes().map(|(id, pool)| pool.pod(id));
     let nodes: Vec<(String, &Node, bool)> = pods
-        .zip(seen.nodes)
+        .zip(inputs.nodes)
         .map(|(pod, node)| {
-            let fenced = nodes::is_fenced(node, seen.observed.pods.get(&pod), seen.live);
+            let fenced = nodes::is_fenced(node, inputs.observed.pods.get(&pod), inputs.live);
             (pod, node, fenced)
         })
         .collect();
-    let awaited = unready(seen).map(|node| node.id);
+    let awaited = unready(inputs).map(|node| node.id);
     let first = nodes.iter().find(|(_, node, _)| Some(node.id) == awaited);
     let (pod, node, fenced) = first.or_else(|| nodes.iter().find(|(_, _, fenced)| *fenced))?;
-    Some(not_ready(node.id, pod, seen.observed, *fenced))
+    Some(not_ready(node.id, pod, inputs.observed, *fenced))
 }
 
 /// Returns the first unready node, preferring one that blocks restarts.
-fn unready<'a>(seen: &StatusInputs<'a>) -> Option<&'a Node> {
+fn unready<'a>(inputs: &StatusInputs<'a>) -> Option<&'a Node> {
     let is_unready =
         |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != PodState::Ready);
-    let mut unready = seen.nodes.iter().filter(is_unready);
-    unready.clone().find(|node| is_relied_on(node, seen)).or_else(|| unready.next())
+    let mut unready = inputs.nodes.iter().filter(is_unready);
+    unready.clone().find(|node| is_relied_on(node, inputs)).or_else(|| unready.next())
 }
 
-fn is_relied_on(node: &Node, seen: &StatusInputs<'_>) -> bool {
-    roll::is_relied_on(node, seen.nodes, seen.live)
+fn is_relied_on(node: &Node, inputs: &StatusInputs<'_>) -> bool {
+    roll::is_relied_on(node, inputs.nodes, inputs.live)
 }
 
 /// Explains why a broker is not ready. `fenced` implies that it is running.
@@ -311,9 +311,12 @@ fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, Stri
         return Some((reason, message));
     }
     let why = pods::unschedulable(pod)?;
-    let disk =
+    let claim_hint =
         unbound_claim_hint(&format!("data-{}", pod.name_any()), observed).unwrap_or_default();
-    Some(("Unschedulable".to_owned(), format!("cannot schedule broker {node_id}: {why}{disk}")))
+    Some((
+        "Unschedulable".to_owned(),
+        format!("cannot schedule broker {node_id}: {why}{claim_hint}"),
+    ))
 }
 
 /// Returns the cause and remedy if a PVC was never bound.
@@ -386,8 +389,8 @@ fn work(
     }
     let mut sets =
         cluster.pools.iter().filter_map(|pool| observed.stateful_sets.get(&pool.full_name));
-    let unseen = sets.find(|set| current_revision(set).is_none());
-    unseen.map(|set| {
+    let stale_set = sets.find(|set| current_revision(set).is_none());
+    stale_set.map(|set| {
         let name = set.metadata.name.clone().unwrap_or_default();
         (APPLYING, format!("waiting for Kubernetes to observe the update of StatefulSet {name}"))
     })

@@ -77,8 +77,8 @@ pub(crate) fn within<T>(
     limit: Duration,
     response: impl Future<Output = Result<T, Error>>,
 ) -> impl Future<Output = Result<T, Error>> {
-    let late = |_| Err(Error::Service("request timed out".into()));
-    timeout(limit, response).map(move |response| response.unwrap_or_else(late))
+    let timed_out = |_| Err(Error::Service("request timed out".into()));
+    timeout(limit, response).map(move |response| response.unwrap_or_else(timed_out))
 }
 
 /// An API in a namespace, or in all.
@@ -168,7 +168,7 @@ mod tests {
     }
 
     /// A mock API server without pods. Watches stay idle until their timeout.
-    async fn quiet(stream: TcpStream) -> std::io::Result<()> {
+    async fn serve_idle_watches(stream: TcpStream) -> std::io::Result<()> {
         let mut stream = BufStream::new(stream);
         loop {
             let mut line = String::new();
@@ -209,7 +209,7 @@ mod tests {
         let address = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(quiet(stream));
+                tokio::spawn(serve_idle_watches(stream));
             }
         });
         let client =

@@ -23,15 +23,16 @@ impl Owner<'_> {
         if owners.iter().any(|owner| Some(owner.uid.as_str()) == self.uid) {
             return true;
         }
-        let has = |label: &str, value: &str| {
+        let has_label = |label: &str, value: &str| {
             object
                 .labels
                 .as_ref()
                 .and_then(|labels| labels.get(label))
-                .is_some_and(|is| is == value)
+                .is_some_and(|actual| actual == value)
         };
-        let managed = MANAGED.split_once('=').is_some_and(|(label, by)| has(label, by));
-        controller_of(object).is_none() && managed && has(self.label, self.name)
+        let managed =
+            MANAGED.split_once('=').is_some_and(|(label, manager)| has_label(label, manager));
+        controller_of(object).is_none() && managed && has_label(self.label, self.name)
     }
 }
 

@@ -57,14 +57,14 @@ pub(crate) async fn finalizer<K>(
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug,
 {
-    let mut now = resource.clone();
+    let mut current = resource.clone();
     for attempt in 1.. {
-        let Some(patch) = finalizer_patch(&now, finalizer, desired) else { break };
+        let Some(patch) = finalizer_patch(&current, finalizer, desired) else { break };
         let patch = json_patch(patch)?;
-        match api.patch(&now.name_any(), &PatchParams::default(), &patch).await {
+        match api.patch(&current.name_any(), &PatchParams::default(), &patch).await {
             Err(error) if has_code(&error, UNPROCESSABLE) => match reread(api, resource).await? {
                 Some(_) if attempt == ATTEMPTS => return Err(error),
-                Some(read) => now = read,
+                Some(read) => current = read,
                 None => return Ok(false),
             },
             Err(error) if has_code(&error, 404) => return Ok(false),

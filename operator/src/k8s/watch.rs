@@ -36,14 +36,14 @@ where
 {
     let mut lists: Vec<List<K>> =
         scopes.iter().map(|(scope, _)| List::new(scope.clone())).collect();
-    let one = |(number, (scope, start)): (usize, (Scope, BoxFuture<'static, ()>))| {
+    let watch_scope = |(number, (scope, start)): (usize, (Scope, BoxFuture<'static, ()>))| {
         let config = watcher_config().page_size(200);
         let events = watcher(api::<K>(client, scope.as_deref()), config).default_backoff();
         let events = events.map_ok(move |event| (number, event.modify(trim)));
         stream::once(start).filter_map(|()| std::future::ready(None)).chain(events).boxed()
     };
     let store = store.clone();
-    select_all(scopes.into_iter().enumerate().map(one))
+    select_all(scopes.into_iter().enumerate().map(watch_scope))
         .inspect_err(|error| tracing::warn!(%error, "watch failed; retrying"))
         .filter(|event| std::future::ready(event.is_ok()))
         .map_ok(move |(number, event)| {
@@ -87,21 +87,21 @@ where
         let key = |object: &K| (object.namespace(), object.name_any());
         let names: BTreeSet<_> = self.pending.iter().map(key).collect();
         let listed: Vec<_> = take(&mut self.pending).into_iter().map(Event::InitApply).collect();
-        let is_here = |object: &K| self.scope.is_none() || object.namespace() == self.scope;
-        let (here, elsewhere): (Vec<_>, Vec<_>) =
-            store.state().into_iter().partition(|object| is_here(object));
+        let is_in_scope = |object: &K| self.scope.is_none() || object.namespace() == self.scope;
+        let (in_scope, out_of_scope): (Vec<_>, Vec<_>) =
+            store.state().into_iter().partition(|object| is_in_scope(object));
         // A list replaces the whole store, so add the other scopes' objects back.
         writer.apply_watcher_event(&Event::Init);
-        for object in elsewhere {
+        for object in out_of_scope {
             writer.apply_watcher_event(&Event::InitApply((*object).clone()));
         }
         for event in &listed {
             writer.apply_watcher_event(event);
         }
         writer.apply_watcher_event(&Event::InitDone);
-        let gone = here.iter().filter(|object| !names.contains(&key(object)));
-        let gone = gone.map(|object| Event::Delete((**object).clone()));
-        listed.into_iter().chain(gone).chain([Event::InitDone]).collect()
+        let deleted = in_scope.iter().filter(|object| !names.contains(&key(object)));
+        let deleted = deleted.map(|object| Event::Delete((**object).clone()));
+        listed.into_iter().chain(deleted).chain([Event::InitDone]).collect()
     }
 }
 

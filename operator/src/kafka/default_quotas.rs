@@ -17,7 +17,7 @@ const UNLIMITED: f64 = 1e12;
 pub(crate) type DefaultQuotas = BTreeMap<String, i64>;
 /// Quotas to set (`Some`) or to remove (`None`).
 pub(crate) type DefaultQuotaChange = BTreeMap<String, Option<i64>>;
-/// By user, the default quotas that apply because the user has none of that kind.
+/// The keys of the default quotas that each user does not override.
 pub(crate) type InheritedQuotas = BTreeMap<String, Vec<String>>;
 
 impl Admin {

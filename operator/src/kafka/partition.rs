@@ -34,8 +34,8 @@ impl Partition {
 
     /// The out-of-sync replicas, ignoring those being added.
     pub(crate) fn missing(&self) -> impl Iterator<Item = i32> {
-        let known = |id: &i32| self.isr.contains(id) || self.adding.contains(id);
-        self.replicas.iter().copied().filter(move |id| !known(id))
+        let is_in_sync_or_adding = |id: &i32| self.isr.contains(id) || self.adding.contains(id);
+        self.replicas.iter().copied().filter(move |id| !is_in_sync_or_adding(id))
     }
 }
 

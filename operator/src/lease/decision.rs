@@ -46,8 +46,8 @@ pub(super) fn decide(found: Option<&Lease>, identity: &str, unchanged: Duration)
     };
     let holder = spec.holder_identity.unwrap_or_default();
     let seconds = u64::try_from(spec.lease_duration_seconds.unwrap_or_default());
-    let holds = Duration::from_secs(seconds.unwrap_or_default());
-    if holder.is_empty() || holder == identity || unchanged >= holds {
+    let lease_duration = Duration::from_secs(seconds.unwrap_or_default());
+    if holder.is_empty() || holder == identity || unchanged >= lease_duration {
         LeaseAction::Replace
     } else {
         LeaseAction::Wait
@@ -68,14 +68,14 @@ pub(super) fn renewed(
         spec: None,
     });
     let before = lease.spec.take().unwrap_or_default();
-    let kept = before.holder_identity.as_deref() == Some(identity);
+    let same_holder = before.holder_identity.as_deref() == Some(identity);
     let changes = before.lease_transitions.unwrap_or_default();
     lease.spec = Some(LeaseSpec {
         holder_identity: Some(identity.to_owned()),
         lease_duration_seconds: Some(seconds),
-        acquire_time: if kept { before.acquire_time } else { Some(MicroTime(now)) },
+        acquire_time: if same_holder { before.acquire_time } else { Some(MicroTime(now)) },
         renew_time: Some(MicroTime(now)),
-        lease_transitions: Some(if kept { changes } else { changes.saturating_add(1) }),
+        lease_transitions: Some(if same_holder { changes } else { changes.saturating_add(1) }),
         ..LeaseSpec::default()
     });
     lease
@@ -122,10 +122,10 @@ mod tests {
             let held = renewed(None, "lease", "a", 15, at(renewal));
             assert_eq!(step(&held, seen), LeaseAction::Wait);
             assert_eq!(step(&held, seen + 14), LeaseAction::Wait);
-            let again = renewed(Some(held), "lease", "a", 15, at(renewal + 14));
-            assert_eq!(step(&again, seen + 15), LeaseAction::Wait);
-            assert_eq!(step(&again, seen + 29), LeaseAction::Wait);
-            assert_eq!(step(&again, seen + 30), LeaseAction::Replace);
+            let extended = renewed(Some(held), "lease", "a", 15, at(renewal + 14));
+            assert_eq!(step(&extended, seen + 15), LeaseAction::Wait);
+            assert_eq!(step(&extended, seen + 29), LeaseAction::Wait);
+            assert_eq!(step(&extended, seen + 30), LeaseAction::Replace);
         }
     }
 
@@ -133,8 +133,11 @@ mod tests {
     fn counts_lease_transitions() {
         let mut first = renewed(None, "lease", "a", 15, at(0));
         first.metadata.resource_version = Some("7".to_owned());
-        let kept = renewed(Some(first.clone()), "lease", "a", 15, at(5)).spec.unwrap();
-        assert_eq!((kept.lease_transitions, kept.acquire_time), (Some(1), Some(MicroTime(at(0)))));
+        let same_holder = renewed(Some(first.clone()), "lease", "a", 15, at(5)).spec.unwrap();
+        assert_eq!(
+            (same_holder.lease_transitions, same_holder.acquire_time),
+            (Some(1), Some(MicroTime(at(0))))
+        );
         let taken = renewed(Some(first), "lease", "b", 15, at(20));
         assert_eq!(taken.metadata.resource_version.as_deref(), Some("7"));
         assert_eq!(taken.spec.unwrap().lease_transitions, Some(2));

@@ -1,7 +1,7 @@
 //! Verifies a server's certificate chain as TLS clients do.
 //!
-//! Clients differ in strictness. Only what Java rejects too is an error here, so that a chain that
-//! works for a cluster's clients is never withheld from them.
+//! Clients differ in strictness. To avoid rejecting a working chain, verification fails only if
+//! Java clients would also reject it.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use x509_parser::x509::X509Name;
 /// The shortest RSA modulus whose signatures webpki verifies, in bytes.
 const RSA_MODULUS_MIN: usize = 256;
 
-/// Why clients reject a chain, as the end of a sentence about its Secret.
+/// A chain verification error. Messages complete a sentence about the Secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum ChainError {
@@ -40,7 +40,7 @@ pub(crate) enum ChainError {
     /// An intermediate certificate is outside its validity period.
     #[error("has an intermediate certificate that is expired or not yet valid: replace it")]
     IntermediateValidity,
-    /// An issuer is no CA, or its path length is exceeded.
+    /// An issuer is not a CA, or its path length is exceeded.
     #[error(
         "has an intermediate certificate whose basic constraints do not allow this chain: issue \
          it with CA:TRUE and a sufficient path length"
@@ -81,8 +81,8 @@ pub(crate) fn verify_server(
         Err(webpki::Error::EndEntityUsedAsCa | webpki::Error::PathLenConstraintViolated) => {
             Err(ChainError::Constraints)
         }
-        // webpki also stops at what Java accepts, such as SHA-1 or a server certificate with
-        // CA:TRUE. The issuer names still have to lead to a trusted CA.
+        // webpki rejects some chains that Java accepts, such as SHA-1 signatures or a server
+        // certificate with CA:TRUE. Fall back to matching issuer names.
         Err(_) => match missing_issuer(leaf, intermediates, trusted) {
             Some(issuer) => Err(ChainError::MissingIssuer(issuer)),
             None => Ok(()),
@@ -105,7 +105,7 @@ fn build_path(
     Ok(())
 }
 
-/// The name at which the chain ends, unless its issuer names lead to a trusted CA.
+/// Returns the missing issuer if the chain does not lead to a trusted CA.
 fn missing_issuer(
     leaf: &CertificateDer<'_>,
     intermediates: &[CertificateDer<'_>],

@@ -66,11 +66,11 @@ impl ParentCa {
         if certificates.len() > CERTIFICATES_MAX {
             return Err(ParentCaError::ChainTooLarge);
         }
-        let own = first(&certificates, |own| {
-            let ends = own.validity().not_after.timestamp();
-            can_sign_cas(own).then(|| (ends, has_simple_subject(own)))
+        let cert = first(&certificates, |cert| {
+            let ends = cert.validity().not_after.timestamp();
+            can_sign_cas(cert).then(|| (ends, has_simple_subject(cert)))
         });
-        let (ends, is_simple) = own.ok_or(ParentCaError::CannotSignCas)?;
+        let (ends, is_simple) = cert.ok_or(ParentCaError::CannotSignCas)?;
         let parent = Self { certificates, key: Secret::new(key), ends };
         if is_simple && parent.issuer().is_ok() {
             Ok(parent)
@@ -80,10 +80,10 @@ impl ParentCa {
     }
 
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>, Error> {
-        let own = CertificateDer::from_pem_slice(self.certificates.as_bytes());
+        let cert = CertificateDer::from_pem_slice(self.certificates.as_bytes());
         let key = PrivateKeyDer::from_pem_slice(self.key.reveal().as_bytes());
-        let (Ok(own), Ok(key)) = (own, key) else { return Err(Error::Malformed) };
-        Ok(Issuer::from_ca_cert_der(&own, KeyPair::try_from(&key)?)?)
+        let (Ok(cert), Ok(key)) = (cert, key) else { return Err(Error::Malformed) };
+        Ok(Issuer::from_ca_cert_der(&cert, KeyPair::try_from(&key)?)?)
     }
 
     /// Issues a cross-certificate for the subject and key of `ca`.
@@ -134,11 +134,11 @@ impl CaSet {
         let mut has_changed = false;
         for ca in &mut self.all {
             let chain = ca.chain.as_str();
-            let is_as_before = parent.map_or(chain.is_empty(), |parent| {
-                let own = chain.strip_suffix(parent.certificates.as_str());
-                own.is_some_and(|own| blocks(own).len() == 1)
+            let is_unchanged = parent.map_or(chain.is_empty(), |parent| {
+                let cert = chain.strip_suffix(parent.certificates.as_str());
+                cert.is_some_and(|cert| blocks(cert).len() == 1)
             });
-            if !is_as_before {
+            if !is_unchanged {
                 ca.chain = match parent {
                     Some(parent) => parent.cross_sign(ca, now)? + &parent.certificates,
                     None => String::new(),
@@ -151,12 +151,12 @@ impl CaSet {
 
     /// Appends the chain to the parent CA to a certificate issued by these CAs.
     #[must_use]
-    pub(crate) fn append_chain(&self, own: Identity) -> Identity {
-        let Some(certificate) = blocks(&own.certificate).into_iter().next() else { return own };
+    pub(crate) fn append_chain(&self, cert: Identity) -> Identity {
+        let Some(certificate) = blocks(&cert.certificate).into_iter().next() else { return cert };
         let issuer = read(&certificate).map(|fields| fields.issuer);
         let ca = self.all.iter().find(|it| Some(&it.fields.subject) == issuer.as_ref());
         let chain = ca.map_or("", |ca| ca.chain.as_str());
-        Identity { certificate: certificate + chain, key: own.key }
+        Identity { certificate: certificate + chain, key: cert.key }
     }
 }
 
@@ -177,7 +177,7 @@ fn can_sign_cas(certificate: &X509Certificate<'_>) -> bool {
         && usage.is_ok_and(|usage| usage.is_none_or(|it| it.value.key_cert_sign()))
 }
 
-/// Whether the library can write the subject of a certificate as the issuer of another one.
+/// Whether the subject has no repeated attributes, which rcgen cannot encode.
 fn has_simple_subject(certificate: &X509Certificate<'_>) -> bool {
     let mut kinds = BTreeSet::new();
     let mut parts = certificate.subject().iter_attributes();

@@ -75,8 +75,8 @@ impl Admissions {
         if self.keeps_status(resource, is_adopted) {
             return None;
         }
-        let stays = resource.meta().deletion_timestamp.is_none();
-        let violation = resource.uid().filter(|_| stays).and_then(|uid| self.rejected.get(&uid));
+        let active = resource.meta().deletion_timestamp.is_none();
+        let violation = resource.uid().filter(|_| active).and_then(|uid| self.rejected.get(&uid));
         Some(violation.map_or(Cow::Borrowed(health), |violation| Cow::Owned(violation.health())))
     }
 }
@@ -148,23 +148,23 @@ mod tests {
     use super::super::grant::tests::tenant;
     use super::*;
 
-    fn topic(namespace: &str, uid: &str, more: &Value) -> Arc<KafkaTopic> {
+    fn topic(namespace: &str, uid: &str, overrides: &Value) -> Arc<KafkaTopic> {
         let mut topic = json!({
             "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
             "metadata": {"name": uid, "namespace": namespace, "uid": uid},
             "spec": {"clusterRef": {"name": "events", "namespace": "kafka"}},
         });
-        json_patch::merge(&mut topic["metadata"], more);
+        json_patch::merge(&mut topic["metadata"], overrides);
         Arc::new(serde_json::from_value(topic).unwrap())
     }
 
     #[test]
     fn rejects_resources_with_foreign_names() {
-        let leaving = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
+        let terminating = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
         let topics = [
             topic("shop", "own", &json!({})),
-            topic("shop", "gone", &leaving),
-            topic("shop", "taken", &leaving),
+            topic("shop", "gone", &terminating),
+            topic("shop", "taken", &terminating),
             topic("stranger", "any", &json!({})),
             topic("unseen", "late", &json!({})),
         ];
@@ -204,13 +204,13 @@ mod tests {
             let health = admissions.health_without_kafka(&*topic, is_adopted, &waiting)?;
             Some(health.stalled.clone().unwrap_or_default())
         };
-        let stays = json!({});
-        assert_eq!(stall_reason("large", true, &stays).as_deref(), Some("PartitionLimit"));
-        assert_eq!(stall_reason("other", true, &stays).as_deref(), Some(""));
-        assert_eq!(stall_reason("late", true, &stays), None);
-        assert_eq!(stall_reason("late", false, &stays).as_deref(), Some(""), "not adopted yet");
-        let leaving = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
-        assert_eq!(stall_reason("late", true, &leaving).as_deref(), Some(""));
-        assert_eq!(stall_reason("large", true, &leaving).as_deref(), Some(""));
+        let active = json!({});
+        assert_eq!(stall_reason("large", true, &active).as_deref(), Some("PartitionLimit"));
+        assert_eq!(stall_reason("other", true, &active).as_deref(), Some(""));
+        assert_eq!(stall_reason("late", true, &active), None);
+        assert_eq!(stall_reason("late", false, &active).as_deref(), Some(""), "not adopted yet");
+        let terminating = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
+        assert_eq!(stall_reason("late", true, &terminating).as_deref(), Some(""));
+        assert_eq!(stall_reason("large", true, &terminating).as_deref(), Some(""));
     }
 }

@@ -93,8 +93,9 @@ async fn write_statuses(
         let cluster = cluster.as_deref();
         let warnings = found.get_mut(&key_of(&tenant)).and_then(|it| it.remove(&tenant.name_any()));
         let warnings = warnings.unwrap_or_default();
-        let seen = ObservedTenant { cluster, watched, lacks_namespace, namespaces: used, warnings };
-        let status = status(&tenant, seen, Timestamp::now());
+        let observed =
+            ObservedTenant { cluster, watched, lacks_namespace, namespaces: used, warnings };
+        let status = status(&tenant, observed, Timestamp::now());
         if tenant.status.as_ref().is_some_and(|current| is_same(current, &status)) {
             continue;
         }
@@ -111,26 +112,26 @@ fn key_of(tenant: &KafkaTenant) -> ClusterKey {
     ClusterKey { namespace, cluster: tenant.spec.cluster_ref.name.clone() }
 }
 
-/// The warnings of a cluster's KafkaTenants, by name. The operator may not list namespaces, so they
-/// cover those that have resources and those that a selector names.
+/// Returns the warnings of a cluster's KafkaTenants by name. The operator cannot list namespaces,
+/// so it checks only those with resources or named by a selector.
 async fn warnings(
     client: &Client,
     tenants: &Tenants,
     key: &ClusterKey,
     namespaces: &mut Namespaces,
 ) -> BTreeMap<String, Vec<Warning>> {
-    let (own, mut directory) = (tenants.of_cluster(key), tenants.recent());
+    let (cluster_tenants, mut directory) = (tenants.of_cluster(key), tenants.recent());
     let mut named: BTreeSet<String> = BTreeSet::new();
-    for tenant in &own {
+    for tenant in &cluster_tenants {
         named.extend(tenant.spec.namespace_selector.names().unwrap_or_default().iter().cloned());
     }
     named.retain(|name| !directory.contains_key(name));
     for name in named.into_iter().take(NAMED_MAX) {
-        if let Some(facts) = namespaces.get(client, &name).await {
-            directory.insert(name, facts);
+        if let Some(info) = namespaces.get(client, &name).await {
+            directory.insert(name, info);
         }
     }
-    diagnostics::warnings(&own, key, &directory, &tenants.owner_topics(key))
+    diagnostics::warnings(&cluster_tenants, key, &directory, &tenants.owner_topics(key))
 }
 
 fn is_same(a: &KafkaTenantStatus, b: &KafkaTenantStatus) -> bool {

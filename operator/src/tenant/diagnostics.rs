@@ -56,7 +56,7 @@ impl WarningCause {
     }
 }
 
-/// Examples by KafkaTenant and cause: the first few, and one more if there are more.
+/// Examples by KafkaTenant and cause. One extra example is kept to detect truncation.
 #[derive(Default)]
 struct Findings(BTreeMap<(String, WarningCause), BTreeSet<String>>);
 
@@ -137,10 +137,10 @@ fn check_selectors(
             findings.add(tenant, WarningCause::NamespaceTaken, example);
         }
     }
-    for (namespace, facts) in directory.iter().filter(|(name, _)| **name != key.namespace) {
-        let Some(facts) = facts else { continue };
+    for (namespace, info) in directory.iter().filter(|(name, _)| **name != key.namespace) {
+        let Some(info) = info else { continue };
         let mut selecting =
-            tenants.iter().filter(|it| it.spec.namespace_selector.selects(&facts.labels));
+            tenants.iter().filter(|it| it.spec.namespace_selector.selects(&info.labels));
         let Some(first) = selecting.next() else { continue };
         for tenant in selecting {
             let example =
@@ -243,10 +243,11 @@ mod tests {
 
     #[test]
     fn ordinary_tenants_have_no_warning() {
-        let own = json!({"topicPrefixes": ["{namespace}.", "public.", "orders."]});
-        assert_starts_with(&found(&[own], &["shop", "shop-eu", "kafka"]), &[]);
-        let apart = [named(&["shop"], &["shop.", "{namespace}.x."]), named(&["b", "c"], &["b."])];
-        assert_starts_with(&found(&apart, &["shop", "b", "c"]), &[]);
+        let spec_with_prefixes = json!({"topicPrefixes": ["{namespace}.", "public.", "orders."]});
+        assert_starts_with(&found(&[spec_with_prefixes], &["shop", "shop-eu", "kafka"]), &[]);
+        let disjoint =
+            [named(&["shop"], &["shop.", "{namespace}.x."]), named(&["b", "c"], &["b."])];
+        assert_starts_with(&found(&disjoint, &["shop", "b", "c"]), &[]);
     }
 
     #[test]

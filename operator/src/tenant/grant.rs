@@ -30,7 +30,7 @@ impl Violation {
 /// Grants by namespace. `None` means no access; a missing entry means not known yet.
 pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
-/// The kinds of names that have prefixes of their own.
+/// The kind of name that a prefix applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum PrefixScope {
     Topics,
@@ -65,7 +65,7 @@ pub(crate) struct Grant {
     pub tenant: Arc<KafkaTenant>,
     topic_prefixes: Vec<String>,
     group_prefixes: Vec<String>,
-    /// The prefixes that the namespace does not get, each with what it overlaps.
+    /// Withheld prefixes, each with a description of the overlap.
     withheld: BTreeMap<(PrefixScope, String), String>,
 }
 
@@ -86,10 +86,10 @@ impl Grant {
         namespace: &str,
         labels: &BTreeMap<String, String>,
     ) -> Option<Self> {
-        let is_for = |tenant: &&Arc<KafkaTenant>| {
+        let matches = |tenant: &&Arc<KafkaTenant>| {
             applies_to(tenant, key) && tenant.spec.namespace_selector.selects(labels)
         };
-        let first = tenants.iter().filter(is_for).min_by_key(|tenant| tenant.name_any())?;
+        let first = tenants.iter().filter(matches).min_by_key(|tenant| tenant.name_any())?;
         Some(Self::new(Arc::clone(first), namespace))
     }
 
@@ -139,7 +139,7 @@ impl Grant {
     fn describe(&self, scope: PrefixScope, prefixes: &[String]) -> String {
         let granted =
             if prefixes.is_empty() { "no prefix".to_owned() } else { prefixes.join(" or ") };
-        match self.withheld.iter().find(|((of, _), _)| *of == scope) {
+        match self.withheld.iter().find(|((withheld_scope, _), _)| *withheld_scope == scope) {
             None => granted,
             Some(((_, prefix), other)) => {
                 format!("{granted} ({prefix} is withheld: it overlaps {other})")

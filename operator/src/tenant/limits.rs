@@ -117,14 +117,14 @@ pub(super) fn check_limits(
     }
     for claim in existing.into_iter().chain(new) {
         let after = if claim.state == ClaimState::New { used.plus(claim.requested) } else { used };
-        let too_much = || match claim.state {
+        let limit_violation = || match claim.state {
             ClaimState::Applied => None,
             ClaimState::Changing | ClaimState::New => exceeded(limits, &claim.requested, &after)
                 .or_else(|| {
                     is_usage_unknown.then(|| unknown_usage(limits, &claim.requested)).flatten()
                 }),
         };
-        if let Some(violation) = claim.violation.clone().or_else(too_much) {
+        if let Some(violation) = claim.violation.clone().or_else(limit_violation) {
             rejected.insert(claim.uid.clone(), violation);
             if claim.state == ClaimState::New {
                 continue;
@@ -231,8 +231,8 @@ mod tests {
         ];
         assert_eq!(rejected(TEN, &new), (10, vec![("b".to_owned(), "PartitionLimit")]));
         // A lowered limit keeps existing allocations and blocks new ones.
-        let has = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Applied)];
-        assert_eq!(rejected(TEN, &has), (12, vec![("a".to_owned(), "PartitionLimit")]));
+        let allocated = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Applied)];
+        assert_eq!(rejected(TEN, &allocated), (12, vec![("a".to_owned(), "PartitionLimit")]));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 /// Maximum length of a namespace name.
 const NAME_MAX: usize = 63;
 
-/// Namespaces by name: `None` for one that does not exist. Those that were not read are absent.
+/// Namespace lookups by name. `None` means that the namespace does not exist.
 pub(super) type NamespaceMap = BTreeMap<String, Option<NamespaceInfo>>;
 
 /// The namespace metadata that grants depend on.

@@ -38,7 +38,7 @@ impl Namespaces {
     ) -> bool {
         let Some(name) = selector.namespace() else { return false };
         let found = self.get(client, name).await;
-        found.is_some_and(|facts| facts.is_none_or(|facts| !selector.selects(&facts.labels)))
+        found.is_some_and(|info| info.is_none_or(|info| !selector.selects(&info.labels)))
     }
 
     /// A namespace, or `Some(None)` if it does not exist. None if it cannot be read.
@@ -62,7 +62,7 @@ impl Namespaces {
 }
 
 async fn find(client: &Client, name: &str) -> Option<Option<NamespaceInfo>> {
-    // A selector may hold any text, such as an empty one.
+    // A selector value need not be a valid namespace name.
     if !is_namespace_name(name) {
         return Some(None);
     }

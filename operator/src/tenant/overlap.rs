@@ -1,17 +1,16 @@
 //! Detects `{namespace}` prefixes that overlap those of another namespace. No I/O.
 //!
-//! Such a prefix promises each namespace names of its own, and a namespace must not break that by
-//! its choice of name. The prefix is withheld:
+//! These prefixes must be exclusive to each namespace, regardless of its name. A prefix is
+//! withheld:
 //!
-//! - from a namespace whose prefix covers those of other namespaces wholesale, such as `dlq` with
+//! - from a namespace whose prefix covers those of other namespaces, such as `dlq` with
 //!   `{namespace}.` and `dlq.{namespace}.`;
-//! - from the younger of two namespaces that collide, such as `shop` and `dev-shop` with
-//!   `{namespace}.` and `dev-{namespace}.`.
+//! - from the newer of two colliding namespaces, such as `shop` and `dev-shop` with `{namespace}.`
+//!   and `dev-{namespace}.`.
 //!
-//! A prefix without `{namespace}` is an explicit decision of the cluster's owner, and the way to
-//! share topics. It is never withheld.
+//! Literal prefixes let the cluster owner share topics and are never withheld.
 //!
-//! The operator may not list namespaces. The name of a colliding one follows from the prefix.
+//! The operator cannot list namespaces, so it derives colliding names from the prefix.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +22,7 @@ use super::grant::{Grant, PrefixScope};
 use super::namespace_cache::{NamespaceInfo, NamespaceMap, is_namespace_name};
 use crate::key::ClusterKey;
 
-/// One of these follows `{namespace}` in a prefix. No namespace has them in its name.
+/// Characters that may follow `{namespace}` in a prefix. Both are invalid in namespace names.
 const SEPARATORS: [char; 2] = ['.', '_'];
 
 /// A prefix with `{namespace}`.
@@ -43,10 +42,11 @@ pub(super) fn needed(
     namespace: &str,
     directory: &NamespaceMap,
 ) -> BTreeSet<String> {
-    let facts = directory.get(namespace).and_then(Option::as_ref);
-    let grant = facts.and_then(|facts| Grant::find(tenants, key, namespace, &facts.labels));
-    let own = grant.map(|grant| filled_in(&grant.tenant, namespace)).unwrap_or_default();
-    let all = own
+    let info = directory.get(namespace).and_then(Option::as_ref);
+    let grant = info.and_then(|info| Grant::find(tenants, key, namespace, &info.labels));
+    let tenant_prefixes =
+        grant.map(|grant| filled_in(&grant.tenant, namespace)).unwrap_or_default();
+    let all = tenant_prefixes
         .iter()
         .flat_map(|(scope, prefix)| colliding_namespaces(tenants, *scope, namespace, prefix));
     all.map(|(other, _)| other).collect()
@@ -61,12 +61,12 @@ pub(super) fn resolve(
     namespace: &str,
     directory: &NamespaceMap,
 ) -> Option<Option<Grant>> {
-    let facts = directory.get(namespace)?.as_ref()?;
-    let Some(mut grant) = Grant::find(tenants, key, namespace, &facts.labels) else {
+    let info = directory.get(namespace)?.as_ref()?;
+    let Some(mut grant) = Grant::find(tenants, key, namespace, &info.labels) else {
         return Some(None);
     };
     let rank =
-        |name: &str, facts: &NamespaceInfo| (facts.created.clone(), name.len(), name.to_owned());
+        |name: &str, info: &NamespaceInfo| (info.created.clone(), name.len(), name.to_owned());
     for (scope, prefix) in filled_in(&grant.tenant, namespace) {
         if let Some(template) = covered(tenants, scope, namespace, &prefix) {
             grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
@@ -74,9 +74,9 @@ pub(super) fn resolve(
         }
         for (other, tenant) in colliding_namespaces(tenants, scope, namespace, &prefix) {
             let Some(theirs) = directory.get(&other)? else { continue };
-            let has_it = Grant::find(tenants, key, &other, &theirs.labels)
+            let uses_tenant = Grant::find(tenants, key, &other, &theirs.labels)
                 .is_some_and(|grant| grant.tenant.metadata.name == tenant.metadata.name);
-            if has_it && rank(&other, theirs) < rank(namespace, facts) {
+            if uses_tenant && rank(&other, theirs) < rank(namespace, info) {
                 grant.withhold(scope, &prefix, format!("a prefix of the older namespace {other}"));
                 break;
             }
@@ -89,8 +89,8 @@ pub(super) fn resolve(
 #[must_use]
 pub(super) fn filled_in(tenant: &KafkaTenant, namespace: &str) -> Vec<(PrefixScope, String)> {
     let all = PrefixScope::ALL.into_iter().flat_map(|scope| {
-        let own = scope.prefixes(tenant).iter().filter(|text| text.contains(NAMESPACE));
-        own.map(move |text| (scope, text.replace(NAMESPACE, namespace)))
+        let tenant_prefixes = scope.prefixes(tenant).iter().filter(|text| text.contains(NAMESPACE));
+        tenant_prefixes.map(move |text| (scope, text.replace(NAMESPACE, namespace)))
     });
     all.collect()
 }
@@ -127,7 +127,8 @@ fn covered<'a>(
     })
 }
 
-/// The namespaces that would collide with `prefix`, each if it exists and has the KafkaTenant.
+/// Returns the namespace and KafkaTenant pairs that would collide with `prefix`. The namespaces may
+/// not exist.
 fn colliding_namespaces<'a>(
     tenants: &'a [Arc<KafkaTenant>],
     scope: PrefixScope,
@@ -137,8 +138,8 @@ fn colliding_namespaces<'a>(
     let all = templates(tenants, scope).filter_map(|template| {
         let (other, _) = prefix.strip_prefix(template.head)?.split_once(SEPARATORS)?;
         // The namespace of the cluster uses no grant.
-        let is_home = template.tenant.metadata.namespace.as_deref() == Some(other);
-        if other == namespace || is_home || !is_namespace_name(other) {
+        let is_cluster_namespace = template.tenant.metadata.namespace.as_deref() == Some(other);
+        if other == namespace || is_cluster_namespace || !is_namespace_name(other) {
             return None;
         }
         let theirs = template.text.replace(NAMESPACE, other);

@@ -67,8 +67,8 @@ pub(crate) struct Tenants {
 struct CachedNamespace {
     read_at: Instant,
     /// None if it was never read.
-    facts: Option<NamespaceInfo>,
-    /// Whether it does not exist, or is one that the operator does not manage.
+    info: Option<NamespaceInfo>,
+    /// Whether the namespace does not exist or is not managed by the operator.
     is_missing: bool,
 }
 
@@ -83,8 +83,7 @@ enum Lookup {
 
 impl CachedNamespace {
     fn is_fresh(&self, lookup: Lookup) -> bool {
-        let is_settled =
-            if self.is_missing { lookup == Lookup::Name } else { self.facts.is_some() };
+        let is_settled = if self.is_missing { lookup == Lookup::Name } else { self.info.is_some() };
         self.read_at.elapsed() < if is_settled { LABELS_EVERY } else { RETRY }
     }
 
@@ -93,7 +92,7 @@ impl CachedNamespace {
         if self.is_missing && lookup == Lookup::Name {
             return Some(None);
         }
-        self.facts.clone().map(Some)
+        self.info.clone().map(Some)
     }
 }
 
@@ -130,13 +129,13 @@ impl Tenants {
     /// The topics of the KafkaTopics in a cluster's own namespace.
     pub(super) fn owner_topics(&self, key: &ClusterKey) -> BTreeSet<String> {
         let Some(store) = self.topics.get() else { return BTreeSet::new() };
-        let home = Some(key.namespace.as_str());
-        let own = store.state_filter(|topic| {
-            topic.metadata.namespace.as_deref() == home
+        let cluster_namespace = Some(key.namespace.as_str());
+        let local_topics = store.state_filter(|topic| {
+            topic.metadata.namespace.as_deref() == cluster_namespace
                 && topic.spec.cluster_ref.name == key.cluster
-                && topic.spec.cluster_ref.foreign_namespace(home).is_none()
+                && topic.spec.cluster_ref.foreign_namespace(cluster_namespace).is_none()
         });
-        own.iter().map(|topic| topic.topic_name().to_owned()).collect()
+        local_topics.iter().map(|topic| topic.topic_name().to_owned()).collect()
     }
 
     /// The KafkaTenants that apply to a cluster, sorted by name.
@@ -189,27 +188,29 @@ impl Tenants {
     }
 
     /// Adds admission decisions for `users` in the cluster's namespace whose names are reserved for
-    /// a tenant. `elsewhere` holds the cluster's KafkaUsers in other namespaces.
+    /// a tenant. `tenant_users` holds the cluster's KafkaUsers in other namespaces.
     pub(crate) async fn reserve_names(
         &self,
         client: &Client,
         key: &ClusterKey,
-        (users, elsewhere): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
+        (users, tenant_users): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
         admissions: &mut Admissions,
     ) {
-        let mut named = Vec::new();
+        let mut candidates = Vec::new();
         for user in users {
-            named.extend(reserved::namespace_in_name(user, key).map(|namespace| (user, namespace)));
+            candidates
+                .extend(reserved::namespace_in_name(user, key).map(|namespace| (user, namespace)));
         }
-        if named.is_empty() {
+        if candidates.is_empty() {
             return;
         }
-        let namespaces = named.iter().map(|(_, namespace)| namespace.clone()).collect();
-        let open = self.can_get_certificates(client, key, namespaces).await;
-        let certified = reserved::certified(elsewhere);
-        for (user, namespace) in named {
-            let facts = (open.get(&namespace).copied(), certified.contains(&*user.user_name()));
-            reserved::check(user, &namespace, facts, admissions);
+        let namespaces = candidates.iter().map(|(_, namespace)| namespace.clone()).collect();
+        let can_certify = self.can_get_certificates(client, key, namespaces).await;
+        let certified = reserved::certified(tenant_users);
+        for (user, namespace) in candidates {
+            let info =
+                (can_certify.get(&namespace).copied(), certified.contains(&*user.user_name()));
+            reserved::check(user, &namespace, info, admissions);
         }
     }
 
@@ -234,12 +235,12 @@ impl Tenants {
         if !has_mtls || tenants.is_empty() {
             return namespaces.into_iter().map(|namespace| (namespace, false)).collect();
         }
-        let mut open = BTreeMap::new();
-        for (namespace, facts) in self.read_all(client, namespaces, Lookup::Name).await {
-            let grant = facts.and_then(|it| Grant::find(&tenants, key, &namespace, &it.labels));
-            open.insert(namespace, grant.is_some());
+        let mut can_certify = BTreeMap::new();
+        for (namespace, info) in self.read_all(client, namespaces, Lookup::Name).await {
+            let grant = info.and_then(|it| Grant::find(&tenants, key, &namespace, &it.labels));
+            can_certify.insert(namespace, grant.is_some());
         }
-        open
+        can_certify
     }
 
     async fn read_all(
@@ -265,21 +266,21 @@ impl Tenants {
             return cached.clone();
         }
         let api: Api<Namespace> = Api::all(client.clone());
-        let (facts, is_missing) = match api.get(namespace).await {
+        let (info, is_missing) = match api.get(namespace).await {
             Ok(found) => (Some(NamespaceInfo::from(found)), false),
             Err(error) => {
-                let facts = cached.and_then(|cached| cached.facts);
+                let info = cached.and_then(|cached| cached.info);
                 // With `watchNamespaces`, the operator may read only its own namespaces.
                 let is_missing = matches!(&error, kube::Error::Api(status)
-                    if status.code == 404 || (status.code == 403 && facts.is_none()));
+                    if status.code == 404 || (status.code == 403 && info.is_none()));
                 if !is_missing || lookup == Lookup::Member {
                     let error = error_text(&error);
                     tracing::warn!(namespace, error, "failed to read namespace labels");
                 }
-                (facts, is_missing)
+                (info, is_missing)
             }
         };
-        let cached = CachedNamespace { read_at: Instant::now(), facts, is_missing };
+        let cached = CachedNamespace { read_at: Instant::now(), info, is_missing };
         let mut all = lock(&self.labels);
         all.retain(|_, cached| cached.read_at.elapsed() < EVICT_AFTER);
         all.insert(namespace.to_owned(), cached.clone());

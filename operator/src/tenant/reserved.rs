@@ -20,7 +20,7 @@ use crate::key::ClusterKey;
 /// The reason of the `Stalled` or `Warning` condition.
 const NAME_RESERVED: &str = "NameReserved";
 
-/// The namespace that the name of a user in the cluster's own namespace begins with.
+/// Returns the namespace prefix of a user name, for users in the cluster's namespace.
 #[must_use]
 pub(super) fn namespace_in_name(user: &KafkaUser, key: &ClusterKey) -> Option<String> {
     if user.metadata.namespace.as_deref() != Some(key.namespace.as_str()) {
@@ -38,10 +38,10 @@ pub(crate) fn is_name_rejected(user: &KafkaUser) -> bool {
     is_stalled(user) && !had_access(user)
 }
 
-/// The names for which tenants' KafkaUsers are known to have got a certificate.
+/// Returns the names of tenant users that have been issued a certificate.
 #[must_use]
-pub(super) fn certified(elsewhere: &[Arc<KafkaUser>]) -> BTreeSet<String> {
-    let with_certificate = elsewhere.iter().filter(|user| {
+pub(super) fn certified(tenant_users: &[Arc<KafkaUser>]) -> BTreeSet<String> {
+    let with_certificate = tenant_users.iter().filter(|user| {
         user.status.as_ref().is_some_and(|status| status.certificate_expires.is_some())
     });
     with_certificate.map(|user| user.user_name().into_owned()).collect()
@@ -126,7 +126,7 @@ mod tests {
         }]});
         let (new, working) = (json!({}), json!({"secretName": "app"}));
         // Rejected, never touched, warned, waiting.
-        for (status, facts, expected) in [
+        for (status, certificate_state, expected) in [
             (&new, (Some(true), false), [true, true, false, false]),
             (&new, (Some(false), false), [false; 4]),
             (&new, (Some(false), true), [true, true, false, false]),
@@ -137,14 +137,19 @@ mod tests {
             (&working, (None, false), [false; 4]),
         ] {
             let mut admissions = Admissions::default();
-            check(&user("kafka", "api.partner.com", status), "api", facts, &mut admissions);
+            check(
+                &user("kafka", "api.partner.com", status),
+                "api",
+                certificate_state,
+                &mut admissions,
+            );
             let found = [
                 admissions.rejected.contains_key("1"),
                 admissions.foreign.contains("1"),
                 admissions.warnings.contains_key("1"),
                 admissions.unknown.contains("1"),
             ];
-            assert_eq!(found, expected, "{status} {facts:?}");
+            assert_eq!(found, expected, "{status} {certificate_state:?}");
         }
         assert!(is_name_rejected(&user("kafka", "api.x", &stalled)));
         assert!(!is_name_rejected(&user("kafka", "api.x", &new)));

@@ -27,42 +27,43 @@ pub(super) struct ObservedTenant<'a> {
 #[must_use]
 pub(super) fn status(
     tenant: &KafkaTenant,
-    seen: ObservedTenant<'_>,
+    observed: ObservedTenant<'_>,
     now: Timestamp,
 ) -> KafkaTenantStatus {
     let before = tenant.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let generation = tenant.metadata.generation;
-    let mut health = health(tenant, &seen);
+    let mut health = health(tenant, &observed);
     // `kubectl get` shows only the message of `Ready`.
-    if let Some(first) = seen.warnings.first() {
+    if let Some(first) = observed.warnings.first() {
         health.message =
             format!("{} (see the Warning condition: {})", health.message, first.reason);
     }
     let mut conditions = health.conditions(before, generation, now);
-    warn(&mut conditions, &seen.warnings, before, now);
+    warn(&mut conditions, &observed.warnings, before, now);
     KafkaTenantStatus {
         observed_generation: generation,
         conditions,
-        namespaces: seen.namespaces,
+        namespaces: observed.namespaces,
         effective_grant: Some(tenant.spec.effective_grant()),
     }
 }
 
-fn health(tenant: &KafkaTenant, seen: &ObservedTenant<'_>) -> Health {
-    let own = tenant.namespace().unwrap_or_default();
+fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
+    let namespace = tenant.namespace().unwrap_or_default();
     let exists = |cluster: &&KafkaCluster| cluster.metadata.deletion_timestamp.is_none();
-    let Some(cluster) = seen.cluster.filter(exists) else {
+    let Some(cluster) = observed.cluster.filter(exists) else {
         let message = format!(
-            "there is no KafkaCluster {} in namespace {own}: create it, or correct clusterRef",
+            "there is no KafkaCluster {} in namespace {namespace}: create it, or correct \
+             clusterRef",
             tenant.spec.cluster_ref.name
         );
         return Health::reconciling("WaitingForCluster", message);
     };
-    let named = tenant.spec.namespace_selector.namespace();
-    if !is_watched(seen.watched, &own, named) {
-        let which = named.map_or_else(
-            || format!("any namespace except {own}"),
-            |named| format!("namespace {named}"),
+    let selected = tenant.spec.namespace_selector.namespace();
+    if !is_watched(observed.watched, &namespace, selected) {
+        let which = selected.map_or_else(
+            || format!("any namespace except {namespace}"),
+            |selected| format!("namespace {selected}"),
         );
         let message = format!(
             "the operator does not watch {which}, so this grant has no effect: add the tenant's \
@@ -70,14 +71,14 @@ fn health(tenant: &KafkaTenant, seen: &ObservedTenant<'_>) -> Health {
         );
         return Health::stalled("NotWatched", message);
     }
-    if let Some(named) = named.filter(|_| seen.lacks_namespace) {
+    if let Some(selected) = selected.filter(|_| observed.lacks_namespace) {
         let message = format!(
-            "there is no namespace {named} with all labels of namespaceSelector: create or label \
-             it, or correct the selector"
+            "there is no namespace {selected} with all labels of namespaceSelector: create or \
+             label it, or correct the selector"
         );
         return Health::ready("NoNamespace", message);
     }
-    let used = match seen.namespaces.len() {
+    let used = match observed.namespaces.len() {
         0 => "not used by any namespace".to_owned(),
         1 => "used by 1 namespace".to_owned(),
         count => format!("used by {count} namespaces"),
@@ -96,13 +97,13 @@ fn health(tenant: &KafkaTenant, seen: &ObservedTenant<'_>) -> Health {
     }
 }
 
-/// Whether the operator watches a namespace that the selector can match: `named`, or any except the
-/// KafkaTenant's `own`, which needs no grant.
-fn is_watched(watched: &[Option<String>], own: &str, named: Option<&str>) -> bool {
-    watched.iter().any(|scope| match (scope.as_deref(), named) {
+/// Whether the operator watches a namespace that the selector can match: `selected`, or any except
+/// `namespace`, which needs no grant.
+fn is_watched(watched: &[Option<String>], namespace: &str, selected: Option<&str>) -> bool {
+    watched.iter().any(|scope| match (scope.as_deref(), selected) {
         (None, _) => true,
-        (Some(scope), Some(named)) => scope == named,
-        (Some(scope), None) => scope != own,
+        (Some(scope), Some(selected)) => scope == selected,
+        (Some(scope), None) => scope != namespace,
     })
 }
 
@@ -119,7 +120,7 @@ mod tests {
     const ALL: &[Option<String>] = &[None];
 
     /// A cluster whose only listener requires authentication.
-    fn closed() -> KafkaCluster {
+    fn authenticated_cluster() -> KafkaCluster {
         let mut cluster = resource();
         let listener = json!({
             "name": "secure", "port": 9093, "tls": true, "authentication": {"type": "tls"},
@@ -131,15 +132,15 @@ mod tests {
     /// Status, reason and message of `Ready`, and the reason of `Stalled`.
     fn reported(
         spec: &Value,
-        seen: ObservedTenant<'_>,
+        observed: ObservedTenant<'_>,
     ) -> (String, String, String, Option<String>) {
-        let status = status(&tenant("a", spec), seen, Timestamp::UNIX_EPOCH);
+        let status = status(&tenant("a", spec), observed, Timestamp::UNIX_EPOCH);
         let stalled = status.conditions.iter().find(|condition| condition.type_ == STALLED);
         let ready = status.conditions[0].clone();
         (ready.status, ready.reason, ready.message, stalled.map(|stalled| stalled.reason.clone()))
     }
 
-    fn seen<'a>(
+    fn observed<'a>(
         cluster: Option<&'a KafkaCluster>,
         watched: &'a [Option<String>],
     ) -> ObservedTenant<'a> {
@@ -154,26 +155,27 @@ mod tests {
 
     #[test]
     fn waits_for_missing_cluster() {
-        let mut leaving = closed();
-        leaving.metadata.deletion_timestamp =
+        let mut terminating = authenticated_cluster();
+        terminating.metadata.deletion_timestamp =
             serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap();
-        for cluster in [None, Some(&leaving)] {
-            let (ready, reason, message, _) = reported(&json!({}), seen(cluster, ALL));
+        for cluster in [None, Some(&terminating)] {
+            let (ready, reason, message, _) = reported(&json!({}), observed(cluster, ALL));
             assert_eq!((ready.as_str(), reason.as_str()), ("False", "WaitingForCluster"));
             assert!(message.contains("no KafkaCluster events in namespace kafka"), "{message}");
         }
-        let (ready, reason, message, _) = reported(&json!({}), seen(Some(&closed()), ALL));
+        let (ready, reason, message, _) =
+            reported(&json!({}), observed(Some(&authenticated_cluster()), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "Granted"));
         assert_eq!(message, "not used by any namespace");
     }
 
     #[test]
     fn warning_keeps_tenant_ready_and_reports_grant() {
-        let cluster = closed();
+        let cluster = authenticated_cluster();
         let warnings = vec![Warning { reason: "AllNamespaces", message: "all".to_owned() }];
-        let seen = ObservedTenant { warnings, ..seen(Some(&cluster), ALL) };
+        let observed = ObservedTenant { warnings, ..observed(Some(&cluster), ALL) };
         let all = tenant("a", &json!({"namespaceSelector": {"matchLabels": null}}));
-        let status = json!(status(&all, seen, Timestamp::UNIX_EPOCH));
+        let status = json!(status(&all, observed, Timestamp::UNIX_EPOCH));
         let (ready, warning) = (&status["conditions"][0], &status["conditions"][1]);
         assert!(ready["status"] == "True" && ready["reason"] == "Granted", "{ready}");
         assert!(warning["type"] == "Warning" && warning["reason"] == "AllNamespaces", "{warning}");
@@ -184,14 +186,14 @@ mod tests {
     #[test]
     fn reports_unauthenticated_listener() {
         let open = resource();
-        let (ready, reason, message, _) = reported(&json!({}), seen(Some(&open), ALL));
+        let (ready, reason, message, _) = reported(&json!({}), observed(Some(&open), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "OpenListener"));
         assert!(message.contains("listener clients, which has no authentication"), "{message}");
     }
 
     #[test]
     fn reports_unwatched_namespace() {
-        let (cluster, name) = (closed(), "kubernetes.io/metadata.name");
+        let (cluster, name) = (authenticated_cluster(), "kubernetes.io/metadata.name");
         let shop = json!({"namespaceSelector": {"matchLabels": {name: "shop"}}});
         let any = json!({});
         for (spec, watched, expected) in [
@@ -201,7 +203,7 @@ mod tests {
             (&shop, &["kafka", "shop"][..], None),
         ] {
             let scopes: Vec<_> = watched.iter().map(|name| Some((*name).to_owned())).collect();
-            let (ready, .., stalled) = reported(spec, seen(Some(&cluster), &scopes));
+            let (ready, .., stalled) = reported(spec, observed(Some(&cluster), &scopes));
             assert_eq!(stalled.as_deref(), expected, "{spec} {watched:?}");
             assert_eq!(ready == "True", expected.is_none(), "{spec} {watched:?}");
         }
@@ -209,11 +211,11 @@ mod tests {
 
     #[test]
     fn reports_missing_selected_namespace() {
-        let cluster = closed();
+        let cluster = authenticated_cluster();
         let labels = json!({"kubernetes.io/metadata.name": "shpo"});
         let spec = json!({"namespaceSelector": {"matchLabels": labels}});
-        let seen = ObservedTenant { lacks_namespace: true, ..seen(Some(&cluster), ALL) };
-        let (ready, reason, message, _) = reported(&spec, seen);
+        let observed = ObservedTenant { lacks_namespace: true, ..observed(Some(&cluster), ALL) };
+        let (ready, reason, message, _) = reported(&spec, observed);
         assert_eq!(
             (ready.as_str(), reason.as_str()),
             ("True", "NoNamespace"),

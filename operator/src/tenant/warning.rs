@@ -1,4 +1,4 @@
-//! The `Warning` condition: a resource works, but grants something other than it seems to. No I/O.
+//! The `Warning` condition, for resources that work but may grant unintended access. No I/O.
 
 use barnabas_crds::condition::WARNING;
 use jiff::Timestamp;

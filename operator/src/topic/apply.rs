@@ -27,7 +27,7 @@ pub(super) async fn apply(
     for topics in batches::<_, Vec<_>>(requests.create, created) {
         collect(&mut rejections, admin.create_topics(&topics).await?);
     }
-    // Only the new total is known here: it is never less than what is added.
+    // The new total is an upper bound on the number of added partitions.
     for totals in batches::<_, BTreeMap<_, _>>(requests.partitions, |(_, total)| count(*total)) {
         collect(&mut rejections, admin.create_partitions(&totals, &requests.placed).await?);
     }
@@ -56,12 +56,12 @@ fn batches<T, Part: Default + Extend<T>>(
     let mut parts: Vec<Part> = Vec::new();
     let (mut topics, mut sum) = (0, 0);
     for change in changes {
-        let more = records(&change);
-        if parts.is_empty() || topics == CHANGES_MAX || sum + more > RECORDS_MAX {
+        let record_count = records(&change);
+        if parts.is_empty() || topics == CHANGES_MAX || sum + record_count > RECORDS_MAX {
             parts.push(Part::default());
             (topics, sum) = (0, 0);
         }
-        (topics, sum) = (topics + 1, sum + more);
+        (topics, sum) = (topics + 1, sum + record_count);
         if let Some(part) = parts.last_mut() {
             part.extend([change]);
         }

@@ -45,9 +45,9 @@ impl ObservedTopics {
     #[must_use]
     pub(super) fn leaving(&self) -> BTreeSet<i32> {
         let pools = &self.layout.pools;
-        let stays = |id: &i32| pools.is_empty() || pools.values().any(|ids| ids.contains(id));
-        let leaves = |id: &i32| !stays(id) || self.layout.drained.contains(id);
-        self.brokers.keys().copied().filter(leaves).collect()
+        let is_in_pool = |id: &i32| pools.is_empty() || pools.values().any(|ids| ids.contains(id));
+        let is_leaving = |id: &i32| !is_in_pool(id) || self.layout.drained.contains(id);
+        self.brokers.keys().copied().filter(is_leaving).collect()
     }
 
     /// Records the configs that `step` has set. The configs of a topic that another client created

@@ -104,7 +104,7 @@ fn create(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
         return step;
     }
     // Later reconciliations add the remaining partitions.
-    let partitions = topic.partitions.map(|wanted| wanted.min(PARTITIONS_MAX.into()));
+    let partitions = topic.partitions.map(|desired| desired.min(PARTITIONS_MAX.into()));
     TopicStep::Create(NewTopic {
         name: topic.name.clone(),
         partitions: partitions.unwrap_or(-1),
@@ -125,11 +125,11 @@ fn eligible_brokers(
         return Ok(eligible.without_new_on(observed.leaving()));
     };
     if let Some(unknown) = placement.pools.iter().find(|name| !pools.contains_key(*name)) {
-        let known: Vec<&str> = pools.keys().map(String::as_str).collect();
+        let pool_names: Vec<&str> = pools.keys().map(String::as_str).collect();
         let message = format!(
             "the cluster has no node pool {unknown} with brokers: correct placement.pools \
              (available: {})",
-            known.join(", ")
+            pool_names.join(", ")
         );
         return Err(stall("UnknownPool", &message));
     }
@@ -180,9 +180,9 @@ fn too_few_brokers(
         return Some(TopicStep::Wait { reason: "WaitingForRacks", message });
     }
     let starting = observed.brokers.len() < observed.brokers_wanted;
-    let wanted =
+    let desired =
         if starting { eligible.size().unwrap_or(observed.brokers_wanted) } else { available };
-    Some(if replicas <= wanted {
+    Some(if replicas <= desired {
         TopicStep::Wait {
             reason: "WaitingForBrokers",
             message: format!(
@@ -194,7 +194,7 @@ fn too_few_brokers(
         stall(
             "NotEnoughBrokers",
             &format!(
-                "the topic needs {replicas} replicas and {scope} has {wanted} brokers: lower \
+                "the topic needs {replicas} replicas and {scope} has {desired} brokers: lower \
                  replicas, or add brokers"
             ),
         )
@@ -233,7 +233,7 @@ fn change(
     };
     let next = current.saturating_add(PARTITIONS_MAX.into());
     let partitions =
-        topic.partitions.map(|wanted| wanted.min(next)).filter(|total| *total > current);
+        topic.partitions.map(|desired| desired.min(next)).filter(|total| *total > current);
     let placed = added(topic, &settled, partitions, &eligible);
     let in_progress = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
     let throttle = (in_progress || !replicas.is_empty()).then_some(observed.layout.throttled);
@@ -277,9 +277,9 @@ fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<T
 }
 
 /// Names of the topic's configs that are not in its spec.
-fn extra_configs<'a>(wanted: &Configs, found: &'a Configs) -> impl Iterator<Item = &'a String> {
+fn extra_configs<'a>(desired: &Configs, found: &'a Configs) -> impl Iterator<Item = &'a String> {
     // Throttled replica lists belong to a reassignment and are not drift.
-    found.keys().filter(|name| !wanted.contains_key(*name) && !THROTTLED.contains(&&***name))
+    found.keys().filter(|name| !desired.contains_key(*name) && !THROTTLED.contains(&&***name))
 }
 
 /// The partitions with the replicas that they will have when all moves are finished.
@@ -300,8 +300,8 @@ fn replicas(
     settled: &[Partition],
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
-    let Some(wanted) = topic.replicas else { return Some(Assignment::new()) };
-    let moved = placement::reassign(settled, usize::from(wanted.unsigned_abs()), eligible)?;
+    let Some(desired) = topic.replicas else { return Some(Assignment::new()) };
+    let moved = placement::reassign(settled, usize::from(desired.unsigned_abs()), eligible)?;
     Some(moved.into_iter().take(PARTITIONS_MAX.into()).collect())
 }
 
@@ -315,14 +315,14 @@ fn defer_min_isr(configs: &mut ConfigChange, state: &TopicState) -> bool {
     too_early && configs.remove(MIN_ISR).is_some()
 }
 
-/// The changes that turn `found` into `wanted`. During a reassignment, `throttle` is whether to
+/// Returns the changes from `found` to `desired`. During a reassignment, `throttle` is whether to
 /// throttle it.
-fn config_change(wanted: &Configs, found: &Configs, throttle: Option<bool>) -> ConfigChange {
-    let set = wanted.iter().filter(|(name, value)| found.get(*name) != Some(value));
+fn config_change(desired: &Configs, found: &Configs, throttle: Option<bool>) -> ConfigChange {
+    let set = desired.iter().filter(|(name, value)| found.get(*name) != Some(value));
     let mut change: ConfigChange =
         set.map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
-    change.extend(extra_configs(wanted, found).map(|name| (name.clone(), None)));
-    for name in THROTTLED.iter().filter(|name| !wanted.contains_key(**name)) {
+    change.extend(extra_configs(desired, found).map(|name| (name.clone(), None)));
+    for name in THROTTLED.iter().filter(|name| !desired.contains_key(**name)) {
         match (throttle, found.get(*name).map(String::as_str)) {
             (Some(true), None) => change.insert((*name).to_owned(), Some(ALL.to_owned())),
             (None, Some(ALL)) => change.insert((*name).to_owned(), None),

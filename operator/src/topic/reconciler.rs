@@ -135,13 +135,13 @@ impl TopicReconciler {
     /// Checks cross-namespace topics against their grants.
     async fn admissions(&mut self, topics: &[Topic], full: bool) -> Admissions {
         let taken = topics.iter().map(|topic| &topic.resource);
-        let elsewhere = self.context.cross_namespace(&self.key, taken);
-        if elsewhere.is_empty() {
+        let tenant_resources = self.context.cross_namespace(&self.key, taken);
+        if tenant_resources.is_empty() {
             self.found = None;
             self.context.tenants.record_usage(&self.key, UsageKind::Topics, UsageByTenant::new());
             return Admissions::default();
         }
-        let mut grants = self.context.grants(&self.key, &elsewhere).await;
+        let mut grants = self.context.grants(&self.key, &tenant_resources).await;
         self.find(&grants, full).await;
         if self.found.is_none() {
             // Usage is not known yet, so limits cannot be checked.
@@ -153,16 +153,17 @@ impl TopicReconciler {
         let unclaimed = |grant: &Grant| {
             self.found.as_ref().map_or_else(Amounts::default, |it| it.unclaimed(grant, &claimed))
         };
-        let has = |topic: &KafkaTopic| {
+        let usage_of = |topic: &KafkaTopic| {
             let uses = |found: &TenantTopics| found.uses(topic.topic_name());
             self.found.as_ref().map(uses).unwrap_or_default()
         };
-        let grant_request =
-            |topic: &KafkaTopic, grant: &Grant| tenancy::grant_request(topic, grant, &has(topic));
-        let state = |topic: &KafkaTopic| {
-            tenancy::state(topic, self.last_status(topic), has(topic).topics > 0)
+        let grant_request = |topic: &KafkaTopic, grant: &Grant| {
+            tenancy::grant_request(topic, grant, &usage_of(topic))
         };
-        let mut admissions = admit(&elsewhere, grants, grant_request, state, unclaimed);
+        let state = |topic: &KafkaTopic| {
+            tenancy::state(topic, self.last_status(topic), usage_of(topic).topics > 0)
+        };
+        let mut admissions = admit(&tenant_resources, grants, grant_request, state, unclaimed);
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Topics,
@@ -331,17 +332,19 @@ impl TopicReconciler {
 
     fn event_for(&self, topic: &Topic, step: &TopicStep) -> Option<(&'static str, &'static str)> {
         let before = topic.resource.status.as_ref().and_then(|status| status.observed_generation);
-        let reached = before == topic.resource.metadata.generation && self.was_ready(topic);
+        let was_applied = before == topic.resource.metadata.generation && self.was_ready(topic);
         let note = match step {
             TopicStep::Delete(_) => {
                 return Some(("Deleting", "deleting the topic and its records"));
             }
             TopicStep::Change { .. }
-                if reached && self.was_converged(topic) && !plan::only_throttles(step) =>
+                if was_applied && self.was_converged(topic) && !plan::only_throttles(step) =>
             {
                 "the topic was changed in Kafka; reverted to the spec"
             }
-            TopicStep::Create(_) if reached => "the topic was deleted in Kafka; recreated it empty",
+            TopicStep::Create(_) if was_applied => {
+                "the topic was deleted in Kafka; recreated it empty"
+            }
             _ => return None,
         };
         self.context.metrics.drift_reverted.inc();
@@ -367,11 +370,11 @@ impl TopicReconciler {
         topics: &[Topic],
         admissions: &Admissions,
     ) -> Result<(), ReconcileError> {
-        let silence = self.admin.unresponsive_for();
+        let outage_duration = self.admin.unresponsive_for();
         let (was_in_sync, others): (Vec<_>, Vec<_>) =
             topics.iter().cloned().partition(|topic| self.was_in_sync(topic));
-        if silence >= UNOBSERVED_MAX {
-            let health = self.waiting().unobserved_for(silence);
+        if outage_duration >= UNOBSERVED_MAX {
+            let health = self.waiting().unobserved_for(outage_duration);
             self.report_without_kafka(&was_in_sync, (&health, admissions), false).await?;
         }
         self.report_without_kafka(&others, (&self.waiting(), admissions), false).await

@@ -56,8 +56,8 @@ pub(super) fn status(
         },
     };
     // Reassignments do not affect clients.
-    let serves = |state: &TopicState| state.partitions.iter().all(|p| p.leader.is_some());
-    if only_moves(step) && state.is_some_and(serves) {
+    let has_leaders = |state: &TopicState| state.partitions.iter().all(|p| p.leader.is_some());
+    if only_moves(step) && state.is_some_and(has_leaders) {
         health.ready = (true, "InSync");
     }
     let health = if is_unobserved(topic, observed, step) {
@@ -85,25 +85,25 @@ pub(super) fn status(
 /// error or stale metadata.
 fn is_unobserved(topic: &Topic, observed: &ObservedTopics, step: &TopicStep) -> bool {
     let status = topic.resource.status.as_ref();
-    let known = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
+    let is_described = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
         && !observed.configs.get(&topic.name).is_some_and(Result::is_err);
     matches!(step, TopicStep::Wait { reason: TRYING_AGAIN, .. })
         && topic.adopted.is_some()
         && status.and_then(|status| status.observed_generation)
             == topic.resource.metadata.generation
-        && !known
+        && !is_described
 }
 
 /// Whether the resource manages the topic. Adoption happens once the topic has been compared with
 /// the spec without a conflict.
 fn adopts(topic: &Topic, state: &TopicState, observed: &ObservedTopics, step: &TopicStep) -> bool {
     let compared = is_compared(topic, observed);
-    let fits = match step {
+    let is_compatible = match step {
         TopicStep::Nothing | TopicStep::Change { .. } => compared,
         TopicStep::Wait { reason, .. } => compared && *reason != TRYING_AGAIN,
         _ => false,
     };
-    fits || topic.has_adopted(state)
+    is_compatible || topic.has_adopted(state)
 }
 
 /// Whether the topic's configs are known.
@@ -125,8 +125,8 @@ fn as_specified(state: &TopicState, moves: Option<&Assignment>) -> Health {
     }
     match state.count_of(Partition::under_replicated) {
         0 => Health::ready("InSync", "the topic matches the spec"),
-        short => {
-            let message = format!("{short} of {total} partitions have replicas out of sync");
+        out_of_sync => {
+            let message = format!("{out_of_sync} of {total} partitions have replicas out of sync");
             Health::ready("InSync", message)
         }
     }

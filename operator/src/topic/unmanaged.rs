@@ -60,8 +60,8 @@ impl TenantTopics {
     /// The total usage of topics within `grant` that are not `claimed`.
     #[must_use]
     pub(super) fn unclaimed(&self, grant: &Grant, claimed: &BTreeSet<String>) -> Amounts {
-        let counts = |name: &String| grant.allows_topic(name) && !claimed.contains(name);
-        let unclaimed = self.topics.iter().filter(|(name, _)| counts(name));
+        let is_unclaimed = |name: &String| grant.allows_topic(name) && !claimed.contains(name);
+        let unclaimed = self.topics.iter().filter(|(name, _)| is_unclaimed(name));
         unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.plus(*amounts))
     }
 }
@@ -76,10 +76,10 @@ fn retention_bytes(configs: &Configs) -> i64 {
 #[must_use]
 pub(super) fn claimed(resources: &[Arc<KafkaTopic>], grants: &Grants) -> BTreeSet<String> {
     let claims = |topic: &&Arc<KafkaTopic>| {
-        let stays = topic.metadata.deletion_timestamp.is_none();
+        let is_active = topic.metadata.deletion_timestamp.is_none();
         let namespace = topic.metadata.namespace.as_deref().unwrap_or_default();
         let grant = grants.get(namespace).and_then(Option::as_ref);
-        (stays || topic.spec.deletion_policy == DeletionPolicy::Delete)
+        (is_active || topic.spec.deletion_policy == DeletionPolicy::Delete)
             && (!topic.is_cross_namespace()
                 || grant.is_some_and(|grant| grant.allows_topic(topic.topic_name())))
     };
@@ -111,15 +111,15 @@ mod tests {
         let one = Amounts { topics: 1, partitions: 3, ..Amounts::default() };
         let names = ["shop.a", "shop.b", "shop.c", "shop.d", "shop.e", "other"];
         let topics = names.map(|name| (name.to_owned(), one)).into();
-        let leaving = json!({
+        let terminating = json!({
             "metadata": {"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]},
         });
-        let mut deleted = leaving.clone();
+        let mut deleted = terminating.clone();
         deleted["spec"] = json!({"deletionPolicy": "Delete"});
         let resources = [
             topic("shop", "shop.a", &json!({})),
             topic("shop", "shop.b", &deleted),
-            topic("shop", "shop.c", &leaving),
+            topic("shop", "shop.c", &terminating),
             topic("kafka", "shop.d", &json!({})),
             // This namespace has no grant.
             topic("x", "shop.e", &json!({})),

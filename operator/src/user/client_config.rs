@@ -79,9 +79,9 @@ pub(super) fn access(
     let mut private = listeners(cluster, type_);
     private.retain(|it| !is_public(it));
     let mut ca_bundle = private.first().map(|it| trust.ca_bundle(&it.name)).unwrap_or_default();
-    for more in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
-        if !ca_bundle.contains(more.as_str()) {
-            ca_bundle.push_str(more);
+    for listener_ca in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
+        if !ca_bundle.contains(listener_ca.as_str()) {
+            ca_bundle.push_str(listener_ca);
         }
     }
     let bootstrap = bootstrap(cluster, preferred);
@@ -138,15 +138,18 @@ mod tests {
     }
 
     /// The `ca.crt` of the listeners on these ports.
-    fn trust(given: &[(i32, &str)]) -> ClusterTrust {
-        let given = given.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
-        ClusterTrust { listeners: given.collect(), ..ClusterTrust::default() }
+    fn trust(listener_cas: &[(i32, &str)]) -> ClusterTrust {
+        let listener_cas =
+            listener_cas.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
+        ClusterTrust { listeners: listener_cas.collect(), ..ClusterTrust::default() }
     }
 
     #[test]
     fn fingerprint_changes_with_listener() {
-        let hash = |listeners: &[(i32, &str)], given: &[(i32, &str)]| {
-            config_hashes(&cluster(listeners), &trust(given))(AuthenticationType::ScramSha512)
+        let hash = |listeners: &[(i32, &str)], listener_cas: &[(i32, &str)]| {
+            config_hashes(&cluster(listeners), &trust(listener_cas))(
+                AuthenticationType::ScramSha512,
+            )
         };
         let (old, new) = ((9093, SHA_512), (9095, SHA_512));
         assert_eq!(hash(&[old], &[]), hash(&[(9094, "tls"), old, new], &[(9094, "A\n")]));
@@ -168,12 +171,13 @@ mod tests {
     fn trusts_only_cas_of_usable_listeners() {
         let cluster =
             cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
-        let trusted = |given: &[(i32, &str)]| {
-            let found = access(&cluster, &trust(given), AuthenticationType::ScramSha512).unwrap();
+        let trusted = |listener_cas: &[(i32, &str)]| {
+            let found =
+                access(&cluster, &trust(listener_cas), AuthenticationType::ScramSha512).unwrap();
             (found.ca_bundle, found.is_public)
         };
-        let given = [(9094, "B\n"), (9095, "A\n"), (9096, "C\n")];
-        assert_eq!(trusted(&given), ("A\nB\n".to_owned(), false));
+        let listener_cas = [(9094, "B\n"), (9095, "A\n"), (9096, "C\n")];
+        assert_eq!(trusted(&listener_cas), ("A\nB\n".to_owned(), false));
         assert_eq!(trusted(&[(9093, "A\n"), (9095, "A\n")]), ("A\n".to_owned(), false));
         assert_eq!(trusted(&[(9093, "\n"), (9095, "A\n")]), ("A\n".to_owned(), true));
         assert_eq!(trusted(&[(9093, "\n"), (9094, "\n"), (9095, "\n")]), (String::new(), true));

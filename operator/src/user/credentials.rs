@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 
 use super::password::Password;
 
-/// By name in Kafka.
+/// SCRAM credentials by Kafka user name.
 pub(super) type Credentials = BTreeMap<String, ScramCredentialUpsertion>;
 /// A user name, SCRAM mechanism and password to set in Kafka.
 pub(super) type PasswordUpdate = (String, ScramMechanism, Password);

@@ -42,7 +42,7 @@ impl Group {
 /// Whether ACLs let a user be a member of a group.
 #[must_use]
 pub(super) fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
-    let is_for = |acl: &AclEntry| {
+    let applies = |acl: &AclEntry| {
         let name = acl.resource_name.as_str();
         let is_named = if acl.pattern_type == PREFIXED {
             id.starts_with(name)
@@ -52,8 +52,8 @@ pub(super) fn may_join(id: &str, acls: &BTreeSet<AclEntry>) -> bool {
         acl.resource_type == GROUP && JOIN.contains(&acl.operation) && is_named
     };
     let is_denied = |acl: &AclEntry| acl.permission_type == DENY && acl.host == ALL;
-    acls.iter().any(|acl| acl.permission_type == ALLOW && is_for(acl))
-        && !acls.iter().any(|acl| is_denied(acl) && is_for(acl))
+    acls.iter().any(|acl| acl.permission_type == ALLOW && applies(acl))
+        && !acls.iter().any(|acl| is_denied(acl) && applies(acl))
 }
 
 /// The config changes needed for each group.
@@ -77,12 +77,12 @@ pub(super) fn held<'a>(
     groups: &'a Groups,
     found: &'a ResultsByName<Configs>,
 ) -> impl Iterator<Item = &'a String> {
-    let is_free = move |id: &String, group: &Group| {
+    let is_adoptable = move |id: &String, group: &Group| {
         found
             .get(id)
             .is_some_and(|it| it.as_ref().is_ok_and(|it| group.extra_configs(it).is_empty()))
     };
-    let held = groups.iter().filter(move |(id, group)| group.is_held || is_free(id, group));
+    let held = groups.iter().filter(move |(id, group)| group.is_held || is_adoptable(id, group));
     held.map(|(id, _)| id)
 }
 

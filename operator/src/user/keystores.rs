@@ -50,11 +50,11 @@ pub(super) fn add(
 fn reusable(
     desired: &Secret,
     found: Option<&Secret>,
-    (store, of): (&str, &[&str]),
+    (store, source_keys): (&str, &[&str]),
 ) -> Option<Vec<u8>> {
     let found = found?;
     let is_same = |key: &&str| text(found, key) == text(desired, key);
-    let mut parts = of.iter().chain(slice::from_ref(&PASSWORD));
+    let mut parts = source_keys.iter().chain(slice::from_ref(&PASSWORD));
     let store = found.data.as_ref()?.get(store)?;
     parts.all(is_same).then(|| store.0.clone())
 }

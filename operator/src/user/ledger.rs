@@ -59,7 +59,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// The entry for what a resource holds.
+    /// Builds the entry from the claims that a resource holds.
     #[must_use]
     pub(super) fn new(
         resource: &KafkaUser,
@@ -161,14 +161,14 @@ impl Ledger {
             None => true,
         };
         // An entry stays in its page if it fits, so that one write replaces it.
-        let own = self.pages.iter().find(|(_, page)| page.entries.contains_key(uid));
-        let own = own.map(|(number, _)| *number);
+        let current_page = self.pages.iter().find(|(_, page)| page.entries.contains_key(uid));
+        let current_page = current_page.map(|(number, _)| *number);
         self.remove(uid);
         let size_bytes = entry.size_bytes(uid);
         let fits = |number: &usize| {
             self.pages.get(number).is_none_or(|page| page.size_bytes + size_bytes <= PAGE_BYTES_MAX)
         };
-        let number = own.into_iter().chain(0..=self.pages.len()).find(fits);
+        let number = current_page.into_iter().chain(0..=self.pages.len()).find(fits);
         let page = self.pages.entry(number.unwrap_or_default()).or_default();
         page.entries.insert(uid.to_owned(), entry);
         page.size_bytes += size_bytes;

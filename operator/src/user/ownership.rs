@@ -64,25 +64,25 @@ pub(super) fn claims(
         .into_iter()
         .flat_map(|last_status| last_status.groups.iter().cloned())
         .collect();
-    let named = resource.spec.group_configs.keys().cloned().collect::<Vec<_>>();
-    let stays = resource.metadata.deletion_timestamp.is_none();
-    let mut claims = of_kind(&resource.user_names(), &users, stays, Entity::User);
-    claims.extend(of_kind(&named, &groups, stays, Entity::Group));
+    let in_spec = resource.spec.group_configs.keys().cloned().collect::<Vec<_>>();
+    let is_retained = resource.metadata.deletion_timestamp.is_none();
+    let mut claims = of_kind(&resource.user_names(), &users, is_retained, Entity::User);
+    claims.extend(of_kind(&in_spec, &groups, is_retained, Entity::Group));
     claims
 }
 
 fn of_kind(
-    named: &[String],
+    in_spec: &[String],
     held: &BTreeSet<String>,
-    stays: bool,
+    is_retained: bool,
     entity: fn(String) -> Entity,
 ) -> Vec<OwnershipClaim> {
-    let current = named.iter().map(|name| OwnershipClaim {
+    let current = in_spec.iter().map(|name| OwnershipClaim {
         entity: entity(name.clone()),
-        is_wanted: stays,
+        is_wanted: is_retained,
         is_held: held.contains(name),
     });
-    let former = held.iter().filter(|name| !named.contains(name));
+    let former = held.iter().filter(|name| !in_spec.contains(name));
     let former = former.map(|name| OwnershipClaim {
         entity: entity(name.clone()),
         is_wanted: false,
@@ -102,9 +102,9 @@ fn held_users(resource: &KafkaUser, last_status: Option<&KafkaUserStatus>) -> BT
         return BTreeSet::from([resource.user_name().into_owned()]);
     }
     // The resource was for one ServiceAccount before it had a list.
-    let own = resource.service_account("");
+    let account_prefix = resource.service_account("");
     let before = last_status.and_then(|last_status| last_status.user_name.clone());
-    before.into_iter().filter(|name| name.starts_with(&own)).collect()
+    before.into_iter().filter(|name| name.starts_with(&account_prefix)).collect()
 }
 
 /// Resolves contested claims. A resource that is releasing an entity wins, so that no claim can
@@ -154,8 +154,8 @@ fn kept<'a>(
     kept.map(|(claimant, claim)| (&claim.entity, claimant.resource.is_cross_namespace())).collect()
 }
 
-/// The uids of resources in the cluster's namespace that take over a tenant's user. They manage it
-/// at once: otherwise no resource would, and the tenant would keep its access for good.
+/// Returns the UIDs of resources in the cluster's namespace that take over a tenant's user. They
+/// adopt it immediately, or the tenant would keep its access indefinitely.
 #[must_use]
 pub(super) fn successors<'a>(
     claimants: impl Iterator<Item = &'a Claimant>,
@@ -196,11 +196,11 @@ pub(super) fn write_ahead_status(
         return None;
     }
     let mut status = last_status.cloned().unwrap_or_default();
-    let own = resource.service_account("");
+    let account_prefix = resource.service_account("");
     let mut is_new = false;
     for entity in has {
         let (recorded, name) = match entity {
-            Entity::User(name) => match name.strip_prefix(&own).filter(|_| is_listed) {
+            Entity::User(name) => match name.strip_prefix(&account_prefix).filter(|_| is_listed) {
                 Some(name) => (&mut status.service_accounts, name),
                 None => continue,
             },
@@ -222,11 +222,12 @@ pub(super) fn carry_over(
     released: &BTreeSet<Entity>,
 ) {
     let accounts = last_status.into_iter().flat_map(|last_status| &last_status.service_accounts);
-    let stays = |name: &&String| !released.contains(&Entity::User(resource.service_account(name)));
-    status.service_accounts = accounts.filter(stays).cloned().collect();
+    let is_retained =
+        |name: &&String| !released.contains(&Entity::User(resource.service_account(name)));
+    status.service_accounts = accounts.filter(is_retained).cloned().collect();
     let groups = last_status.into_iter().flat_map(|last_status| &last_status.groups);
-    let stays = |id: &&String| !released.contains(&Entity::Group((*id).clone()));
-    status.groups = groups.filter(stays).cloned().collect();
+    let is_retained = |id: &&String| !released.contains(&Entity::Group((*id).clone()));
+    status.groups = groups.filter(is_retained).cloned().collect();
     // Until ServiceAccounts are recorded, `userName` identifies the previous one.
     if status.service_accounts.is_empty()
         && !resource.spec.authentication.service_accounts.is_empty()

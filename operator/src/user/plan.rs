@@ -63,7 +63,7 @@ pub(super) fn plan(
 ) -> UserStep {
     let change = change(user, observed, password);
     if user.is_leaving {
-        // A resource that has not adopted the user gave it nothing.
+        // Nothing needs revoking if the user was never adopted.
         return if user.is_adopted && change != UserChange::default() {
             UserStep::Change(change)
         } else {
@@ -113,9 +113,11 @@ fn adoption_conflict(
     if !limits.is_empty() {
         conflicts.push(format!("quotas that differ from spec.quotas ({})", limits.join(", ")));
     }
-    let known = observed.credentials.get(&user.name);
+    let existing = observed.credentials.get(&user.name);
     let replaced = password.is_none_or(|password| !password.is_chosen)
-        && known.zip(change.password).is_some_and(|(known, own)| known.contains_key(&own));
+        && existing
+            .zip(change.password)
+            .is_some_and(|(existing, desired_mechanism)| existing.contains_key(&desired_mechanism));
     if replaced || !change.dropped.is_empty() {
         conflicts.push("a password".to_owned());
     }
@@ -136,20 +138,22 @@ fn change(user: &User, observed: &ObservedUsers, password: Option<ExpectedPasswo
     let none = BTreeSet::new();
     let acls = observed.acls.as_ref().and_then(|acls| acls.get(&user.name)).unwrap_or(&none);
     let credentials = observed.credentials.get(&user.name);
-    let iterations =
-        |mechanism: ScramMechanism| credentials.and_then(|known| known.get(&mechanism)).copied();
-    let own = mechanism(user, password);
+    let iterations = |mechanism: ScramMechanism| {
+        credentials.and_then(|existing| existing.get(&mechanism)).copied()
+    };
+    let desired_mechanism = mechanism(user, password);
     let last = password.and_then(|password| password.last);
     let is_last = |iterations: i32| last == Some(iterations);
     let others = credentials.into_iter().flatten();
     let others = others.filter(|(mechanism, iterations)| {
-        Some(**mechanism) != own && !(own.is_some() && is_last(**iterations))
+        Some(**mechanism) != desired_mechanism
+            && !(desired_mechanism.is_some() && is_last(**iterations))
     });
     let quotas = observed.quotas.get(&user.name);
     UserChange {
         create_acls: user.acls.difference(acls).cloned().collect(),
         delete_acls: acls.difference(&user.acls).cloned().collect(),
-        password: own.filter(|mechanism| {
+        password: desired_mechanism.filter(|mechanism| {
             password.is_some_and(|password| iterations(*mechanism) != Some(password.iterations))
         }),
         dropped: others.map(|(mechanism, _)| *mechanism).collect(),

@@ -44,7 +44,7 @@ pub(crate) struct UserReconciler {
     ledger: Ledger,
     /// UIDs of the resources in this reconciliation that exist only in the ledger.
     gone: BTreeSet<String>,
-    /// When the API server last did not confirm the deletion of a resource, by uid.
+    /// Time of the last failed attempt to confirm a deletion, by UID.
     unconfirmed: BTreeMap<String, Instant>,
 }
 
@@ -92,11 +92,10 @@ impl UserReconciler {
         let mut claimants: Vec<Claimant> =
             batch.iter().map(|it| self.claimant(it, admissions)).collect();
         claimants.extend(gone);
-        let own = claimants.len();
+        let batch_len = claimants.len();
         let entities: BTreeSet<&Entity> =
-            claimants.iter().flat_map(|own| &own.claims).map(|claim| &claim.entity).collect();
-        let uids: BTreeSet<Option<String>> =
-            claimants.iter().map(|own| own.resource.uid()).collect();
+            claimants.iter().flat_map(|it| &it.claims).map(|claim| &claim.entity).collect();
+        let uids: BTreeSet<Option<String>> = claimants.iter().map(|it| it.resource.uid()).collect();
         let mut others = self.context.members_of(&self.key);
         others.retain(|resource| !uids.contains(&resource.uid()));
         let others = others.iter().map(|it| self.claimant(it, admissions));
@@ -108,14 +107,14 @@ impl UserReconciler {
             || claimants.iter().filter(|claimant| tenancy::competes(claimant, admissions));
         let lost = ownership::lost_claims(competing());
         let successors = ownership::successors(competing(), &lost);
-        claimants.truncate(own);
+        claimants.truncate(batch_len);
         for claimant in &mut claimants {
             if claimant.resource.metadata.uid.as_ref().is_some_and(|uid| successors.contains(uid)) {
                 self.record(&claimant.resource);
                 *claimant = self.claimant(&claimant.resource, admissions);
             }
         }
-        claimants.iter().flat_map(|own| users(&own.resource, &own.claims, &lost)).collect()
+        claimants.iter().flat_map(|it| users(&it.resource, &it.claims, &lost)).collect()
     }
 
     fn claimant(&self, resource: &Arc<KafkaUser>, admissions: &Admissions) -> Claimant {
@@ -127,18 +126,18 @@ impl UserReconciler {
 
     /// Checks cross-namespace users against their grants.
     async fn admissions(&self, batch: &[Arc<KafkaUser>]) -> Admissions {
-        let elsewhere = self.context.cross_namespace(&self.key, batch.iter());
-        let grants = self.context.grants(&self.key, &elsewhere).await;
+        let tenant_users = self.context.cross_namespace(&self.key, batch.iter());
+        let grants = self.context.grants(&self.key, &tenant_users).await;
         let state =
             |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
-        let mut admissions = admit(&elsewhere, grants, tenancy::grant_request, state, unclaimed);
+        let mut admissions = admit(&tenant_users, grants, tenancy::grant_request, state, unclaimed);
         self.context.tenants.record_usage(
             &self.key,
             UsageKind::Users,
             std::mem::take(&mut admissions.used),
         );
-        let (client, all) = (&self.context.client, (batch, elsewhere.as_slice()));
+        let (client, all) = (&self.context.client, (batch, tenant_users.as_slice()));
         self.context.tenants.reserve_names(client, &self.key, all, &mut admissions).await;
         admissions
     }
@@ -218,18 +217,18 @@ impl UserReconciler {
         users: &[User],
         admissions: &Admissions,
     ) -> Result<(), ReconcileError> {
-        let (now, silence) = (Timestamp::now(), self.admin.unresponsive_for());
+        let (now, outage_duration) = (Timestamp::now(), self.admin.unresponsive_for());
         let waiting = self.waiting();
-        let unseen = waiting.clone().unobserved_for(silence);
+        let unobserved = waiting.clone().unobserved_for(outage_duration);
         let (was_in_sync, others): (Vec<&User>, Vec<&User>) =
             users.iter().partition(|user| self.was_in_sync(user));
         let report =
             |user: &User, health: &Health| UserReport::without_kafka(user, admissions, health, now);
         let mut reports: Vec<UserReport> =
             others.into_iter().filter_map(|user| report(user, &waiting)).collect();
-        if silence >= UNOBSERVED_MAX {
+        if outage_duration >= UNOBSERVED_MAX {
             // Limit writes per reconciliation: thousands of users may be affected and recover soon.
-            let changed = was_in_sync.into_iter().filter_map(|user| report(user, &unseen));
+            let changed = was_in_sync.into_iter().filter_map(|user| report(user, &unobserved));
             let changed = changed.filter(|report| self.needs_write(report));
             reports.extend(changed.take(REPORTED_MAX));
         }

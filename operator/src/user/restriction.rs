@@ -10,10 +10,9 @@ use super::validate::User;
 /// `AclPermissionType.DENY`.
 pub(super) const DENY: i8 = 2;
 
-/// The change after which a user has no more access than its spec grants. It allows nothing new.
+/// Returns the change that revokes access beyond the user's spec. Never grants access.
 ///
-/// `valid` has the iterations of the valid passwords according to the user's Secret; `None` if
-/// they are unknown.
+/// `valid` lists the iteration counts of the passwords in the user's Secret, if known.
 #[must_use]
 pub(super) fn restriction(
     user: &User,

@@ -66,8 +66,8 @@ impl RotationState {
 
     /// The mechanism of the password.
     #[must_use]
-    pub(super) fn mechanism(&self, of_spec: ScramMechanism) -> ScramMechanism {
-        if self.is_swapped { other(of_spec) } else { of_spec }
+    pub(super) fn mechanism(&self, configured: ScramMechanism) -> ScramMechanism {
+        if self.is_swapped { other(configured) } else { configured }
     }
 
     /// The iterations of the last password, while that is valid.
@@ -100,16 +100,18 @@ impl RotationState {
     }
 }
 
-/// Returns the `kept` password, or `new` if a rotation is due. A `passwordFrom` password is
+/// Returns the `current` password, or `new` if a rotation is due. A `passwordFrom` password is
 /// replaced as soon as it changes or `passwordFrom` is removed.
 #[must_use]
 pub(super) fn rotate(
     rotation: Option<&Rotation>,
-    kept: Option<(Password, RotationState)>,
+    current: Option<(Password, RotationState)>,
     new: Password,
     now: i64,
 ) -> (Password, RotationState) {
-    let Some((password, state)) = kept else { return (new, RotationState::first(rotation, now)) };
+    let Some((password, state)) = current else {
+        return (new, RotationState::first(rotation, now));
+    };
     let is_due = if new.is_chosen {
         !new.text.is(password.text.reveal())
     } else {
@@ -158,12 +160,12 @@ mod tests {
             (state.last(rotation, NOW), state.next(rotation, NOW)),
             (None, Some(NOW + 30 * DAY))
         );
-        let kept = || Some((first.clone(), state));
-        let (same, _) = rotate(rotation, kept(), generated(1), NOW + 30 * DAY - 1);
+        let current = || Some((first.clone(), state));
+        let (same, _) = rotate(rotation, current(), generated(1), NOW + 30 * DAY - 1);
         assert!(same.text.is(first.text.reveal()));
 
         let due = NOW + 30 * DAY;
-        let (second, state) = rotate(rotation, kept(), generated(1), due);
+        let (second, state) = rotate(rotation, current(), generated(1), due);
         assert!(!second.text.is(first.text.reveal()));
         assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
         assert_eq!(state.last(rotation, due), Some(first.expected().iterations));
@@ -181,13 +183,13 @@ mod tests {
         let rotation = Rotation { overlap_hours: Some(2), ..Rotation::default() };
         let rotation = Some(&rotation);
         let (first, state) = rotate(rotation, None, chosen("first", 7), NOW);
-        let kept = || Some((first.clone(), state));
+        let current = || Some((first.clone(), state));
         let later = NOW + 1000 * DAY;
-        let (same, state) = rotate(rotation, kept(), chosen("first", 1), later);
+        let (same, state) = rotate(rotation, current(), chosen("first", 1), later);
         assert_eq!(same.iterations(), first.iterations());
         assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha512);
 
-        let (second, state) = rotate(rotation, kept(), chosen("second", 1), later);
+        let (second, state) = rotate(rotation, current(), chosen("second", 1), later);
         assert!(second.text.is("second"));
         assert_eq!(state.mechanism(ScramMechanism::Sha512), ScramMechanism::Sha256);
         assert_eq!(state.last(rotation, later), Some(first.expected().iterations));
@@ -203,8 +205,8 @@ mod tests {
     fn rotates_once_per_request() {
         let requested = |request: i64| Rotation { request: Some(request), ..Rotation::default() };
         let (password, state) = rotate(None, None, generated(7), NOW);
-        let kept = Some((password.clone(), state));
-        let (new, state) = rotate(Some(&requested(1)), kept, generated(1), NOW + 5);
+        let current = Some((password.clone(), state));
+        let (new, state) = rotate(Some(&requested(1)), current, generated(1), NOW + 5);
         assert!(!new.text.is(password.text.reveal()));
         let (same, state) =
             rotate(Some(&requested(1)), Some((new.clone(), state)), generated(7), NOW + 10);

@@ -42,7 +42,7 @@ const CONFLICT: u16 = 409;
 /// Cached Secret metadata by resource UID.
 #[derive(Debug, Default)]
 pub(super) struct Secrets {
-    known: BTreeMap<String, CachedSecret>,
+    cached: BTreeMap<String, CachedSecret>,
 }
 
 /// Metadata of an up-to-date Secret. Never contains the password.
@@ -80,7 +80,7 @@ pub(super) struct ClusterInfo<'a> {
 /// The desired Secret of a user.
 pub(super) struct PreparedSecret {
     pub credential: Credential,
-    wanted: Secret,
+    desired: Secret,
     /// See [`config_hashes`].
     config_hash: u64,
     /// Whether the Secret does not exist yet.
@@ -166,20 +166,20 @@ impl Secrets {
     /// Fails if the API server is unavailable.
     pub(super) async fn prepare(
         &self,
-        (client, site): (&Client, ClusterInfo<'_>),
+        (client, cluster_info): (&Client, ClusterInfo<'_>),
         users: &[&User],
         observed: &ObservedUsers,
         full: bool,
     ) -> kube::Result<PreparedSecrets> {
-        let config_hashes = config_hashes(site.cluster, site.trust);
+        let config_hashes = config_hashes(cluster_info.cluster, cluster_info.trust);
         let config_hash = |user: &User| config_hashes(user.resource.spec.authentication.type_);
-        let held = |user: &User| -> Vec<i32> {
+        let in_kafka = |user: &User| -> Vec<i32> {
             let all = observed.credentials.get(&user.name).into_iter().flatten();
             all.map(|(_, iterations)| *iterations).collect()
         };
         let reads = self.due(users, observed, full, config_hash).into_iter().map(|user| {
-            let input = (user, config_hash(user), held(user));
-            async move { Ok::<_, Error>((user, prepare(client, site, input).await?)) }
+            let input = (user, config_hash(user), in_kafka(user));
+            async move { Ok::<_, Error>((user, prepare(client, cluster_info, input).await?)) }
         });
         let read: Vec<_> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
@@ -189,13 +189,13 @@ impl Secrets {
     }
 
     /// Caches a Secret once it is written and Kafka has its password.
-    pub(super) fn cache(&mut self, user: &User, known: CachedSecret) {
-        self.known.insert(user.resource.uid().unwrap_or_default(), known);
+    pub(super) fn cache(&mut self, user: &User, cached: CachedSecret) {
+        self.cached.insert(user.resource.uid().unwrap_or_default(), cached);
     }
 
     /// Forces the next reconciliation to read the resource's Secret.
     pub(super) fn invalidate(&mut self, uid: &str) {
-        self.known.remove(uid);
+        self.cached.remove(uid);
     }
 
     /// The users whose Secret has to be read.
@@ -208,14 +208,15 @@ impl Secrets {
     ) -> Vec<&'a User> {
         let (mut due, mut others) = (Vec::new(), Vec::new());
         for user in users.iter().filter(|user| !user.is_leaving) {
-            let known = user.resource.uid().and_then(|uid| self.known.get(&uid));
+            let cached = user.resource.uid().and_then(|uid| self.cached.get(&uid));
             let found = observed.credentials.get(&user.name);
-            let own = plan::mechanism(user, known.and_then(|known| known.expected));
+            let own = plan::mechanism(user, cached.and_then(|cached| cached.expected));
             let found = found.zip(own).and_then(|(all, own)| all.get(&own)).copied();
-            match known.filter(|known| full && known.is_valid(found, config_hash(user))) {
-                Some(known)
-                    if known.expected.is_none() && known.read_at.elapsed() < REFRESH_INTERVAL => {}
-                Some(known) => others.push((known.read_at, *user)),
+            match cached.filter(|cached| full && cached.is_valid(found, config_hash(user))) {
+                Some(cached)
+                    if cached.expected.is_none() && cached.read_at.elapsed() < REFRESH_INTERVAL => {
+                }
+                Some(cached) => others.push((cached.read_at, *user)),
                 None => due.push(*user),
             }
         }
@@ -227,23 +228,23 @@ impl Secrets {
     /// The cached properties of a user's password.
     #[must_use]
     pub(super) fn expected(&self, user: &User) -> Option<ExpectedPassword> {
-        self.known.get(&user.resource.uid()?)?.expected
+        self.cached.get(&user.resource.uid()?)?.expected
     }
 
     /// The expiry of a user's certificate, if any.
     #[must_use]
     pub(super) fn expires(&self, user: &User) -> Option<Timestamp> {
-        self.known.get(&user.resource.uid()?)?.expires
+        self.cached.get(&user.resource.uid()?)?.expires
     }
 
     /// Evicts all entries except those of `uids`.
     pub(super) fn retain(&mut self, uids: &BTreeSet<String>) {
-        self.known.retain(|uid, _| uids.contains(uid));
+        self.cached.retain(|uid, _| uids.contains(uid));
     }
 }
 
-/// The iterations of the valid passwords according to a user's Secret: none if it was deleted.
-/// `None` if it cannot be read.
+/// Returns the iteration counts of the valid passwords in a user's Secret. The list is empty if the
+/// Secret was deleted, and `None` if it is unreadable.
 pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<i32>> {
     let resource = &*user.resource;
     let api: Api<Secret> =
@@ -260,14 +261,18 @@ pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<
     Some(current.into_iter().chain(last).collect())
 }
 
-/// Prepares a user's Secret. `held` lists the iteration counts of its credentials in Kafka.
+/// Prepares a user's Secret. `in_kafka` lists the iteration counts of its credentials in Kafka.
 async fn prepare(
     client: &Client,
-    site: ClusterInfo<'_>,
-    (user, config_hash, held): (&User, u64, Vec<i32>),
+    cluster_info: ClusterInfo<'_>,
+    (user, config_hash, in_kafka): (&User, u64, Vec<i32>),
 ) -> kube::Result<Result<PreparedSecret, UserStep>> {
     let resource = &*user.resource;
-    let access = match access(site.cluster, site.trust, resource.spec.authentication.type_) {
+    let access = match access(
+        cluster_info.cluster,
+        cluster_info.trust,
+        resource.spec.authentication.type_,
+    ) {
         Ok(access) => access,
         Err(message) => return Ok(Err(UserStep::stall(NO_LISTENER, message))),
     };
@@ -283,24 +288,24 @@ async fn prepare(
     }
     let now = Timestamp::now().as_second();
     let (credential, rotation_state) =
-        match resolve_credential(&api, site.trust, (user, now), found.as_ref()).await? {
+        match resolve_credential(&api, cluster_info.trust, (user, now), found.as_ref()).await? {
             Ok(resolved) => resolved,
             Err(step) => return Ok(Err(step)),
         };
-    let credential = make_distinct(credential, found.as_ref(), &held);
-    let mut wanted = secret(resource, &access, &credential);
+    let credential = make_distinct(credential, found.as_ref(), &in_kafka);
+    let mut desired = secret(resource, &access, &credential);
     let rotation_state = rotation_state.map(|rotation_state| {
-        rotation_state.store(&mut wanted);
+        rotation_state.store(&mut desired);
         RotationSchedule::new(rotation_state, resource.spec.authentication.rotation.as_ref(), now)
     });
-    if let Err(error) = keystores::add(&mut wanted, found.as_ref(), rand::random) {
+    if let Err(error) = keystores::add(&mut desired, found.as_ref(), rand::random) {
         return Ok(Err(certificate_failed(&error)));
     }
-    let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &wanted));
+    let is_written = found.as_ref().is_some_and(|found| secret::is_up_to_date(found, &desired));
     let (is_new, is_added) = (found.is_none(), is_added(&credential, found.as_ref()));
     Ok(Ok(PreparedSecret {
         credential,
-        wanted,
+        desired,
         config_hash,
         is_new,
         is_written,
@@ -327,40 +332,41 @@ async fn resolve_credential(
         };
         let new = Password::new(chosen, &rand::random());
         let rotation = authentication.rotation.as_ref();
-        return Ok(Ok(kept_or_new(rotation, mechanism, (found, new), now)));
+        return Ok(Ok(reuse_or_rotate(rotation, mechanism, (found, new), now)));
     }
     match authentication.type_ {
         AuthenticationType::Tls => {}
         AuthenticationType::ServiceAccount => return Ok(Ok((Credential::Token, None))),
         _ => return Ok(Ok((Credential::Unknown, None))),
     }
-    let is_good = |kept: &Identity| trust.clients.is_current(kept, &user.name, &[], now);
-    let kept = found.and_then(secret::kept_certificate).filter(is_good);
-    if kept.is_none() && !trust.clients.is_signer_trusted(now) {
+    let is_reusable =
+        |existing: &Identity| trust.clients.is_current(existing, &user.name, &[], now);
+    let existing = found.and_then(secret::kept_certificate).filter(is_reusable);
+    if existing.is_none() && !trust.clients.is_signer_trusted(now) {
         let message = "waiting two minutes for the brokers to trust the new CA";
         return Ok(Err(UserStep::Wait {
             reason: "WaitingForCluster",
             message: message.to_owned(),
         }));
     }
-    let identity = kept.map_or_else(|| trust.clients.issue(&user.name, &[], now), Ok);
+    let identity = existing.map_or_else(|| trust.clients.issue(&user.name, &[], now), Ok);
     let identity = identity.map_err(|error| certificate_failed(&error));
     let complete = |identity| Credential::Certificate(trust.clients.append_chain(identity));
     Ok(identity.map(|identity| (complete(identity), None)))
 }
 
-/// Gives a new password an iteration count that is not in `held`, so that it gets set in Kafka.
-fn make_distinct(credential: Credential, found: Option<&Secret>, held: &[i32]) -> Credential {
-    let kept = found.and_then(secret::kept_password);
-    let is_kept = |it: &Password| {
+/// Gives a new password an iteration count that is not in `in_kafka`, so that it gets set in Kafka.
+fn make_distinct(credential: Credential, found: Option<&Secret>, in_kafka: &[i32]) -> Credential {
+    let existing = found.and_then(secret::kept_password);
+    let is_existing = |it: &Password| {
         let is_same = |(text, nonce): &(sasl::Secret, sasl::Secret)| {
             it.text.is(text.reveal()) && it.nonce.is(nonce.reveal())
         };
-        kept.as_ref().is_some_and(is_same)
+        existing.as_ref().is_some_and(is_same)
     };
     match credential {
-        Credential::Password(mechanism, password) if !is_kept(&password) => {
-            Credential::Password(mechanism, password.distinct_from(held))
+        Credential::Password(mechanism, password) if !is_existing(&password) => {
+            Credential::Password(mechanism, password.distinct_from(in_kafka))
         }
         credential => credential,
     }
@@ -373,20 +379,20 @@ fn is_added(credential: &Credential, found: Option<&Secret>) -> bool {
 }
 
 /// The Secret's password, or `new` if a rotation is due.
-fn kept_or_new(
+fn reuse_or_rotate(
     rotation: Option<&Rotation>,
     mechanism: ScramMechanism,
     (found, new): (Option<&Secret>, Password),
     now: i64,
 ) -> (Credential, Option<RotationState>) {
     let stored = found.and_then(RotationState::stored);
-    let kept = found.and_then(|found| {
+    let existing = found.and_then(|found| {
         let (text, nonce) = secret::kept_password(found)?;
         let is_chosen = new.is_chosen || secret::is_chosen(found);
         let password = Password { text, nonce, is_chosen };
         Some((password, stored.unwrap_or_else(|| RotationState::inferred(found, now))))
     });
-    let (password, rotation_state) = rotate(rotation, kept, new, now);
+    let (password, rotation_state) = rotate(rotation, existing, new, now);
     // Secrets of users that never had rotation stay unchanged.
     let rotation_state = (rotation.is_some() || stored.is_some()).then_some(rotation_state);
     let mechanism =
@@ -433,10 +439,10 @@ pub(super) async fn store(
     if prepared.is_written {
         return Ok(None);
     }
-    let name = prepared.wanted.name_any();
-    let namespace = prepared.wanted.namespace().unwrap_or_default();
+    let name = prepared.desired.name_any();
+    let namespace = prepared.desired.namespace().unwrap_or_default();
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespace);
-    let mut secret = serde_json::to_value(&prepared.wanted).map_err(Error::SerdeError)?;
+    let mut secret = serde_json::to_value(&prepared.desired).map_err(Error::SerdeError)?;
     if prepared.is_new {
         // No object has this version, so a concurrently created Secret is not overwritten.
         secret["metadata"]["resourceVersion"] = Value::from("1");
@@ -497,14 +503,18 @@ mod tests {
         };
         // One of a thousand new passwords has the iterations of the old one.
         let Password { text, nonce, .. } = password(credential());
-        let held = password(credential()).expected().iterations;
-        let new = password(make_distinct(credential(), None, &[held]));
-        assert_ne!(new.expected().iterations, held);
+        let in_kafka = password(credential()).expected().iterations;
+        let new = password(make_distinct(credential(), None, &[in_kafka]));
+        assert_ne!(new.expected().iterations, in_kafka);
         let texts = [("password", text), ("nonce", nonce)];
         let data = texts.map(|(key, text)| (key.to_owned(), ByteString(text.reveal().into())));
         let found = Secret { data: Some(data.into()), ..Secret::default() };
-        let kept = password(make_distinct(credential(), Some(&found), &[held]));
-        assert_eq!(kept.expected().iterations, held, "Kafka has it");
+        let existing = password(make_distinct(credential(), Some(&found), &[in_kafka]));
+        assert_eq!(
+            existing.expected().iterations,
+            in_kafka,
+            "existing password should keep its iteration count"
+        );
     }
 
     #[test]
@@ -514,7 +524,7 @@ mod tests {
         let access = ClientConnection { bootstrap, ca_bundle, is_public: false };
         let next = |found: Option<&Secret>, chosen: Option<&str>| {
             let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
-            let (credential, _) = kept_or_new(None, ScramMechanism::Sha512, (found, new), 0);
+            let (credential, _) = reuse_or_rotate(None, ScramMechanism::Sha512, (found, new), 0);
             secret(&user, &access, &credential)
         };
         let chosen = next(None, Some("mine"));
@@ -540,13 +550,13 @@ mod tests {
         let last = old.expected().iterations;
         let found =
             secret(&user.resource, &access, &Credential::Password(ScramMechanism::Sha512, old));
-        let mut held = BTreeMap::from([(ScramMechanism::Sha512, last)]);
+        let mut in_kafka = BTreeMap::from([(ScramMechanism::Sha512, last)]);
         // Each time, the operator crashes after updating Kafka and before writing the Secret.
         for _ in 0..3 {
             let new = (Some(&found), Password::new(None, &rand::random()));
             let (credential, rotation_state) =
-                kept_or_new(rotation, ScramMechanism::Sha512, new, NOW);
-            let iterations: Vec<i32> = held.values().copied().collect();
+                reuse_or_rotate(rotation, ScramMechanism::Sha512, new, NOW);
+            let iterations: Vec<i32> = in_kafka.values().copied().collect();
             let credential = make_distinct(credential, Some(&found), &iterations);
             assert!(is_added(&credential, Some(&found)), "can be set in Kafka first");
             let Credential::Password(mechanism, password) = credential else {
@@ -558,19 +568,19 @@ mod tests {
                 last: rotation_state.last(rotation, NOW),
                 ..password.expected()
             };
-            let credentials = BTreeMap::from([(user.name.clone(), held.clone())]);
+            let credentials = BTreeMap::from([(user.name.clone(), in_kafka.clone())]);
             let observed = ObservedUsers { credentials, ..ObservedUsers::default() };
             // No other changes, so the clients' current password remains valid.
             let change =
                 UserChange { password: Some(ScramMechanism::Sha256), ..UserChange::default() };
             assert_eq!(plan::plan(&user, &observed, Some(expected)), UserStep::Change(change));
-            held.insert(mechanism, expected.iterations);
+            in_kafka.insert(mechanism, expected.iterations);
         }
-        assert_eq!(held[&ScramMechanism::Sha512], last);
+        assert_eq!(in_kafka[&ScramMechanism::Sha512], last);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn secrets_are_read_again_only_where_something_may_have_changed() {
+    async fn rereads_only_possibly_changed_secrets() {
         let users: Vec<User> = (0..50)
             .map(|number: i32| {
                 let name = number.to_string();
@@ -591,9 +601,9 @@ mod tests {
         assert_eq!(due(&secrets, &observed, 7), 50);
         for user in &users {
             let (expected, read_at) = (Some(expected), Instant::now());
-            let known =
+            let cached =
                 CachedSecret { expected, expires: None, config_hash: 7, read_at, rotates_at: None };
-            secrets.cache(user, known);
+            secrets.cache(user, cached);
         }
         assert_eq!(due(&secrets, &observed, 7), RECHECK_MAX, "a Secret may have been deleted");
         assert_eq!(due(&secrets, &observed, 8), 50, "the listener or its CA changed");
@@ -607,14 +617,14 @@ mod tests {
         assert_eq!(due(&secrets, &observed, 7), 1 + RECHECK_MAX);
         for user in &users {
             let read_at = Instant::now();
-            let known = CachedSecret {
+            let cached = CachedSecret {
                 expected: None,
                 expires: None,
                 config_hash: 7,
                 read_at,
                 rotates_at: None,
             };
-            secrets.cache(user, known);
+            secrets.cache(user, cached);
         }
         observed.credentials.clear();
         assert_eq!(due(&secrets, &observed, 7), 0, "these have no password to revoke");

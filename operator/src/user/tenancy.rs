@@ -48,14 +48,15 @@ pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> GrantRequest {
         ("consumerByteRate", limits.consumer_byte_rate, quotas.consumer_byte_rate),
         ("requestPercentage", limits.request_percentage, request_percentage),
     ];
-    let lacking = limited.iter().find(|(_, limit, quota)| limit.is_some() && quota.is_none());
-    let lacking = lacking.map(|(quota, ..)| {
+    let missing_quota = limited.iter().find(|(_, limit, quota)| limit.is_some() && quota.is_none());
+    let missing_quota = missing_quota.map(|(quota, ..)| {
         let message = format!("this namespace has a {quota} limit: set quotas.{quota}");
         Violation { rule: "QuotaRequired", message }
     });
-    let of_acl = user.spec.acls.iter().flat_map(entries).find_map(|acl| acl_violation(grant, &acl));
-    let of_group = || foreign_group(user, grant);
-    GrantRequest::Own(amounts, too_long(user).or(of_acl).or_else(of_group).or(lacking))
+    let acl_error =
+        user.spec.acls.iter().flat_map(entries).find_map(|acl| acl_violation(grant, &acl));
+    let group_error = || foreign_group(user, grant);
+    GrantRequest::Own(amounts, too_long(user).or(acl_error).or_else(group_error).or(missing_quota))
 }
 
 /// Checks the length of the namespace-prefixed name. CRD validation rules cannot, because they have
@@ -87,13 +88,13 @@ fn foreign_group(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
 /// Checks that an ACL is within the grant.
 fn acl_violation(grant: &Grant, acl: &AclEntry) -> Option<Violation> {
     let name = &acl.resource_name;
-    let is_own = match acl.resource_type {
+    let is_allowed = match acl.resource_type {
         TOPIC => grant.allows_topic(name),
         // Groups and transactional ids.
         3 | 5 => grant.allows_group(name),
         _ => false,
     };
-    if !is_own {
+    if !is_allowed {
         let message = format!(
             "users in this namespace may only have ACLs for topics that start with {}, and for \
              groups and transactional IDs that start with {}: correct or remove the ACL for \
@@ -225,13 +226,13 @@ pub(super) fn confine(
     if !is_rejected && grant_of(user, admissions).is_none() {
         return restriction;
     }
-    let mut beyond = not_granted(user, observed, admissions);
+    let mut ungranted = not_granted(user, observed, admissions);
     if grant_of(user, admissions).is_some() {
-        beyond.retain(|acl| acl.permission_type != DENY);
+        ungranted.retain(|acl| acl.permission_type != DENY);
     } else {
         restriction.create_acls.clear();
     }
-    restriction.delete_acls.extend(beyond);
+    restriction.delete_acls.extend(ungranted);
     restriction
 }
 
@@ -346,7 +347,7 @@ mod tests {
                 json!({"clusterRef": cluster, "userName": name, "authentication": authentication});
             rule(&grant(&json!({})), &spec)
         };
-        assert_eq!(named(59, "tls"), "", "with shop. it has 64");
+        assert_eq!(named(59, "tls"), "", "prefixed name should fit in 64 characters");
         assert_eq!(named(60, "tls"), "NameTooLong");
         assert_eq!(named(60, "scram-sha-512"), "");
     }
@@ -418,7 +419,7 @@ mod tests {
         // A tenant can write this finalizer.
         let new = user(&json!({"finalizers": [FINALIZER]}));
         assert!(matches!(step_for(&new, "salaries"), Some(UserStep::Stall { .. })));
-        assert_eq!(step_for(&new, "shop.orders"), None, "an operator may have died half-way");
+        assert_eq!(step_for(&new, "shop.orders"), None, "interrupted adoption should resume");
         let leaving = json!({
             "finalizers": [FINALIZER], "deletionTimestamp": "2026-11-21T12:00:00Z",
         });
@@ -427,8 +428,8 @@ mod tests {
         }
         let unseen = prevent_takeover(&new, false, &ObservedUsers::default(), &admissions);
         assert!(matches!(unseen, Some(UserStep::Wait { .. })), "its ACLs are unknown");
-        let home = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
-        assert_eq!(step_for(&home, "salaries"), None);
+        let local_user = validate(&resource(&json!({}), &json!({"userName": "shop.app"})));
+        assert_eq!(step_for(&local_user, "salaries"), None);
     }
 
     #[test]
@@ -441,11 +442,11 @@ mod tests {
         let user = validate(&resource(&metadata, &json!({"acls": acls})));
         let found = BTreeMap::from([(user.name.clone(), user.acls.clone())]);
         let observed = ObservedUsers { acls: Some(found), ..ObservedUsers::default() };
-        let taken = |grant: Option<Grant>| -> Vec<String> {
+        let revoked = |grant: Option<Grant>| -> Vec<String> {
             let grants = Grants::from([("shop".to_owned(), grant)]);
             let violation = Violation { rule: "AclPrefix", message: String::new() };
-            let refused = BTreeMap::from([("1".to_owned(), violation)]);
-            let admissions = Admissions { rejected: refused, grants, ..Admissions::default() };
+            let violations = BTreeMap::from([("1".to_owned(), violation)]);
+            let admissions = Admissions { rejected: violations, grants, ..Admissions::default() };
             let change = confine(UserChange::default(), &user, &observed, &admissions);
             assert_eq!(
                 UserChange { delete_acls: BTreeSet::new(), ..change.clone() },
@@ -453,10 +454,10 @@ mod tests {
             );
             change.delete_acls.into_iter().map(|acl| acl.resource_name).collect()
         };
-        assert_eq!(taken(Some(grant(&json!({})))), ["public.b"]);
-        assert_eq!(taken(None), ["public.b", "sh", "shop.a"]);
+        assert_eq!(revoked(Some(grant(&json!({})))), ["public.b"]);
+        assert_eq!(revoked(None), ["public.b", "sh", "shop.a"]);
         let both = json!({"topicPrefixes": ["shop.", "public."]});
-        assert!(taken(Some(grant(&both))).is_empty());
+        assert!(revoked(Some(grant(&both))).is_empty());
     }
 
     #[test]

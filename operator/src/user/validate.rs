@@ -74,9 +74,9 @@ pub(super) fn users(
         Some(User { name: name.clone(), owner, is_adopted: claim.is_held, is_known, ..user })
     };
     let mut users: Vec<User> = claims.iter().filter_map(user).collect();
-    let leaves = resource.metadata.deletion_timestamp.is_some();
-    let mut own = users.iter_mut().filter(|user| user.owner.is_none());
-    if let Some(first) = own.find(|user| user.is_leaving == leaves) {
+    let is_deleted = resource.metadata.deletion_timestamp.is_some();
+    let mut owned = users.iter_mut().filter(|user| user.owner.is_none());
+    if let Some(first) = owned.find(|user| user.is_leaving == is_deleted) {
         for claim in claims {
             if let Entity::Group(id) = &claim.entity {
                 first.add_group(id, claim, owner(&claim.entity).as_ref());
@@ -214,12 +214,12 @@ fn quotas(resource: &KafkaUser) -> Quotas {
 
 /// The entries of an ACL: one for each name and operation.
 pub(super) fn entries(acl: &Acl) -> Vec<AclEntry> {
-    let of = |kind: ResourceKind, names: &[String]| -> Vec<(i8, String, i8)> {
+    let patterns = |kind: ResourceKind, names: &[String]| -> Vec<(i8, String, i8)> {
         names.iter().map(|name| pattern(kind, name)).collect()
     };
-    let mut resources = of(ResourceKind::Topic, &acl.topics);
-    resources.extend(of(ResourceKind::Group, &acl.groups));
-    resources.extend(of(ResourceKind::TransactionalId, &acl.transactional_ids));
+    let mut resources = patterns(ResourceKind::Topic, &acl.topics);
+    resources.extend(patterns(ResourceKind::Group, &acl.groups));
+    resources.extend(patterns(ResourceKind::TransactionalId, &acl.transactional_ids));
     resources.extend(acl.resource.as_ref().map(|resource| {
         let name = resource.name.as_deref().unwrap_or(CLUSTER);
         (
@@ -298,35 +298,35 @@ mod tests {
     use super::super::plan::tests::resource;
     use super::*;
 
-    fn with_acl(more: &Value) -> Arc<KafkaUser> {
+    fn with_acl(overrides: &Value) -> Arc<KafkaUser> {
         let mut acl = json!({"topics": ["salaries"], "operations": ["All"]});
-        json_patch::merge(&mut acl, more);
+        json_patch::merge(&mut acl, overrides);
         resource(&json!({}), &json!({"acls": [acl]}))
     }
 
     #[test]
     fn strimzi_type_field_never_turns_deny_into_allow() {
-        for (more, expected) in [
+        for (overrides, expected) in [
             (json!({"type": "allow"}), 3),
             (json!({"type": "allow", "permission": "Deny"}), 2),
             (json!({"type": "deny"}), 2),
             (json!({"type": "other", "permission": "Allow"}), 2),
         ] {
-            let acls = validate(&with_acl(&more)).acls;
-            assert_eq!(acls.first().unwrap().permission_type, expected, "{more}");
+            let acls = validate(&with_acl(&overrides)).acls;
+            assert_eq!(acls.first().unwrap().permission_type, expected, "{overrides}");
         }
     }
 
     #[test]
     fn warns_about_ineffective_deny_rule() {
         let topic = |name: &str| json!({"type": "Topic", "name": name});
-        for (more, expected) in [
+        for (overrides, expected) in [
             (json!({"permission": "Deny", "host": "10.0.0.256"}), true),
             (json!({"permission": "Deny", "resource": topic("hr-*")}), true),
             (json!({"permission": "Deny", "resource": topic("*"), "host": "::1"}), false),
             (json!({"host": "10.0.0.256"}), false),
         ] {
-            assert_eq!(ineffective_deny(&with_acl(&more)).is_some(), expected, "{more}");
+            assert_eq!(ineffective_deny(&with_acl(&overrides)).is_some(), expected, "{overrides}");
         }
     }
 

@@ -68,7 +68,7 @@ pub(crate) struct Expiry {
     pub ca_rollover: Option<String>,
     /// Warning about certificates that are overdue for replacement.
     warning: Option<String>,
-    /// The warning, if the `ca.crt` of a public certificate does not verify it.
+    /// Warning that a public certificate's `ca.crt` does not verify it.
     unrelated_ca: Option<String>,
 }
 
@@ -276,13 +276,14 @@ fn ca_rollover_notice(cluster: &Cluster, nodes: &CaSet, now: i64) -> Option<Stri
 /// Returns a warning if user-provided listener certificates expire soon.
 fn warning(served: &BTreeMap<String, CertificateSummary>, now: i64) -> Option<String> {
     let days = |summary: &CertificateSummary| (summary.not_after - now) / DAY;
-    let late = served.iter().filter(|(_, summary)| summary.expires_soon(EXPIRY_WARNING_SECS, now));
-    let late: Vec<String> =
-        late.map(|(listener, summary)| format!("{listener} {}", days(summary))).collect();
-    (!late.is_empty()).then(|| {
+    let expiring =
+        served.iter().filter(|(_, summary)| summary.expires_soon(EXPIRY_WARNING_SECS, now));
+    let expiring: Vec<String> =
+        expiring.map(|(listener, summary)| format!("{listener} {}", days(summary))).collect();
+    (!expiring.is_empty()).then(|| {
         format!(
             "days until your certificate or CA expires, by listener: {} (replace it)",
-            late.join(", ")
+            expiring.join(", ")
         )
     })
 }
@@ -315,7 +316,7 @@ async fn reconcile_cas(
     let is_new = found.is_none();
     let annotations = found.as_ref().and_then(|secret| secret.metadata.annotations.as_ref());
     let annotation = annotations.and_then(|annotations| annotations.get(REPLACE)).cloned();
-    let texts = match found {
+    let entries = match found {
         Some(found) => secret_data(found),
         // The node Secret has the same CA certificates, without the private keys.
         None => match read(client, cluster, &cluster.tls_secret()).await? {
@@ -332,14 +333,14 @@ async fn reconcile_cas(
     };
     let node_data = node_data.unwrap_or_default();
     let now = Timestamp::now().as_second();
-    let stored = (&texts, annotation.as_deref(), &node_data);
+    let stored = (&entries, annotation.as_deref(), &node_data);
     let renewed = match renewed(cluster, stored, parent, now) {
         Ok(renewed) => renewed,
         Err(error) => return Ok(Err(corrupt(&name, &error))),
     };
     let RenewedCas { nodes, clients, replacement, has_changed } = renewed;
     if has_changed {
-        let texts = [
+        let entries = [
             (NODES_CA, nodes.certificates()),
             (NODES_KEY, nodes.keys().reveal().to_owned()),
             (CLIENTS_CA, clients.certificates()),
@@ -347,8 +348,8 @@ async fn reconcile_cas(
             (NODES_CHAIN, nodes.chains()),
             (CLIENTS_CHAIN, clients.chains()),
         ];
-        let texts = texts.into_iter().filter(|(_, text)| !text.is_empty()).collect();
-        write(client, cluster, (&name, is_new), (texts, replacement)).await?;
+        let entries = entries.into_iter().filter(|(_, text)| !text.is_empty()).collect();
+        write(client, cluster, (&name, is_new), (entries, replacement)).await?;
         let replacement = replacement.map(|it| it.to_string());
         tracing::info!(cluster = cluster.name, replacement, "updated the cluster CAs");
     }
@@ -368,11 +369,11 @@ struct RenewedCas {
 /// issued by it.
 fn renewed(
     cluster: &Cluster,
-    (texts, annotation, node_data): (&SecretData, Option<&str>, &SecretData),
+    (entries, annotation, node_data): (&SecretData, Option<&str>, &SecretData),
     parent: &Result<Option<ParentCa>, Conflict>,
     now: i64,
 ) -> Result<RenewedCas, pki::Error> {
-    let text = |key: &str| texts.get(key).map_or("", String::as_str);
+    let text = |key: &str| entries.get(key).map_or("", String::as_str);
     let mut has_changed = false;
     let mut renewed = |[certificates, key, chain]: [&str; 3], purpose: &str| {
         let cas = CaSet::parse(text(certificates), text(key))?;
@@ -461,7 +462,7 @@ async fn reconcile_node_secret(
         Err(conflict) => return Ok(Err(conflict)),
     };
     let now = Timestamp::now().as_second();
-    let leaf = found.as_ref().and_then(|texts| Identity::parse(texts.get(NODE)?));
+    let leaf = found.as_ref().and_then(|entries| Identity::parse(entries.get(NODE)?));
     let before = leaf.as_ref().map(Identity::hosts).unwrap_or_default();
     let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, external, before));
     let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
@@ -479,9 +480,9 @@ async fn reconcile_node_secret(
     let defaults = OperatorTls { served: &served, trusted: &trusted };
     let listener_data =
         custom_certificates::listener_entries(found.unwrap_or(&none), defaults, custom);
-    let texts = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
+    let entries = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
-    let desired: BTreeMap<&str, String> = texts.into_iter().chain(more).collect();
+    let desired: BTreeMap<&str, String> = entries.into_iter().chain(more).collect();
     let is_written = found.is_some_and(|found| {
         desired.len() == found.len()
             && desired.iter().all(|(key, text)| found.get(*key) == Some(text))
@@ -530,8 +531,8 @@ fn all_hosts(cluster: &Cluster, external: &BTreeSet<String>, before: Vec<String>
     {
         return all;
     }
-    let is_more = |host: &String| !all.contains(host);
-    let previous_hosts: BTreeSet<String> = before.into_iter().filter(is_more).collect();
+    let is_external = |host: &String| !all.contains(host);
+    let previous_hosts: BTreeSet<String> = before.into_iter().filter(is_external).collect();
     let both: BTreeSet<String> = external.union(&previous_hosts).cloned().collect();
     all.extend(if both.len() > EXTERNAL_HOSTS_MAX { external.clone() } else { both });
     all
@@ -561,7 +562,7 @@ fn secret_data(secret: Secret) -> SecretData {
     data.filter_map(|(key, value)| Some((key, String::from_utf8(value.0).ok()?))).collect()
 }
 
-/// Keeps binary values, so that a `ca.crt` in DER is reported as malformed, not taken as absent.
+/// Decodes values lossily, so that a DER `ca.crt` is reported as malformed instead of missing.
 fn lossy_secret_data(secret: Secret) -> SecretData {
     let data = secret.data.unwrap_or_default().into_iter();
     data.map(|(key, value)| (key, String::from_utf8_lossy(&value.0).into_owned())).collect()
@@ -572,9 +573,10 @@ async fn write(
     client: &Client,
     cluster: &Cluster,
     (name, is_new): (&str, bool),
-    (texts, replacement): (BTreeMap<&str, String>, Option<CaRotation>),
+    (entries, replacement): (BTreeMap<&str, String>, Option<CaRotation>),
 ) -> kube::Result<()> {
-    let data = texts.into_iter().map(|(key, text)| (key.to_owned(), ByteString(text.into_bytes())));
+    let data =
+        entries.into_iter().map(|(key, text)| (key.to_owned(), ByteString(text.into_bytes())));
     let annotation = |it: CaRotation| BTreeMap::from([(REPLACE.to_owned(), it.to_string())]);
     let secret = Secret {
         metadata: ObjectMeta {
@@ -614,7 +616,7 @@ mod tests {
 
     #[test]
     fn certificate_keeps_briefly_absent_external_hosts() {
-        let closed = cluster(|_| {});
+        let internal_only = cluster(|_| {});
         let cluster = cluster(|raw| {
             let listener = json!({
                 "name": "office", "port": 9095, "tls": true, "authentication": {"type": "tls"},
@@ -625,9 +627,9 @@ mod tests {
         let set = |hosts: &[&str]| -> BTreeSet<String> {
             hosts.iter().map(|&host| host.to_owned()).collect()
         };
-        let inside = hosts(&cluster);
-        let first = all_hosts(&cluster, &set(&["10.0.0.1", "10.0.0.2"]), inside.clone());
-        assert_eq!(first[inside.len()..], ["10.0.0.1", "10.0.0.2"]);
+        let internal_hosts = hosts(&cluster);
+        let first = all_hosts(&cluster, &set(&["10.0.0.1", "10.0.0.2"]), internal_hosts.clone());
+        assert_eq!(first[internal_hosts.len()..], ["10.0.0.1", "10.0.0.2"]);
         let second = all_hosts(&cluster, &set(&["10.0.0.2"]), first.clone());
         assert_eq!(second, first, "hosts should be unchanged");
         let alone = all_hosts(&cluster, &BTreeSet::new(), first.clone());
@@ -637,10 +639,10 @@ mod tests {
         let third = all_hosts(&cluster, &many, second);
         assert_eq!(
             third.len(),
-            inside.len() + EXTERNAL_HOSTS_MAX,
+            internal_hosts.len() + EXTERNAL_HOSTS_MAX,
             "stale hosts are dropped at the limit"
         );
-        assert_eq!(all_hosts(&closed, &BTreeSet::new(), third), inside);
+        assert_eq!(all_hosts(&internal_only, &BTreeSet::new(), third), internal_hosts);
     }
 
     #[test]
@@ -671,14 +673,14 @@ mod tests {
             renewed(&cluster, stored, &Ok(None), START + day * DAY).unwrap()
         };
         let store = |all: &RenewedCas, leaf: &Identity| -> SecretData {
-            let texts = [
+            let entries = [
                 (NODES_CA, all.nodes.certificates()),
                 (NODES_KEY, all.nodes.keys().reveal().to_owned()),
                 (CLIENTS_CA, all.clients.certificates()),
                 (CLIENTS_KEY, all.clients.keys().reveal().to_owned()),
                 (NODE, format!("{}{}", leaf.key.reveal(), leaf.certificate)),
             ];
-            texts.map(|(key, text)| (key.to_owned(), text)).into()
+            entries.map(|(key, text)| (key.to_owned(), text)).into()
         };
         let count =
             |all: &RenewedCas| all.nodes.certificates().matches("BEGIN CERTIFICATE").count();
@@ -708,24 +710,24 @@ mod tests {
             })
         };
         assert_eq!(ca_rollover_notice(&with_tls(None), &nodes, START), None, "there is no new CA");
-        let late = START + 4 * 365 * DAY + DAY;
-        assert!(nodes.renew("events-nodes", late).unwrap());
-        let note = ca_rollover_notice(&with_tls(None), &nodes, late).unwrap();
+        let expiring = START + 4 * 365 * DAY + DAY;
+        assert!(nodes.renew("events-nodes", expiring).unwrap());
+        let note = ca_rollover_notice(&with_tls(None), &nodes, expiring).unwrap();
         // Half a year after midnight of the day before the CA was created.
         assert!(note.contains("need the new ca.crt before 2031-07-13,"), "{note}");
-        assert_eq!(ca_rollover_notice(&with_tls(Some("web")), &nodes, late), None);
-        assert_eq!(ca_rollover_notice(&cluster(|_| {}), &nodes, late), None);
+        assert_eq!(ca_rollover_notice(&with_tls(Some("web")), &nodes, expiring), None);
+        assert_eq!(ca_rollover_notice(&cluster(|_| {}), &nodes, expiring), None);
     }
 
     #[test]
     fn expiry_warning_changes_once_a_day() {
-        let lasts = |begins: i64, ends: i64| {
+        let valid_between = |begins: i64, ends: i64| {
             let (begins, ends) = (begins * DAY, ends * DAY);
             CertificateSummary { hosts: Vec::new(), not_before: begins, not_after: ends }
         };
         let served = BTreeMap::from([
-            ("office".to_owned(), lasts(270, 360)),
-            ("web".to_owned(), lasts(260, 290)),
+            ("office".to_owned(), valid_between(270, 360)),
+            ("web".to_owned(), valid_between(260, 290)),
         ]);
         let warning_on = |day: i64| warning(&served, day * DAY).unwrap_or_default();
         assert_eq!(warning_on(270), "");

@@ -53,8 +53,8 @@ pub(crate) fn waits_for(
         }
         (
             PlanStep::Kubernetes(KubeAction::Apply(object)),
-            PlanStep::Kubernetes(KubeAction::Apply(used)),
-        ) => uses(object, used) && !can_apply_without(object, used, cluster, observed),
+            PlanStep::Kubernetes(KubeAction::Apply(dependency)),
+        ) => uses(object, dependency) && !can_apply_without(object, dependency, cluster, observed),
         (
             PlanStep::Kubernetes(KubeAction::Replace { .. })
             | PlanStep::Kafka(AdminRequest::Cordon { .. } | AdminRequest::RemoveVoter { .. }),
@@ -73,27 +73,29 @@ pub(crate) fn waits_for(
     }
 }
 
-/// Whether the pods of `object` use `used`.
-fn uses(object: &Rendered, used: &Rendered) -> bool {
+/// Whether the pods of `object` use `dependency`.
+fn uses(object: &Rendered, dependency: &Rendered) -> bool {
     let is_set = |object: &Rendered| object.api.kind == "StatefulSet";
-    is_set(object) && !is_set(used) && (used.api.kind != "ConfigMap" || used.name == object.name)
+    is_set(object)
+        && !is_set(dependency)
+        && (dependency.api.kind != "ConfigMap" || dependency.name == object.name)
 }
 
 /// Whether a StatefulSet can be applied although an object that its pods use was rejected. The old
 /// object must have all keys that the pods read, and the StatefulSet must not add nodes.
 fn can_apply_without(
     set: &Rendered,
-    used: &Rendered,
+    dependency: &Rendered,
     cluster: &Cluster,
     observed: &Observed,
 ) -> bool {
     let mut pools = cluster.pools.iter().filter(|pool| pool.full_name == set.name);
     let grows = pools.any(|pool| pool.replicas > observed.replicas(pool).unwrap_or_default());
-    let has = |live: &Value| {
-        let data = used.value["data"].as_object();
+    let has_all_keys = |live: &Value| {
+        let data = dependency.value["data"].as_object();
         data.is_none_or(|data| data.keys().all(|key| live["data"].get(key).is_some()))
     };
-    !grows && observed.object(used).is_some_and(has)
+    !grows && observed.object(dependency).is_some_and(has_all_keys)
 }
 
 #[cfg(test)]

@@ -22,19 +22,19 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 /// Number of brokers to try, since the first may be shutting down.
 const ATTEMPTS: usize = 3;
 
-/// Adds the Kafka state to `facts` if any broker is ready.
-pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, facts: &mut ClusterState) {
-    if !facts.observed.is_queryable() {
+/// Adds the Kafka state to `cluster_state` if any broker is ready.
+pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, cluster_state: &mut ClusterState) {
+    if !cluster_state.observed.is_queryable() {
         return;
     }
-    let (restarts, leaving) = pending_changes(spec, facts);
-    facts.live = read(admin, restarts, &leaving).await;
+    let (restarts, leaving) = pending_changes(spec, cluster_state);
+    cluster_state.live = read(admin, restarts, &leaving).await;
     // The response may reveal that a restart is needed.
-    if !restarts && pending_changes(spec, facts).0 {
-        let more = read(admin, true, &leaving).await;
-        facts.live = more.or(facts.live.take());
+    if !restarts && pending_changes(spec, cluster_state).0 {
+        let refreshed = read(admin, true, &leaving).await;
+        cluster_state.live = refreshed.or(cluster_state.live.take());
     }
-    if let Some(live) = &mut facts.live {
+    if let Some(live) = &mut cluster_state.live {
         query_inherited_quotas(admin, spec, live).await;
     }
 }

@@ -28,7 +28,7 @@ struct CacheEntry {
     /// Number of changes reported by watches.
     change_count: u64,
     /// The cached state, its read time and the spec version.
-    seen: Option<(Observed, Instant, Version)>,
+    cached: Option<(Observed, Instant, Version)>,
 }
 
 /// UID and generation of the resource.
@@ -37,17 +37,17 @@ type Version = (Option<String>, Option<i64>);
 impl ObservedCache {
     /// Invalidates the cluster's entry.
     pub(crate) fn invalidate(&self, key: &ClusterKey) {
-        if let Some(view) = self.views().get_mut(key) {
-            view.change_count += 1;
-            view.seen = None;
+        if let Some(cache_entry) = self.entries().get_mut(key) {
+            cache_entry.change_count += 1;
+            cache_entry.cached = None;
         }
     }
 
     /// Returns the cached state if it is still valid.
     #[must_use]
     pub(crate) fn get(&self, key: &ClusterKey, cluster: &KafkaCluster) -> Option<Observed> {
-        let views = self.views();
-        let (observed, read_at, version) = views.get(key)?.seen.as_ref()?;
+        let entries = self.entries();
+        let (observed, read_at, version) = entries.get(key)?.cached.as_ref()?;
         let is_valid = *version == version_of(cluster) && read_at.elapsed() < AGE_MAX;
         is_valid.then(|| Observed { at: Timestamp::now(), is_cached: true, ..observed.clone() })
     }
@@ -55,7 +55,7 @@ impl ObservedCache {
     /// Starts tracking changes and returns the current count. Call before reading.
     #[must_use]
     pub(crate) fn change_count(&self, key: &ClusterKey) -> u64 {
-        self.views().entry(key.clone()).or_default().change_count
+        self.entries().entry(key.clone()).or_default().change_count
     }
 
     /// Caches `observed` unless a change was reported during the read.
@@ -66,19 +66,19 @@ impl ObservedCache {
         cluster: &KafkaCluster,
         observed: &Observed,
     ) {
-        let mut views = self.views();
-        let view = views.entry(key.clone()).or_default();
-        if view.change_count == change_count && !waits_for_events(observed) {
-            view.seen = Some((observed.clone(), Instant::now(), version_of(cluster)));
+        let mut entries = self.entries();
+        let cache_entry = entries.entry(key.clone()).or_default();
+        if cache_entry.change_count == change_count && !waits_for_events(observed) {
+            cache_entry.cached = Some((observed.clone(), Instant::now(), version_of(cluster)));
         }
     }
 
     /// Removes the entry of a deleted cluster.
     pub(crate) fn remove(&self, key: &ClusterKey) {
-        self.views().remove(key);
+        self.entries().remove(key);
     }
 
-    fn views(&self) -> MutexGuard<'_, BTreeMap<ClusterKey, CacheEntry>> {
+    fn entries(&self) -> MutexGuard<'_, BTreeMap<ClusterKey, CacheEntry>> {
         self.0.lock().unpoisoned()
     }
 }
@@ -103,39 +103,39 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn entry_expires_on_change_new_spec_or_age() {
-        let views = ObservedCache::default();
+        let entries = ObservedCache::default();
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let (cluster, mut changed) = (resource(), resource());
         changed.metadata.generation = Some(2);
         let read =
-            |change_count: u64| views.insert(&key, change_count, &cluster, &Observed::default());
-        let is_known = |cluster: &KafkaCluster| views.get(&key, cluster).is_some();
-        assert!(!is_known(&cluster));
-        read(views.change_count(&key));
-        assert!(is_known(&cluster) && !is_known(&changed));
+            |change_count: u64| entries.insert(&key, change_count, &cluster, &Observed::default());
+        let has_entry = |cluster: &KafkaCluster| entries.get(&key, cluster).is_some();
+        assert!(!has_entry(&cluster));
+        read(entries.change_count(&key));
+        assert!(has_entry(&cluster) && !has_entry(&changed));
         tokio::time::advance(AGE_MAX).await;
-        assert!(!is_known(&cluster));
+        assert!(!has_entry(&cluster));
         // A change arrives during the read.
-        let change_count = views.change_count(&key);
-        views.invalidate(&key);
+        let change_count = entries.change_count(&key);
+        entries.invalidate(&key);
         read(change_count);
-        assert!(!is_known(&cluster));
-        read(views.change_count(&key));
-        assert!(is_known(&cluster));
-        views.invalidate(&key);
-        assert!(!is_known(&cluster));
+        assert!(!has_entry(&cluster));
+        read(entries.change_count(&key));
+        assert!(has_entry(&cluster));
+        entries.invalidate(&key);
+        assert!(!has_entry(&cluster));
     }
 
     #[test]
     fn does_not_cache_state_that_depends_on_events() {
-        let (views, cluster) = (ObservedCache::default(), resource());
+        let (entries, cluster) = (ObservedCache::default(), resource());
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let mut observed = running(&three());
         let mut is_cached = |pods: i32| {
             let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
             set.status.as_mut().unwrap().replicas = pods;
-            views.insert(&key, views.change_count(&key), &cluster, &observed);
-            views.get(&key, &cluster).is_some()
+            entries.insert(&key, entries.change_count(&key), &cluster, &observed);
+            entries.get(&key, &cluster).is_some()
         };
         assert_eq!((is_cached(2), is_cached(3)), (false, true));
     }

@@ -34,8 +34,8 @@ pub(crate) async fn rejected_pods(
         if created >= desired {
             continue;
         }
-        let about = format!("involvedObject.kind=StatefulSet,involvedObject.name={name}");
-        let events = match api.list(&ListParams::default().fields(&about)).await {
+        let field_selector = format!("involvedObject.kind=StatefulSet,involvedObject.name={name}");
+        let events = match api.list(&ListParams::default().fields(&field_selector)).await {
             Ok(events) => events.items,
             // Without permission to list Events, the status has less detail.
             Err(kube::Error::Api(status)) if status.code == 403 => return Ok(pods),
@@ -82,8 +82,9 @@ pub(crate) async fn claim_errors(
     let mut errors = BTreeMap::new();
     let waiting = claims.iter().filter(|(_, claim)| never_bound(claim));
     for (name, _) in waiting.take(CLAIMS_MAX) {
-        let about = format!("involvedObject.kind=PersistentVolumeClaim,involvedObject.name={name}");
-        let events = match api.list(&ListParams::default().fields(&about)).await {
+        let field_selector =
+            format!("involvedObject.kind=PersistentVolumeClaim,involvedObject.name={name}");
+        let events = match api.list(&ListParams::default().fields(&field_selector)).await {
             Ok(events) => events.items,
             // Without permission to list Events, the status has less detail.
             Err(kube::Error::Api(status)) if status.code == 403 => return Ok(errors),

@@ -53,8 +53,8 @@ fn external_address(
         }
         ListenerType::NodePort => {
             let port = service?["spec"]["ports"][0]["nodePort"].as_i64()?;
-            let of_node = || host_of(observed.pods.get(&pool.pod(id))?, observed);
-            Some((listener.host.clone().or_else(of_node)?, port))
+            let node_host = || host_of(observed.pods.get(&pool.pod(id))?, observed);
+            Some((listener.host.clone().or_else(node_host)?, port))
         }
         ListenerType::LoadBalancer => {
             let pod = observed.pods.get(&pool.pod(id));
@@ -82,8 +82,8 @@ fn balancer(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<S
 /// The address of the Kubernetes node that a pod runs on.
 fn host_of(pod: &Pod, observed: &Observed) -> Option<String> {
     let node = pod.spec.as_ref()?.node_name.as_ref()?;
-    let own = || pod.status.as_ref()?.host_ip.clone();
-    observed.hosts.get(node).cloned().or_else(own)
+    let pod_host_ip = || pod.status.as_ref()?.host_ip.clone();
+    observed.hosts.get(node).cloned().or_else(pod_host_ip)
 }
 
 /// Returns a Kubernetes node's external IP, or else its internal IP.
@@ -102,10 +102,10 @@ pub(crate) fn needs_node_addresses(cluster: &Cluster) -> bool {
     listeners.any(|it| it.effective_type() == ListenerType::NodePort && it.host.is_none())
 }
 
-/// A broker's `advertised.listeners`, and whether all addresses are known. The address inside of
-/// Kubernetes replaces an unknown one.
+/// Returns a broker's `advertised.listeners` and whether all addresses are known. Unknown addresses
+/// fall back to the in-cluster address.
 fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) -> (String, bool) {
-    let (number, pod) = (id.to_string(), pool.pod(id));
+    let (node_id, pod) = (id.to_string(), pool.pod(id));
     let mut is_complete = true;
     let mut all = Vec::new();
     for (name, port) in listeners::of_pool(cluster, pool) {
@@ -114,7 +114,7 @@ fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) 
         let dynamic = listener.and_then(|it| external_address(cluster, it, (id, pool), observed));
         is_complete &= listener.is_none() || dynamic.is_some();
         let (host, port) = dynamic.unwrap_or_else(|| {
-            let (host, port) = listeners::address(cluster, (&name, port), (&number, &pod));
+            let (host, port) = listeners::address(cluster, (&name, port), (&node_id, &pod));
             (host, port.into())
         });
         all.push(format!("{name}://{}", joined(&host, port)));
@@ -142,14 +142,14 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction>
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
-        let is_placed = pod.spec.as_ref()?.node_name.is_some();
+        let is_scheduled = pod.spec.as_ref()?.node_name.is_some();
         let is_terminating = pod.metadata.deletion_timestamp.is_some();
         // A pod from another revision may have other listeners and would fail to start.
         let sockets = format!("listeners={}", listeners::sockets(cluster, pool));
         let config = pod.annotations().get(CONFIG)?;
         let same_listeners = config.lines().any(|line| line == sockets);
         if has_addresses
-            || !is_placed
+            || !is_scheduled
             || is_terminating
             || !same_listeners
             || pods::has_started(pod, BROKER_CONTAINER)
@@ -197,18 +197,19 @@ pub(crate) fn bootstrap(
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
     let all: Vec<_> =
         brokers.map(|broker| external_address(cluster, listener, broker, observed)).collect();
-    let mut known: Vec<String> =
+    let mut resolved: Vec<String> =
         all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
     let is_incomplete =
-        listener.effective_type() == ListenerType::NodePort && known.len() < all.len();
-    let is_usable =
-        |previous: &&String| known.is_empty() || known.iter().any(|address| has(previous, address));
+        listener.effective_type() == ListenerType::NodePort && resolved.len() < all.len();
+    let is_usable = |previous: &&String| {
+        resolved.is_empty() || resolved.iter().any(|address| has(previous, address))
+    };
     let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_incomplete);
     if let Some(previous) = previous.filter(is_usable) {
         return Some(previous.clone());
     }
-    known.truncate(BOOTSTRAP_MAX);
-    (!known.is_empty()).then(|| known.join(","))
+    resolved.truncate(BOOTSTRAP_MAX);
+    (!resolved.is_empty()).then(|| resolved.join(","))
 }
 
 /// Returns the external hosts as certificate SANs.

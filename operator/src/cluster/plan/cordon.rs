@@ -21,7 +21,7 @@ pub(crate) fn hold(
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Option<String> {
-    let mut waits = Vec::new();
+    let mut pending_ids = Vec::new();
     for pool in cluster.pools.iter_mut().filter(|pool| pool.broker) {
         let leaving = surplus(pool, observed);
         let is_marked =
@@ -30,11 +30,12 @@ pub(crate) fn hold(
         if leaving.is_empty() || cordoned {
             continue;
         }
-        waits.extend(leaving.clone().map(|id| id.to_string()));
+        pending_ids.extend(leaving.clone().map(|id| id.to_string()));
         keep(pool, leaving, &mut cluster.voters);
     }
-    (!waits.is_empty())
-        .then(|| format!("waiting for brokers {} to be cordoned before removal", waits.join(", ")))
+    (!pending_ids.is_empty()).then(|| {
+        format!("waiting for brokers {} to be cordoned before removal", pending_ids.join(", "))
+    })
 }
 
 /// Returns the steps that cordon leaving and drained brokers and uncordon the rest.
@@ -45,16 +46,16 @@ pub(crate) fn steps(
     live: Option<&KafkaState>,
 ) -> Vec<PlanStep> {
     let Some(live) = live.filter(|live| live.quorum.leader.is_some()) else { return Vec::new() };
-    let disk = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
+    let with_claim = |(id, pool): (i32, &Pool)| Some((id, observed.claims.get(&pool.claim(id))?));
     let (to_cordon, others): (Vec<_>, Vec<_>) =
-        cluster.nodes().filter_map(disk).partition(|(id, _)| cluster.is_cordoned(*id));
+        cluster.nodes().filter_map(with_claim).partition(|(id, _)| cluster.is_cordoned(*id));
     // A broker that never started is not registered, but is removed like the others.
-    let is_known = |(id, _): &&(i32, &PersistentVolumeClaim)| live.brokers.contains_key(id);
-    let due = |id: i32| if cluster.leaving.contains(&id) { REMOVING } else { DRAINED };
+    let is_registered = |(id, _): &&(i32, &PersistentVolumeClaim)| live.brokers.contains_key(id);
+    let desired_mark = |id: i32| if cluster.leaving.contains(&id) { REMOVING } else { DRAINED };
     let unmarked: Vec<_> =
-        to_cordon.iter().filter(|(id, claim)| mark_of(claim) != Some(due(*id))).collect();
+        to_cordon.iter().filter(|(id, claim)| mark_of(claim) != Some(desired_mark(*id))).collect();
     let marked: Vec<_> =
-        others.iter().filter(is_known).filter(|(_, claim)| mark_of(claim).is_some()).collect();
+        others.iter().filter(is_registered).filter(|(_, claim)| mark_of(claim).is_some()).collect();
     let mark = |claim: &PersistentVolumeClaim, mark: Option<&'static str>| {
         PlanStep::Kubernetes(KubeAction::MarkLeaving { name: claim.name_any(), mark })
     };
@@ -63,9 +64,12 @@ pub(crate) fn steps(
     };
     // The mark is set before the cordon and removed after it: a cordoned broker always has one.
     let mut steps: Vec<PlanStep> =
-        unmarked.iter().map(|(id, claim)| mark(claim, Some(due(*id)))).collect();
+        unmarked.iter().map(|(id, claim)| mark(claim, Some(desired_mark(*id)))).collect();
     if !unmarked.is_empty() || !live.cordoned {
-        steps.extend(cordon(to_cordon.iter().filter(is_known).map(|(id, _)| *id).collect(), true));
+        steps.extend(cordon(
+            to_cordon.iter().filter(is_registered).map(|(id, _)| *id).collect(),
+            true,
+        ));
     }
     steps.extend(cordon(marked.iter().map(|(id, _)| *id).collect(), false));
     steps.extend(marked.iter().map(|(_, claim)| mark(claim, None)));

@@ -44,22 +44,25 @@ pub(crate) struct DesiredState {
 /// # Errors
 ///
 /// Fails if a conflict blocks the whole spec.
-pub(crate) fn desired_state(spec: &Spec, facts: &ClusterState) -> Result<DesiredState, Conflict> {
-    let (observed, live) = (&facts.observed, facts.live.as_ref());
+pub(crate) fn desired_state(
+    spec: &Spec,
+    cluster_state: &ClusterState,
+) -> Result<DesiredState, Conflict> {
+    let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
     let FeasibleSpec { mut cluster, excluded, .. } = feasible(spec, observed, live)?;
-    if facts.lacks_certificates {
+    if cluster_state.lacks_certificates {
         cluster.stage = TlsStage::Plaintext;
     }
     let excluded = excluded.or(tls_migration::exclude_conflicting(&mut cluster, observed, live)?);
     cluster.leaving = scale::leaving(&cluster, observed);
     cluster.quorum_formed |= quorum::formed_before(observed);
-    // A pool that waits for its node ids has no nodes that could be kept.
+    // Exclude pools that are waiting for node IDs first: they have no nodes to retain.
     let mut waits: Vec<String> = scale::wait_for_ids(&mut cluster, observed).into_iter().collect();
     // Brokers retained for their replicas do not also wait for the cordon.
     let held = scale::hold(&mut cluster, observed, live);
     waits.extend(cordon::hold(&mut cluster, observed, live));
     let Drain { moves, waits: drains, held: stuck } =
-        drain::next(&cluster, live, &facts.placements);
+        drain::next(&cluster, live, &cluster_state.placements);
     waits.extend(drains);
     // Until the quorum first forms, keep the initial controllers regardless of the steps above.
     voters::hold(&mut cluster, observed, live);
@@ -86,15 +89,15 @@ pub(crate) fn early_steps(spec: &Spec, observed: &Observed) -> Result<Vec<PlanSt
 /// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
 /// queries.
 #[must_use]
-pub(crate) fn pending_changes(spec: &Spec, facts: &ClusterState) -> (bool, BTreeSet<i32>) {
-    let (observed, live) = (&facts.observed, facts.live.as_ref());
+pub(crate) fn pending_changes(spec: &Spec, cluster_state: &ClusterState) -> (bool, BTreeSet<i32>) {
+    let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
     let Ok(FeasibleSpec { cluster, .. }) = feasible(spec, observed, live) else {
         return Default::default();
     };
     let mut nodes = nodes(&cluster, observed);
     racks::mark_outdated(&mut nodes, &cluster, observed, live);
     addresses::mark_outdated(&mut nodes, &cluster, observed);
-    let restarts = facts.rolling || nodes.iter().any(roll::is_outdated);
+    let restarts = cluster_state.rolling || nodes.iter().any(roll::is_outdated);
     (restarts, &scale::leaving(&cluster, observed) | &cluster.drained)
 }
 
@@ -115,13 +118,13 @@ fn feasible(
     let mut cluster = spec.cluster().clone();
     cluster.stage = tls_migration::stage(&cluster, observed, live);
     image_history::carry_over(&mut cluster, observed);
-    let (abandoned, stays) = unbound_claims::abandoned(&cluster, observed)?;
+    let (abandoned, abandoned_conflict) = unbound_claims::abandoned(&cluster, observed)?;
     let excluded = if abandoned.is_empty() {
         pools::exclude_conflicting(&mut cluster, observed)?
     } else {
         None
     };
-    Ok(FeasibleSpec { cluster, abandoned, excluded: excluded.or(stays) })
+    Ok(FeasibleSpec { cluster, abandoned, excluded: excluded.or(abandoned_conflict) })
 }
 
 /// Returns how many pods may be evicted: none while a partition is under-replicated or a controller
@@ -149,13 +152,13 @@ mod tests {
         let cluster = three();
         let observed = running(&cluster);
         let allowed = |live: &KafkaState| disruptions(&cluster, &observed, Some(live));
-        let well = healthy();
-        assert_eq!(allowed(&well), 1);
-        let mut short = well.clone();
-        short.partitions[0].isr.pop();
-        assert_eq!(allowed(&short), 0);
+        let in_sync = healthy();
+        assert_eq!(allowed(&in_sync), 1);
+        let mut shrunk_isr = in_sync.clone();
+        shrunk_isr.partitions[0].isr.pop();
+        assert_eq!(allowed(&shrunk_isr), 0);
         // A ready node with an empty volume that is not a voter yet, and a lagging voter.
-        let (mut joins, mut behind) = (well.clone(), well);
+        let (mut joins, mut behind) = (in_sync.clone(), in_sync);
         joins.quorum.voters.remove(&2);
         behind.quorum.voters.insert(2, false);
         assert_eq!((allowed(&joins), allowed(&behind)), (0, 0));

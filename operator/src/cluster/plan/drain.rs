@@ -52,11 +52,11 @@ pub(crate) fn partitions_left(id: i32, live: &KafkaState) -> Option<usize> {
 #[must_use]
 pub(crate) fn next(cluster: &Cluster, live: Option<&KafkaState>, placements: &Placements) -> Drain {
     let Some(live) = live else { return Drain::default() };
-    let is_left = |partition: &&Partition| is_on_drained(partition, cluster);
-    let left = live.partitions.iter().filter(is_left).count();
+    let needs_move = |partition: &&Partition| is_on_drained(partition, cluster);
+    let left = live.partitions.iter().filter(needs_move).count();
     if left == 0 {
-        let is_open = !cluster.drained.is_empty() && !live.cordoned;
-        let waits = is_open.then(|| {
+        let is_cordon_pending = !cluster.drained.is_empty() && !live.cordoned;
+        let waits = is_cordon_pending.then(|| {
             format!("draining brokers {}: waiting for the cordon to take effect", ids(cluster))
         });
         return Drain { waits, ..Drain::default() };
@@ -115,9 +115,9 @@ fn topic_moves(
     }
     let mut moves = Assignment::new();
     for (replicas, partitions) in by_factor {
-        let mut settled = reassign(&partitions, replicas, eligible)?;
+        let mut assignment = reassign(&partitions, replicas, eligible)?;
         let moved = partitions.iter().filter(|partition| is_on_drained(partition, cluster));
-        moves.extend(moved.filter_map(|partition| settled.remove_entry(&partition.index)));
+        moves.extend(moved.filter_map(|partition| assignment.remove_entry(&partition.index)));
     }
     Some(moves)
 }
@@ -149,11 +149,11 @@ fn eligible(
     let active = active.filter(|(id, _)| !cluster.is_cordoned(**id));
     let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
     let (pools, racks) = placement.map(|it| (&it.pools[..], &it.racks[..])).unwrap_or_default();
-    let is_named = |pool: &&Pool| pools.contains(&pool.name);
+    let is_selected = |pool: &&Pool| pools.contains(&pool.name);
     let mut members: BTreeSet<i32> = if pools.is_empty() {
         live.brokers.keys().copied().collect()
     } else {
-        cluster.pools.iter().filter(is_named).flat_map(Pool::node_ids).collect()
+        cluster.pools.iter().filter(is_selected).flat_map(Pool::node_ids).collect()
     };
     members.retain(|id| !cluster.drained.contains(id));
     EligibleBrokers::new(&brokers, Some(members), &racks.iter().cloned().collect())

@@ -16,15 +16,15 @@ pub(crate) fn change(cluster: &Cluster, live: Option<&KafkaState>) -> ConfigChan
     }
     // Brokers do not start with a non-numeric value.
     let Ok(desired) = min_isr(cluster).parse::<usize>() else { return change };
-    let found = live.defaults.get(MIN_ISR).and_then(|value| value.parse::<usize>().ok());
-    let raised = found.is_none_or(|found| desired > found);
-    if found != Some(desired) && (!raised || stays_writable(desired, live)) {
+    let current = live.defaults.get(MIN_ISR).and_then(|value| value.parse::<usize>().ok());
+    let raised = current.is_none_or(|current| desired > current);
+    if current != Some(desired) && (!raised || stays_writable(desired, live)) {
         change.insert(MIN_ISR.to_owned(), Some(desired.to_string()));
     }
     change
 }
 
-/// The cluster's `min.insync.replicas`: the user's, or the one that suits the number of brokers.
+/// Returns the configured `min.insync.replicas`, or the default for the broker count.
 fn min_isr(cluster: &Cluster) -> String {
     let user = cluster.config.get(MIN_ISR).cloned();
     user.or_else(|| for_broker_count(cluster).remove(MIN_ISR)).unwrap_or_else(|| "1".to_owned())

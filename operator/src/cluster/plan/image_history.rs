@@ -87,9 +87,9 @@ mod tests {
 
     #[test]
     fn selects_architecture_of_default_image() {
-        let own = Some(own_architecture().to_owned());
+        let native_architecture = Some(own_architecture().to_owned());
         let nothing = Observed::default();
-        assert_eq!(architecture(with_image(None), &nothing), own);
+        assert_eq!(architecture(with_image(None), &nothing), native_architecture);
         assert_eq!(architecture(with_image(Some("mine")), &nothing), None);
         let explicit = cluster(|raw| {
             let selector = [(ARCHITECTURE.to_owned(), "riscv64".to_owned())].into();
@@ -118,8 +118,8 @@ mod tests {
         assert_eq!(architecture(with_image(None), &old), None);
         // The user pins the current image.
         let running = running(&with_image(None));
-        let named = with_image(Some("barnabas/broker:test"));
-        assert_eq!(architecture(named, &running), Some(own_architecture().to_owned()));
+        let pinned = with_image(Some("barnabas/broker:test"));
+        assert_eq!(architecture(pinned, &running), Some(own_architecture().to_owned()));
     }
 
     #[test]
@@ -138,8 +138,8 @@ mod tests {
             cluster.pools[0].default_images.clone()
         };
         let before = running(&with_image(None));
-        let named = with_image(Some("typo"));
-        assert_eq!(images(&named, &before), ["barnabas/broker:test"]);
+        let pinned = with_image(Some("typo"));
+        assert_eq!(images(&pinned, &before), ["barnabas/broker:test"]);
         let mut upgraded = with_image(None);
         upgraded.image = "barnabas/broker:newer".to_owned();
         let both = ["barnabas/broker:newer", "barnabas/broker:test"];
@@ -148,6 +148,6 @@ mod tests {
         let mut older = before;
         older.stateful_sets.get_mut("events-brokers").unwrap().metadata.annotations = None;
         assert_eq!(images(&upgraded, &older), both);
-        assert_eq!(images(&named, &older), [""; 0]);
+        assert_eq!(images(&pinned, &older), [""; 0]);
     }
 }

@@ -34,11 +34,11 @@ pub(crate) fn expansions(
     let active = active.filter(|(id, _)| !cluster.is_cordoned(**id));
     let brokers: Brokers = active.map(|(id, broker)| (*id, broker.rack.clone())).collect();
     let eligible = EligibleBrokers::new(&brokers, None, &BTreeSet::new());
-    let more = TOPICS.iter().filter_map(|(topic, config)| {
+    let assignments = TOPICS.iter().filter_map(|(topic, config)| {
         let desired = defaults::internal_replicas(cluster, config)?;
         Some(((*topic).to_owned(), expand_topic(topic, desired, live, &eligible)?))
     });
-    more.collect()
+    assignments.collect()
 }
 
 fn expand_topic(
@@ -52,10 +52,10 @@ fn expand_topic(
     if own.iter().any(Partition::under_replicated) {
         return None;
     }
-    let short: Vec<Partition> =
+    let undersized: Vec<Partition> =
         own.into_iter().filter(|partition| partition.replicas.len() < desired).collect();
-    let more = reassign(&short, desired, eligible)?;
-    (!more.is_empty()).then_some(more)
+    let assignments = reassign(&undersized, desired, eligible)?;
+    (!assignments.is_empty()).then_some(assignments)
 }
 
 #[cfg(test)]
@@ -80,8 +80,8 @@ mod tests {
 
     /// Returns the new replication factor of each topic that grows.
     fn replicas(cluster: &Cluster, live: &KafkaState) -> Vec<(String, usize)> {
-        let short = expansions(cluster, Some(live)).into_iter();
-        short.map(|(topic, more)| (topic, more[&0].len())).collect()
+        let undersized = expansions(cluster, Some(live)).into_iter();
+        undersized.map(|(topic, assignments)| (topic, assignments[&0].len())).collect()
     }
 
     fn with_factors(factors: &[(&str, i32)]) -> Cluster {

@@ -86,11 +86,11 @@ fn delete_external_objects(
     desired: &[Rendered],
     observed: &Observed,
 ) -> Vec<KubeAction> {
-    let gone = |((kind, name), live): (&(String, String), &Value)| {
+    let deletion = |((kind, name), live): (&(String, String), &Value)| {
         let metadata = &live["metadata"];
-        let is_wanted = desired.iter().any(|it| it.api.kind == *kind && it.name == *name);
-        let stays = is_wanted || !metadata["deletionTimestamp"].is_null();
-        if stays || !metadata["labels"][LISTENER].is_string() {
+        let is_desired = desired.iter().any(|it| it.api.kind == *kind && it.name == *name);
+        let should_skip = is_desired || !metadata["deletionTimestamp"].is_null();
+        if should_skip || !metadata["labels"][LISTENER].is_string() {
             return None;
         }
         check_owner(cluster, name, live).ok()?;
@@ -102,7 +102,7 @@ fn delete_external_objects(
     // Delete routes first, because they are only listed while Services exist.
     let is_service = |((kind, _), _): &(&(String, String), &Value)| kind == "Service";
     let (services, others): (Vec<_>, Vec<_>) = observed.objects.iter().partition(is_service);
-    others.into_iter().chain(services).filter_map(gone).collect()
+    others.into_iter().chain(services).filter_map(deletion).collect()
 }
 
 /// Returns a pod or PVC of an earlier cluster that must be deleted before the pool's StatefulSet is
@@ -110,8 +110,8 @@ fn delete_external_objects(
 /// minutes.
 #[must_use]
 pub(crate) fn blocking_leftover<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
-    let lacks = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
-    let names = pool.node_ids().filter(lacks).flat_map(|id| [pool.pod(id), pool.claim(id)]);
+    let lacks_pod = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
+    let names = pool.node_ids().filter(lacks_pod).flat_map(|id| [pool.pod(id), pool.claim(id)]);
     names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
 }
 
@@ -150,12 +150,12 @@ fn stateful_set(
     actions
 }
 
-/// The revision that pods should run, when the StatefulSet's controller has seen the last change.
+/// Returns the update revision, once the StatefulSet controller has observed the latest generation.
 #[must_use]
 pub(crate) fn current_revision(set: &StatefulSet) -> Option<&str> {
     let status = set.status.as_ref()?;
-    let seen = status.observed_generation >= set.metadata.generation;
-    seen.then_some(status.update_revision.as_deref()).flatten()
+    let is_observed = status.observed_generation >= set.metadata.generation;
+    is_observed.then_some(status.update_revision.as_deref()).flatten()
 }
 
 /// Whether a pod is at this StatefulSet revision.

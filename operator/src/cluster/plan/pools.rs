@@ -20,15 +20,16 @@ pub(crate) fn exclude_conflicting(
     observed: &Observed,
 ) -> Result<Option<Conflict>, Conflict> {
     let conflict = |pool: &Pool| {
-        let again = || renumbered(pool, cluster, observed).filter(|_| !observed.has_nodes(pool));
-        name_conflict(pool, cluster, observed).or_else(again)
+        let id_conflict =
+            || renumbered(pool, cluster, observed).filter(|_| !observed.has_nodes(pool));
+        name_conflict(pool, cluster, observed).or_else(id_conflict)
     };
     let pools = cluster.pools.iter();
     let conflicts: BTreeMap<String, Conflict> =
         pools.filter_map(|pool| Some((pool.name.clone(), conflict(pool)?))).collect();
     let Some(first) = conflicts.values().next().cloned() else { return Ok(None) };
-    let runs = |pool: &Pool| !conflicts.contains_key(&pool.name) && observed.has_nodes(pool);
-    if !cluster.pools.iter().any(runs) {
+    let is_running = |pool: &Pool| !conflicts.contains_key(&pool.name) && observed.has_nodes(pool);
+    if !cluster.pools.iter().any(is_running) {
         return Err(first);
     }
     let votes = |pool: &&Pool| {
@@ -58,11 +59,11 @@ fn renumbered(pool: &Pool, cluster: &Cluster, observed: &Observed) -> Option<Con
     let ids = observed.claims.keys().filter_map(|name| pool.node_of_claim(name));
     let ids: BTreeSet<i32> = ids.collect();
     let overlaps = pool.node_ids().any(|id| ids.contains(&id));
-    let own = observed.id_range(pool);
+    let pool_range = observed.id_range(pool);
     let is_shared = ids.first() != Some(&pool.first_node_id)
         && cluster.pools.iter().filter(|other| other.name != pool.name).any(|other| {
             let other = observed.id_range(other);
-            own.start < other.end && other.start < own.end
+            pool_range.start < other.end && other.start < pool_range.end
         });
     let is_lost = |id: &i32| *id < pool.first_node_id || !overlaps || is_shared;
     let id = members(pool, &observed.claims).find(is_lost)?;
@@ -90,11 +91,11 @@ mod tests {
             exclude_conflicting(&mut cluster, &Observed { claims, ..Observed::default() })
         };
         let votes: &[&str] = &[QUORUM_FORMED, VOTES_IN];
-        let gone: &[&str] = &[QUORUM_FORMED, LEAVING];
+        let removed: &[&str] = &[QUORUM_FORMED, LEAVING];
         assert_eq!(with_first_id(0, &[votes; 5]), Ok(None), "recreated with fewer nodes");
         let lower = with_first_id(1, &[votes; 3]).unwrap_err();
         assert!(lower.to_string().contains("with firstNodeId: 0"), "{lower}");
-        assert_eq!(with_first_id(3, &[gone; 3]), Ok(None), "the nodes had been removed");
+        assert_eq!(with_first_id(3, &[removed; 3]), Ok(None), "the nodes had been removed");
         // IDs start at 0, but the PVCs belong to nodes 100 to 102.
         let mut cluster = three();
         cluster.pools[0].first_node_id = 100;

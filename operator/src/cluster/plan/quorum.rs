@@ -32,12 +32,12 @@ pub(crate) fn marks(
     else {
         return Vec::new();
     };
-    let here = qualified_name(cluster);
+    let cluster_name = qualified_name(cluster);
     let mark = |(name, claim): (&String, &PersistentVolumeClaim)| {
         let mut controllers = cluster.pools.iter().filter(|pool| pool.controller);
         let id = controllers.find_map(|pool| pool.node_of_claim(name))?;
         let marked = claim.annotations().get(VOTES_IN);
-        let votes_in = live.quorum.is_caught_up_voter(id).then(|| here.clone());
+        let votes_in = live.quorum.is_caught_up_voter(id).then(|| cluster_name.clone());
         let differs = match &votes_in {
             Some(_) => marked != votes_in.as_ref(),
             None => marked.is_some() && !live.quorum.voters.contains_key(&id),
@@ -55,10 +55,10 @@ pub(crate) fn marks(
 ///
 /// Fails if there is more than one such PVC.
 pub(crate) fn check_not_moved(cluster: &Cluster, observed: &Observed) -> Result<(), Conflict> {
-    let here = qualified_name(cluster);
+    let cluster_name = qualified_name(cluster);
     let mut moved = observed.claims.iter().filter_map(|(name, claim)| {
         let from = claim.annotations().get(VOTES_IN)?;
-        (*from != here).then(|| Conflict::Moved { disk: name.clone(), from: from.clone() })
+        (*from != cluster_name).then(|| Conflict::Moved { disk: name.clone(), from: from.clone() })
     });
     match (moved.next(), moved.next()) {
         (Some(first), Some(_)) => Err(first),
@@ -87,8 +87,8 @@ pub(crate) fn metadata_loss(
         if cluster.known_voters.is_empty() { &cluster.voters } else { &cluster.known_voters };
     let controllers = cluster.nodes().zip(nodes).filter(|((id, _), _)| voters.contains(id));
     let empty = controllers.filter(|((id, pool), node)| {
-        let starts = matches!(&node.pod, Some(pod) if pod.phase != PodState::Ready);
-        starts && observed.claims.get(&pool.claim(*id)).is_some_and(|claim| !is_marked(claim))
+        let is_starting = matches!(&node.pod, Some(pod) if pod.phase != PodState::Ready);
+        is_starting && observed.claims.get(&pool.claim(*id)).is_some_and(|claim| !is_marked(claim))
     });
     let empty: Vec<String> = empty.map(|((id, _), _)| id.to_string()).collect();
     let total = voters.len();

@@ -18,10 +18,10 @@ const NAMES: [(&str, &str); 4] = [
     ("controllerMutationRate", "controller_mutation_rate"),
 ];
 
-/// The request that makes the brokers' defaults match the spec, if they differ.
+/// Returns the request that aligns the default quotas with the spec, if they differ.
 #[must_use]
 pub(crate) fn request(cluster: &Cluster, live: Option<&KafkaState>) -> Option<AdminRequest> {
-    let found = live.filter(|live| live.quorum.leader.is_some())?.default_quotas.as_ref()?;
+    let current = live.filter(|live| live.quorum.leader.is_some())?.default_quotas.as_ref()?;
     if cluster.default_quotas.is_none() && !cluster.known_default_quotas.managed {
         return None;
     }
@@ -29,15 +29,15 @@ pub(crate) fn request(cluster: &Cluster, live: Option<&KafkaState>) -> Option<Ad
     let change: DefaultQuotaChange = NAMES
         .into_iter()
         .zip(desired)
-        .filter(|((_, key), value)| found.get(*key) != value.as_ref())
+        .filter(|((_, key), value)| current.get(*key) != value.as_ref())
         .map(|((_, key), value)| (key.to_owned(), value))
         .collect();
     let exempt = exempt_users(cluster).to_vec();
     (!change.is_empty()).then_some(AdminRequest::SetDefaultQuotas { change, exempt })
 }
 
-/// The request that exempts the nodes and the operator from all default quotas. Without
-/// TLS between nodes they are anonymous, like clients, and cannot be exempted.
+/// Returns the request that exempts the nodes and the operator from default quotas. Requires
+/// inter-node TLS, since they otherwise share the anonymous principal with clients.
 #[must_use]
 pub(crate) fn exemption(cluster: &Cluster, live: Option<&KafkaState>) -> Option<AdminRequest> {
     let inherited = &live.filter(|live| live.quorum.leader.is_some())?.inherited_quotas;
@@ -51,21 +51,25 @@ pub(crate) fn exempt_users(cluster: &Cluster) -> [String; 2] {
     [cluster.node_subject(), cluster.operator_subject()].map(|subject| format!("CN={subject}"))
 }
 
-/// The defaults that apply to a user with these quotas of its `own`.
+/// Returns the keys of the default quotas that `user_quotas` does not override.
 #[must_use]
-pub(crate) fn inherited(defaults: &DefaultQuotas, own: Option<&Quotas>) -> Vec<String> {
-    defaults.keys().filter(|key| own.is_none_or(|own| !own.contains_key(*key))).cloned().collect()
+pub(crate) fn inherited(defaults: &DefaultQuotas, user_quotas: Option<&Quotas>) -> Vec<String> {
+    defaults
+        .keys()
+        .filter(|key| user_quotas.is_none_or(|user_quotas| !user_quotas.contains_key(*key)))
+        .cloned()
+        .collect()
 }
 
-/// The defaults as the brokers report them, or as they were last known.
+/// Returns the status of the default quotas, falling back to the last known values.
 #[must_use]
 pub(crate) fn status(cluster: &Cluster, live: Option<&KafkaState>) -> DefaultUserQuotasStatus {
-    let known = &cluster.known_default_quotas;
-    let found = live.and_then(|live| live.default_quotas.as_ref());
-    let are_removed = found.is_some_and(DefaultQuotas::is_empty);
+    let last_status = &cluster.known_default_quotas;
+    let current = live.and_then(|live| live.default_quotas.as_ref());
+    let are_removed = current.is_some_and(DefaultQuotas::is_empty);
     DefaultUserQuotasStatus {
-        effective: found.map(describe).or_else(|| known.effective.clone()),
-        managed: cluster.default_quotas.is_some() || (known.managed && !are_removed),
+        effective: current.map(describe).or_else(|| last_status.effective.clone()),
+        managed: cluster.default_quotas.is_some() || (last_status.managed && !are_removed),
     }
 }
 
@@ -80,12 +84,12 @@ fn values(quotas: &DefaultUserQuotas) -> [Option<i64>; 4] {
     ]
 }
 
-fn describe(found: &DefaultQuotas) -> String {
-    let one = |(field, key): (&str, &str)| match found.get(key) {
+fn describe(current: &DefaultQuotas) -> String {
+    let describe_quota = |(field, key): (&str, &str)| match current.get(key) {
         Some(value) => format!("{field} {value}"),
         None => format!("{field} unlimited"),
     };
-    NAMES.map(one).join(", ")
+    NAMES.map(describe_quota).join(", ")
 }
 
 #[cfg(test)]
@@ -156,8 +160,8 @@ mod tests {
         cluster.stage = TlsStage::TlsOnly;
         let mut live = brokers_with(json!({"producer_byte_rate": 1024, "request_percentage": 1}));
         assert_eq!(exemption(&cluster, Some(&live)), None);
-        let own = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
-        let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&own));
+        let user_quotas = Quotas::from([("producer_byte_rate".to_owned(), 5.0)]);
+        let keys = inherited(live.default_quotas.as_ref().unwrap(), Some(&user_quotas));
         assert_eq!(keys, ["request_percentage"]);
         live.inherited_quotas.insert("CN=events-operator".to_owned(), keys);
         let expected = AdminRequest::ExemptFromQuotas(live.inherited_quotas.clone());

@@ -40,18 +40,18 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction>
 /// Returns a message listing the brokers without a rack if `spec.rack` is set.
 #[must_use]
 pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
-    let none = |pod: &str| {
+    let has_no_rack = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| rack.is_empty() || rack == NO_RACK)
     };
-    let waits = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
-    let without = waits.filter(|(id, pool)| none(&pool.pod(*id)));
-    let without: Vec<String> = without.map(|(id, _)| id.to_string()).collect();
-    (cluster.rack_configured && !without.is_empty()).then(|| {
+    let dynamic_rack = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
+    let rackless = dynamic_rack.filter(|(id, pool)| has_no_rack(&pool.pod(*id)));
+    let rackless: Vec<String> = rackless.map(|(id, _)| id.to_string()).collect();
+    (cluster.rack_configured && !rackless.is_empty()).then(|| {
         format!(
             "brokers {} have no rack: their Kubernetes nodes have no label {} \
              (spec.rack.topologyKey)",
-            without.join(", "),
+            rackless.join(", "),
             cluster.topology_key
         )
     })
@@ -66,18 +66,19 @@ pub(crate) fn mark_outdated(
     live: Option<&KafkaState>,
 ) {
     let Some(live) = live.filter(|_| cluster.brokers() > 1) else { return };
-    let named = |pod: &str| {
+    let has_rack = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| !rack.is_empty() && rack != NO_RACK)
     };
     // A fenced broker may still be registered with its previous rack.
-    let lacks = |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
-    let waits = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
-    for (node, _) in nodes.iter_mut().zip(waits).filter(|(_, waits)| *waits) {
+    let registered_without_rack =
+        |id: i32| live.brokers.get(&id).is_some_and(|b| !b.fenced && b.rack.is_none());
+    let dynamic_rack = cluster.nodes().map(|(_, pool)| pool.broker && pool.rack.is_none());
+    for (node, _) in nodes.iter_mut().zip(dynamic_rack).filter(|(_, dynamic_rack)| *dynamic_rack) {
         let Some(pod) = node.pod.as_mut().filter(|pod| pod.phase == PodState::Ready) else {
             continue;
         };
-        if pod.outdated.is_none() && lacks(node.id) && named(&pod.name) {
+        if pod.outdated.is_none() && registered_without_rack(node.id) && has_rack(&pod.name) {
             pod.outdated = Some(LATE);
         }
     }
@@ -92,7 +93,7 @@ mod tests {
     use super::*;
     use crate::cluster::fixtures::{cluster, running, three};
 
-    /// The brokers that are restarted for their racks, of three that registered without any.
+    /// Returns the brokers marked for restart after all registered without a rack.
     fn restarted(cluster: &Cluster, written: &str, edit: impl FnOnce(&mut KafkaState)) -> Vec<i32> {
         let mut observed = running(cluster);
         for pod in observed.pods.values_mut() {

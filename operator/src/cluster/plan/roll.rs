@@ -84,7 +84,7 @@ pub(crate) fn next(nodes: &[Node], live: Option<&KafkaState>, rolling: bool) -> 
     if let Some(restart) = recover(nodes, live) {
         return restart;
     }
-    let is_alone = nodes.len() == 1;
+    let is_single_node = nodes.len() == 1;
     let nodes = &relied_on(nodes, live);
     if let Some(unready) = unready(nodes) {
         return unready.map_or_else(
@@ -92,7 +92,7 @@ pub(crate) fn next(nodes: &[Node], live: Option<&KafkaState>, rolling: bool) -> 
             |wait| RollAction::Wait(format!("{progress}, {wait}")),
         );
     }
-    if let ([node], true) = (outdated.as_slice(), is_alone) {
+    if let ([node], true) = (outdated.as_slice(), is_single_node) {
         return restart(node, 0);
     }
     let Some(live) = live else {
@@ -131,12 +131,12 @@ pub(crate) fn is_relied_on(node: &Node, nodes: &[Node], live: Option<&KafkaState
     let is_member = live.brokers.contains_key(id)
         || quorum.voters.contains_key(id)
         || quorum.observers.contains_key(id);
-    let waits = |other: &Node| other.pool == node.pool && is_outdated(other);
+    let awaits_restart = |other: &Node| other.pool == node.pool && is_outdated(other);
     is_member
         || match phase(node) {
             None => !node.rejected,
             Some(PodState::Unschedulable) => false,
-            Some(PodState::Stuck) => nodes.iter().any(waits),
+            Some(PodState::Stuck) => nodes.iter().any(awaits_restart),
             Some(_) => true,
         }
 }
@@ -185,8 +185,8 @@ fn restart(node: &Node, exposed: usize) -> RollAction {
 
 /// Returns the wait (`Ok`) or pause (`Err`) message for the first unready node.
 fn unready(nodes: &[Node]) -> Option<Result<String, String>> {
-    let serves = |node: &Node| phase(node) == Some(PodState::Ready);
-    let node = nodes.iter().find(|node| !serves(node))?;
+    let is_ready = |node: &Node| phase(node) == Some(PodState::Ready);
+    let node = nodes.iter().find(|node| !is_ready(node))?;
     let id = node.id;
     Some(match phase(node) {
         None => Ok(format!("waiting for the pod of node {id}")),
@@ -246,8 +246,8 @@ fn blocked(node: &Node, nodes: &[Node], live: &KafkaState) -> Option<Blocker> {
     if !node.controller {
         return None;
     }
-    let joins = |other: &&Node| other.controller && !voters.contains_key(&other.id);
-    if let Some(other) = nodes.iter().find(|other| other.id != node.id && joins(other)) {
+    let is_joining = |other: &&Node| other.controller && !voters.contains_key(&other.id);
+    if let Some(other) = nodes.iter().find(|other| other.id != node.id && is_joining(other)) {
         return Some(Blocker::Transient(format!(
             "waiting for node {} to join the quorum",
             other.id
@@ -281,9 +281,9 @@ fn behind(nodes: &[Node], live: &KafkaState, except: Option<i32>) -> Option<Stri
 /// Whether a node is fenced or lags in metadata or replication.
 fn is_lagging(node: &Node, live: &KafkaState) -> bool {
     let fenced = || live.brokers.get(&node.id).is_none_or(|broker| broker.fenced);
-    let misses = |partition: &Partition| partition.missing().any(|id| id == node.id);
+    let is_out_of_sync = |partition: &Partition| partition.missing().any(|id| id == node.id);
     !live.quorum.is_current(node.id)
-        || node.broker && (fenced() || live.under_replicated().any(misses))
+        || node.broker && (fenced() || live.under_replicated().any(is_out_of_sync))
 }
 
 /// Describes the out-of-sync replicas, ignoring the excepted node.
@@ -299,17 +299,17 @@ fn catching_up(live: &KafkaState, except: Option<i32>) -> Option<String> {
         return None;
     }
     let brokers: Vec<String> = brokers.iter().map(i32::to_string).collect();
-    let of = if brokers.len() == 1 { "broker" } else { "brokers" };
-    Some(format!("{partitions} partitions of {of} {} are catching up", brokers.join(", ")))
+    let noun = if brokers.len() == 1 { "broker" } else { "brokers" };
+    Some(format!("{partitions} partitions of {noun} {} are catching up", brokers.join(", ")))
 }
 
 /// Counts the partitions that fall below min ISR while the node is down.
 fn exposed(id: i32, live: &KafkaState) -> usize {
-    let needs = |partition: &&Partition| {
+    let falls_below_min_isr = |partition: &&Partition| {
         let rest = partition.isr.iter().filter(|replica| **replica != id).count();
         partition.isr.contains(&id) && rest < live.min_isr(partition)
     };
-    live.partitions.iter().filter(needs).count()
+    live.partitions.iter().filter(falls_below_min_isr).count()
 }
 
 #[cfg(test)]

@@ -42,8 +42,7 @@ pub(crate) fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
 
-/// The first node id of a new pool that is not free: a node of another pool has it, or a pool that
-/// is created earlier will have it.
+/// Returns the first node ID of a new pool that an existing or earlier pool uses.
 fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32, &'a Pool)> {
     if observed.has_nodes(new) {
         return None;
@@ -52,7 +51,7 @@ fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32,
     let has = |(at, pool): (usize, &Pool), id: i32| {
         let exists = at < index || observed.has_nodes(pool);
         let count = observed.replicas(pool).filter(|_| exists).unwrap_or_default();
-        // A pod that shuts down still has its id.
+        // A terminating pod still holds its node ID.
         (pool.first_node_id..pool.first_node_id + count).contains(&id)
             || observed.pods.contains_key(&pool.pod(id))
     };
@@ -114,14 +113,14 @@ pub(crate) fn to_unregister(
 ) -> Vec<i32> {
     let desired: BTreeSet<i32> = cluster.nodes().map(|(id, _)| id).collect();
     let has_pod = |id: i32| observed.pods.keys().any(|name| name.ends_with(&format!("-{id}")));
-    let gone = |live: &KafkaState| {
+    let removed = |live: &KafkaState| {
         let fenced = live.brokers.iter().filter(|(_, broker)| broker.fenced).map(|(id, _)| *id);
-        let gone = fenced.filter(|id| {
+        let removed = fenced.filter(|id| {
             !desired.contains(id) && !has_pod(*id) && held(&BTreeSet::from([*id]), live).is_none()
         });
-        gone.collect()
+        removed.collect()
     };
-    live.map(gone).unwrap_or_default()
+    live.map(removed).unwrap_or_default()
 }
 
 /// Describes the replicas on these brokers, if any.
@@ -135,15 +134,15 @@ fn held(brokers: &BTreeSet<i32>, live: &KafkaState) -> Option<String> {
         return None;
     }
     let topics: BTreeSet<&str> = partitions.iter().map(|p| &*p.topic).collect();
-    let mut named: Vec<&str> = topics.iter().copied().take(TOPICS_NAMED).collect();
-    if topics.len() > named.len() {
-        named.push("…");
+    let mut topic_names: Vec<&str> = topics.iter().copied().take(TOPICS_NAMED).collect();
+    if topics.len() > topic_names.len() {
+        topic_names.push("…");
     }
     Some(format!(
         "they hold replicas of {} partitions ({}). Move them to other brokers with `barnabas \
          drain` or kafka-reassign-partitions",
         partitions.len(),
-        named.join(", ")
+        topic_names.join(", ")
     ))
 }
 

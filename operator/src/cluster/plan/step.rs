@@ -165,7 +165,7 @@ pub(crate) enum AdminRequest {
     Elect(Vec<(String, i32)>),
     /// Sets configs for all brokers, without a restart.
     SetDefaults(ConfigChange),
-    /// Changes the quotas of users without their own.
+    /// Changes the default user quotas.
     SetDefaultQuotas {
         change: DefaultQuotaChange,
         /// The users of the nodes and of the operator, which must not be throttled.
@@ -202,18 +202,18 @@ impl AdminRequest {
                 format!("elected the preferred leaders of {} partitions", partitions.len())
             }
             Self::SetDefaults(change) => {
-                let one = |(name, value): (&String, &Option<String>)| match value {
+                let describe_change = |(name, value): (&String, &Option<String>)| match value {
                     Some(value) => format!("set {name}={value} for all brokers"),
                     None => format!("reset {name} to its default for all brokers"),
                 };
-                change.iter().map(one).collect::<Vec<_>>().join(", ")
+                change.iter().map(describe_change).collect::<Vec<_>>().join(", ")
             }
             Self::SetDefaultQuotas { change, .. } => {
-                let one = |(name, value): (&String, &Option<i64>)| match value {
+                let describe_change = |(name, value): (&String, &Option<i64>)| match value {
                     Some(value) => format!("set the default user quota {name}={value}"),
                     None => format!("removed the default user quota {name}"),
                 };
-                change.iter().map(one).collect::<Vec<_>>().join(", ")
+                change.iter().map(describe_change).collect::<Vec<_>>().join(", ")
             }
             Self::ExemptFromQuotas(users) => {
                 let users: Vec<&str> = users.keys().map(String::as_str).collect();

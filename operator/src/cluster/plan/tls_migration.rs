@@ -60,9 +60,9 @@ pub(crate) fn progress(
 /// Returns the currently desired stage.
 #[must_use]
 pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
-    let is_open =
+    let is_plaintext =
         !cluster.has_tls() && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
-    let desired = if is_open { TlsStage::Plaintext } else { TlsStage::TlsOnly };
+    let desired = if is_plaintext { TlsStage::Plaintext } else { TlsStage::TlsOnly };
     let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
     if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
         // A node without peers needs only one restart.
@@ -78,21 +78,22 @@ pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&KafkaS
 /// Whether all nodes have reached `stage` but one is still starting. Advancing would restart it
 /// immediately.
 fn has_just_reached(stage: TlsStage, observed: &Observed) -> bool {
-    let starts = |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == PodState::Starting;
-    stages(observed).all(|it| it == stage) && observed.pods.values().any(starts)
+    let is_starting =
+        |pod: &Pod| pods::phase(pod, BROKER_CONTAINER, observed.at) == PodState::Starting;
+    stages(observed).all(|it| it == stage) && observed.pods.values().any(is_starting)
 }
 
 /// Whether the image is known to support TLS.
 fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> bool {
-    let runs = |image: Option<&String>| image == Some(&cluster.image);
+    let runs_image = |image: Option<&String>| image == Some(&cluster.image);
     let has_started = |(image, stage): (Option<&String>, TlsStage)| {
         // Nodes that connect with TLS could not reach a plaintext-only node.
-        stage > TlsStage::AcceptsTls || stage == TlsStage::AcceptsTls && runs(image)
+        stage > TlsStage::AcceptsTls || stage == TlsStage::AcceptsTls && runs_image(image)
     };
     if seen(observed).any(has_started) {
         return true;
     }
-    if seen(observed).next().is_some() && seen(observed).all(|(image, _)| runs(image)) {
+    if seen(observed).next().is_some() && seen(observed).all(|(image, _)| runs_image(image)) {
         return live.is_some_and(|live| !live.lacks_tls);
     }
     image::tag_supports_tls(&cluster.image)
@@ -118,10 +119,10 @@ pub(crate) fn exclude_conflicting(
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Result<Option<Conflict>, Conflict> {
-    let runs = |pod: &Pod| pod.spec.as_ref().and_then(image::of) == Some(&cluster.image);
-    let stays = cluster.image_given && observed.pods.values().all(runs);
+    let runs_image = |pod: &Pod| pod.spec.as_ref().and_then(image::of) == Some(&cluster.image);
+    let keeps_image = cluster.image_given && observed.pods.values().all(runs_image);
     let lacks_tls = live.is_some_and(|live| live.lacks_tls);
-    if cluster.stage == TlsStage::Plaintext || !stays || !lacks_tls {
+    if cluster.stage == TlsStage::Plaintext || !keeps_image || !lacks_tls {
         return Ok(None);
     }
     let conflict = Conflict::OldImage { image: cluster.image.clone() };
@@ -136,14 +137,15 @@ pub(crate) fn exclude_conflicting(
 /// Returns a note that inter-node traffic is plaintext, unless a migration is due. Certificate
 /// failures are reported as a [`Conflict`] instead.
 #[must_use]
-pub(crate) fn status_note(cluster: &Cluster, facts: &ClusterState) -> Option<String> {
-    let is_open = pod_stages(&facts.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
-    if !is_open || cluster.stage != TlsStage::Plaintext || facts.lacks_certificates {
+pub(crate) fn status_note(cluster: &Cluster, cluster_state: &ClusterState) -> Option<String> {
+    let is_plaintext =
+        pod_stages(&cluster_state.observed).any(|(_, stage)| stage == TlsStage::Plaintext);
+    if !is_plaintext || cluster.stage != TlsStage::Plaintext || cluster_state.lacks_certificates {
         return None;
     }
     let end = if cluster.plaintext_nodes {
         format!("the annotation {PLAINTEXT_NODES} is removed")
-    } else if facts.live.as_ref().is_some_and(|live| live.lacks_tls) {
+    } else if cluster_state.live.as_ref().is_some_and(|live| live.lacks_tls) {
         "the nodes run a newer image that supports TLS".to_owned()
     } else {
         "the operator has confirmed that the nodes support TLS".to_owned()
@@ -162,10 +164,10 @@ pub(crate) fn have_certificates(observed: &Observed) -> bool {
 /// the pods: an older operator may have written it, and it is about to be replaced.
 fn stages(observed: &Observed) -> impl Iterator<Item = TlsStage> {
     let pods: Vec<TlsStage> = pod_stages(observed).map(|(_, stage)| stage).collect();
-    let is_near =
+    let is_adjacent =
         |set: &TlsStage| pods.iter().all(|pod| (set.before()..=set.after()).contains(pod));
     let sets: Vec<TlsStage> =
-        template_stages(observed).map(|(_, stage)| stage).filter(is_near).collect();
+        template_stages(observed).map(|(_, stage)| stage).filter(is_adjacent).collect();
     pods.into_iter().chain(sets)
 }
 
@@ -236,10 +238,10 @@ pub(crate) mod tests {
 
     #[test]
     fn single_node_migrates_in_one_restart() {
-        let open = Cluster { plaintext_nodes: true, ..cluster(|_| {}) };
+        let plaintext = Cluster { plaintext_nodes: true, ..cluster(|_| {}) };
         let tls = cluster(|raw| raw.spec.listeners[0].tls = Some(true));
         let tls = Cluster { stage: TlsStage::TlsOnly, ..tls };
-        for (before, after) in [(&open, &tls), (&tls, &open)] {
+        for (before, after) in [(&plaintext, &tls), (&tls, &plaintext)] {
             let mut observed = running(before);
             let config = observed.stateful_sets.values().find_map(config_of).unwrap().clone();
             let pod = observed.pods.values_mut().next().unwrap();
@@ -252,15 +254,19 @@ pub(crate) mod tests {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.node_pools[0].replicas = 3;
         });
-        assert_eq!(stage(&grows, &running(&open), None), TlsStage::AcceptsTls, "others join it");
+        assert_eq!(
+            stage(&grows, &running(&plaintext), None),
+            TlsStage::AcceptsTls,
+            "others join it"
+        );
     }
 
     #[test]
     fn excludes_tls_listeners_for_image_without_tls() {
-        let desired = |is_open: bool, image: &str| {
+        let desired = |is_plaintext: bool, image: &str| {
             let mut cluster = cluster(|raw| {
                 raw.spec.image = Some(image.to_owned());
-                if !is_open {
+                if !is_plaintext {
                     raw.spec.listeners.clear();
                 }
                 let secure = json!({"name": "secure", "port": 9093, "tls": true});
@@ -272,10 +278,10 @@ pub(crate) mod tests {
         let observed = running(&cluster(|_| {}));
         let (old, new) = (KafkaState { lacks_tls: true, ..healthy() }, healthy());
         let image = "barnabas/broker:test";
-        let mut held = desired(true, image);
-        let why = exclude_conflicting(&mut held, &observed, Some(&old)).unwrap().unwrap();
+        let mut restricted = desired(true, image);
+        let why = exclude_conflicting(&mut restricted, &observed, Some(&old)).unwrap().unwrap();
         assert_eq!(why.reason(), "ImageTooOld");
-        assert_eq!((held.stage, held.listeners.len()), (TlsStage::Plaintext, 1));
+        assert_eq!((restricted.stage, restricted.listeners.len()), (TlsStage::Plaintext, 1));
         assert_eq!(
             exclude_conflicting(&mut desired(false, image), &observed, Some(&old)),
             Err(why)
@@ -380,13 +386,13 @@ pub(crate) mod tests {
             raw.spec.node_pools[0].replicas = 3;
             raw.annotations_mut().insert(PLAINTEXT_NODES.to_owned(), "true".to_owned());
         };
-        let closed = running(&Cluster { stage: TlsStage::TlsOnly, ..three() });
-        assert_eq!(stage(&three(), &closed, None), TlsStage::TlsOnly);
-        assert_eq!(stage(&cluster(downgrade), &closed, None), TlsStage::PrefersTls);
+        let tls_only = running(&Cluster { stage: TlsStage::TlsOnly, ..three() });
+        assert_eq!(stage(&three(), &tls_only, None), TlsStage::TlsOnly);
+        assert_eq!(stage(&cluster(downgrade), &tls_only, None), TlsStage::PrefersTls);
         let secure = cluster(|raw| {
             downgrade(raw);
             raw.spec.listeners[0].tls = Some(true);
         });
-        assert_eq!(stage(&secure, &closed, None), TlsStage::TlsOnly, "clients need certificates");
+        assert_eq!(stage(&secure, &tls_only, None), TlsStage::TlsOnly, "clients need certificates");
     }
 }

@@ -21,10 +21,10 @@ use crate::k8s::quantity;
 #[must_use]
 pub(crate) fn never_bound(claim: &PersistentVolumeClaim) -> bool {
     let has_volume = claim.spec.as_ref().is_some_and(|spec| spec.volume_name.is_some());
-    let waits = |status: &PersistentVolumeClaimStatus| {
+    let is_pending = |status: &PersistentVolumeClaimStatus| {
         status.phase.as_deref() == Some("Pending") && status.capacity.is_none()
     };
-    !has_volume && claim.status.as_ref().is_some_and(waits)
+    !has_volume && claim.status.as_ref().is_some_and(is_pending)
 }
 
 /// Returns the PVC's requested size.
@@ -43,8 +43,8 @@ pub(crate) fn disks(pool: &Pool, observed: &Observed) -> i32 {
 fn bound_claims(set: &str, observed: &Observed) -> BTreeSet<String> {
     let claims = observed.claims.iter().filter(|(_, claim)| !never_bound(claim));
     let claims = claims.map(|(name, _)| name.clone()).chain(observed.leaving.iter().cloned());
-    let placed = |pod: &Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name.is_some());
-    let pods = observed.pods.iter().filter(|(_, pod)| placed(pod));
+    let is_scheduled = |pod: &Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name.is_some());
+    let pods = observed.pods.iter().filter(|(_, pod)| is_scheduled(pod));
     let names = claims.chain(pods.map(|(name, _)| format!("data-{name}")));
     names.filter(|name| belongs_to(name, set)).collect()
 }
@@ -64,8 +64,8 @@ pub(crate) fn delete_mismatched(
         let other_class = pool.class.is_some() && class != pool.class.as_ref();
         let other_size = requested(claim)
             .is_some_and(|request| !quantity::same(&request.0, &pool.volume_size.0));
-        let younger = created(&claim.metadata) > created(&set.metadata);
-        never_bound(claim) && !younger && (other_class || other_size)
+        let is_newer = created(&claim.metadata) > created(&set.metadata);
+        never_bound(claim) && !is_newer && (other_class || other_size)
     };
     let claims = pool.node_ids().filter_map(|id| observed.claims.get(&pool.claim(id)));
     claims.filter(is_wrong).map(|claim| drop_claim(claim, observed)).collect()

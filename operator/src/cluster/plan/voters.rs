@@ -33,19 +33,21 @@ pub(crate) enum VoterChange {
     },
 }
 
-/// Keeps the controllers of shrinking pools as long as they vote. Before the first quorum is
-/// formed, the controllers stay those that it was started with.
+/// Retains surplus controllers while they are voters. Keeps the initial controllers until the
+/// quorum forms.
 pub(crate) fn hold(cluster: &mut Cluster, observed: &Observed, live: Option<&KafkaState>) {
     if !cluster.quorum_formed {
         return pin(cluster, observed);
     }
     let voters = live.filter(|live| live.quorum.leader.is_some()).map(|live| &live.quorum.voters);
     for pool in cluster.pools.iter_mut().filter(|pool| pool.controller) {
-        let Some(has) = observed.replicas(pool).filter(|has| *has > pool.replicas) else {
+        let Some(current_replicas) =
+            observed.replicas(pool).filter(|current_replicas| *current_replicas > pool.replicas)
+        else {
             continue;
         };
-        let leaving = pool.first_node_id + pool.replicas..pool.first_node_id + has;
-        // While the voters are not known, each controller may be one.
+        let leaving = pool.first_node_id + pool.replicas..pool.first_node_id + current_replicas;
+        // If the voter set is unknown, treat every controller as a voter.
         let last = leaving.rev().find(|id| voters.is_none_or(|voters| voters.contains_key(id)));
         pool.replicas = last.map_or(pool.replicas, |id| id - pool.first_node_id + 1);
     }
@@ -78,9 +80,9 @@ pub(crate) fn explain(mut health: Health, cluster: &Cluster, live: Option<&Kafka
         pool.controller && (cluster.leaving.contains(id) || !cluster.voters.contains(id))
     });
     let surplus: Vec<String> = surplus.map(|(id, _)| id.to_string()).collect();
-    let leads = live.is_some_and(|live| live.quorum.leader.is_some());
-    let never = !leads && cluster.known_voters.is_empty();
-    if health.stalled.is_some() && never && !surplus.is_empty() {
+    let has_leader = live.is_some_and(|live| live.quorum.leader.is_some());
+    let never_had_leader = !has_leader && cluster.known_voters.is_empty();
+    if health.stalled.is_some() && never_had_leader && !surplus.is_empty() {
         let _ = write!(
             health.message,
             "; controllers {} are not in the spec, but their PVCs mark them as voters: they are \

@@ -46,14 +46,15 @@ pub(crate) fn metadata(
 
 /// Builds a broker's Service.
 pub(crate) fn build(cluster: &Cluster, listener: &Listener, (id, pool): (i32, &Pool)) -> Service {
-    let reach = listener.effective_type();
-    let node_port = (reach == ListenerType::NodePort).then(|| node_port(listener, id)).flatten();
+    let listener_type = listener.effective_type();
+    let node_port =
+        (listener_type == ListenerType::NodePort).then(|| node_port(listener, id)).flatten();
     let port = headless_service::port((listener.name.clone(), listener.port));
     // Source filtering needs the `Local` policy, which preserves client addresses.
-    let is_limited = reach != ListenerType::Sni && !listener.network_policy.is_empty();
+    let is_limited = listener_type != ListenerType::Sni && !listener.network_policy.is_empty();
     let ranges: Vec<String> = network_policy::ranges(listener).cloned().collect();
-    let has_ranges = reach == ListenerType::LoadBalancer && !ranges.is_empty();
-    let type_ = match reach {
+    let has_ranges = listener_type == ListenerType::LoadBalancer && !ranges.is_empty();
+    let type_ = match listener_type {
         ListenerType::NodePort => "NodePort",
         ListenerType::LoadBalancer => "LoadBalancer",
         ListenerType::Internal | ListenerType::Sni => "ClusterIP",

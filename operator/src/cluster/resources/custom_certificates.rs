@@ -83,13 +83,13 @@ pub(crate) struct CustomTls {
 }
 
 impl CustomTls {
-    /// The warning about public certificates whose `ca.crt` does not verify them, if there are any.
+    /// Returns a warning if a public certificate's `ca.crt` does not verify it.
     #[must_use]
     pub(crate) fn unrelated_ca_warning(&self) -> Option<String> {
         let listeners: Vec<&str> = self
             .served
             .iter()
-            .filter(|(_, given)| given.as_ref().is_some_and(|it| it.has_unrelated_ca))
+            .filter(|(_, provided)| provided.as_ref().is_some_and(|it| it.has_unrelated_ca))
             .map(|(listener, _)| listener.as_str())
             .collect();
         (!listeners.is_empty()).then(|| {
@@ -119,28 +119,28 @@ pub(crate) struct OperatorTls<'a> {
 ///
 /// Fails if clients would reject the certificate.
 pub(crate) fn accept(
-    found: Option<&SecretData>,
+    secret_data: Option<&SecretData>,
     hosts: &[String],
     now: i64,
 ) -> Result<CustomCertificate, CertificateError> {
-    accept_with(found, hosts, TLS_SERVER_ROOT_CERTS, now)
+    accept_with(secret_data, hosts, TLS_SERVER_ROOT_CERTS, now)
 }
 
 /// [`accept`] with the CAs that clients trust by default.
 fn accept_with(
-    found: Option<&SecretData>,
+    secret_data: Option<&SecretData>,
     hosts: &[String],
     public_roots: &[CertificateDer<'_>],
     now: i64,
 ) -> Result<CustomCertificate, CertificateError> {
-    let ca_bundle = match trust(found) {
+    let ca_bundle = match trust(secret_data) {
         Err(CertificateError::MissingKey(_)) => "\n".to_owned(),
         other => other?,
     };
-    let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
+    let (certificate, key) = (text(secret_data, CERTIFICATE)?, text(secret_data, KEY)?);
     let summary = validate_key_pair(certificate, key, now)?;
-    let is_named = |host: &String| summary.hosts.iter().any(|name| covers(name, host));
-    if let Some(host) = hosts.iter().find(|host| !is_named(host)) {
+    let is_covered = |host: &String| summary.hosts.iter().any(|name| covers(name, host));
+    if let Some(host) = hosts.iter().find(|host| !is_covered(host)) {
         return Err(CertificateError::Host(host.clone()));
     }
     let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
@@ -161,8 +161,11 @@ fn accept_with(
 /// # Errors
 ///
 /// Fails if the CA is invalid or cannot sign intermediate CAs.
-pub(crate) fn parent(found: Option<&SecretData>, now: i64) -> Result<ParentCa, CertificateError> {
-    let (certificate, key) = (text(found, CERTIFICATE)?, text(found, KEY)?);
+pub(crate) fn parent(
+    secret_data: Option<&SecretData>,
+    now: i64,
+) -> Result<ParentCa, CertificateError> {
+    let (certificate, key) = (text(secret_data, CERTIFICATE)?, text(secret_data, KEY)?);
     validate_key_pair(certificate, key, now)?;
     Ok(ParentCa::new(certificate, key)?)
 }
@@ -175,8 +178,9 @@ fn validate_key_pair(
 ) -> Result<CertificateSummary, CertificateError> {
     let summary = pki::summarize(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
     let chain = certificates(certificate).ok_or(CertificateError::Malformed(CERTIFICATE))?;
-    let fits = |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
-    if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(fits) {
+    let matches_key =
+        |key| CertifiedKey::from_der(chain, key, &aws_lc_rs::default_provider()).is_ok();
+    if !PrivateKeyDer::from_pem_slice(key.as_bytes()).is_ok_and(matches_key) {
         return Err(CertificateError::KeyMismatch);
     }
     if summary.not_before > now + CLOCK_SKEW {
@@ -190,8 +194,8 @@ fn validate_key_pair(
 /// # Errors
 ///
 /// Fails if `ca.crt` is missing or malformed.
-pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, CertificateError> {
-    let cas = text(found, CA_CERTIFICATE)?;
+pub(crate) fn trust(secret_data: Option<&SecretData>) -> Result<String, CertificateError> {
+    let cas = text(secret_data, CA_CERTIFICATE)?;
     let all = certificates(cas).ok_or(CertificateError::Malformed(CA_CERTIFICATE))?;
     let mut roots = RootCertStore::empty();
     if !all.into_iter().all(|ca| roots.add(ca).is_ok()) {
@@ -201,10 +205,10 @@ pub(crate) fn trust(found: Option<&SecretData>) -> Result<String, CertificateErr
 }
 
 fn text<'a>(
-    found: Option<&'a SecretData>,
+    secret_data: Option<&'a SecretData>,
     name: &'static str,
 ) -> Result<&'a str, CertificateError> {
-    let text = found.ok_or(CertificateError::Missing)?.get(name).map(|text| text.trim());
+    let text = secret_data.ok_or(CertificateError::Missing)?.get(name).map(|text| text.trim());
     text.filter(|text| !text.is_empty()).ok_or(CertificateError::MissingKey(name))
 }
 
@@ -218,7 +222,7 @@ fn certificates(text: &str) -> Option<Vec<CertificateDer<'static>>> {
 fn covers(name: &str, host: &str) -> bool {
     let is_same = |one: &str, other: &str| one.eq_ignore_ascii_case(other);
     let domains = name.strip_prefix("*.").zip(host.split_once('.'));
-    is_same(name, host) || domains.is_some_and(|(any, (_, own))| is_same(any, own))
+    is_same(name, host) || domains.is_some_and(|(suffix, (_, domain))| is_same(suffix, domain))
 }
 
 /// The hosts that clients of a listener connect to, as far as they follow from the spec.
@@ -238,65 +242,66 @@ pub(crate) fn hosts(cluster: &Cluster, listener: &Listener) -> Vec<String> {
     bootstrap.into_iter().chain(brokers).collect()
 }
 
-/// Builds the listener entries of the node Secret. `found` is its current data.
+/// Builds the listener entries of the node Secret from its current data.
 #[must_use]
 pub(crate) fn listener_entries(
-    found: &SecretData,
-    own: OperatorTls<'_>,
+    secret_data: &SecretData,
+    defaults: OperatorTls<'_>,
     all: &CustomTls,
 ) -> SecretData {
     // Nodes that have not restarted yet still read files that the spec no longer needs.
-    let files =
-        found.keys().filter(|key| key.starts_with(LISTENER_PREFIX) && !key.ends_with(CA_SUFFIX));
+    let files = secret_data
+        .keys()
+        .filter(|key| key.starts_with(LISTENER_PREFIX) && !key.ends_with(CA_SUFFIX));
     let with_default = |file: &String| {
-        let text = if file.ends_with(KEYSTORE_SUFFIX) { own.served } else { own.trusted };
+        let text = if file.ends_with(KEYSTORE_SUFFIX) { defaults.served } else { defaults.trusted };
         (file.clone(), text.to_owned())
     };
-    let mut texts: SecretData = files.map(with_default).collect();
-    for (listener, given) in &all.trusted {
+    let mut entries: SecretData = files.map(with_default).collect();
+    for (listener, provided) in &all.trusted {
         let file = truststore_file(listener);
-        let new = given.as_ref().map(|cas| format!("{}{cas}", own.trusted));
-        let last = |text: &String| match found.get(CLIENTS_CA) {
+        let new = provided.as_ref().map(|cas| format!("{}{cas}", defaults.trusted));
+        let last = |text: &String| match secret_data.get(CLIENTS_CA) {
             // The operator's CAs may have changed since.
-            Some(before) => text.replacen(before.as_str(), own.trusted, 1),
+            Some(before) => text.replacen(before.as_str(), defaults.trusted, 1),
             None => text.clone(),
         };
-        let text = new.or_else(|| found.get(&file).map(last));
-        texts.insert(file, text.unwrap_or_else(|| own.trusted.to_owned()));
+        let text = new.or_else(|| secret_data.get(&file).map(last));
+        entries.insert(file, text.unwrap_or_else(|| defaults.trusted.to_owned()));
     }
-    for (listener, given) in &all.served {
+    for (listener, provided) in &all.served {
         let (file, ca_bundle) =
             (keystore_file(listener), format!("{LISTENER_PREFIX}{listener}{CA_SUFFIX}"));
-        let new = given.as_ref().map(|it| (it.served.reveal().to_owned(), it.ca_bundle.clone()));
-        let last = found.get(&file).cloned().zip(found.get(&ca_bundle).cloned());
+        let new = provided.as_ref().map(|it| (it.served.reveal().to_owned(), it.ca_bundle.clone()));
+        let last = secret_data.get(&file).cloned().zip(secret_data.get(&ca_bundle).cloned());
         match new.or(last) {
             Some((served, cas)) => {
-                texts.extend([(file, served), (ca_bundle, cas)]);
+                entries.extend([(file, served), (ca_bundle, cas)]);
             }
             None => {
-                texts.insert(file, own.served.to_owned());
+                entries.insert(file, defaults.served.to_owned());
             }
         }
     }
-    texts
+    entries
 }
 
 /// Returns the CA bundle of each listener's custom certificate. Blank if it came without `ca.crt`.
 #[must_use]
-pub(crate) fn ca_bundle(texts: &SecretData) -> SecretData {
+pub(crate) fn ca_bundle(entries: &SecretData) -> SecretData {
     let listener =
         |key: &str| Some(key.strip_prefix(LISTENER_PREFIX)?.strip_suffix(CA_SUFFIX)?.to_owned());
-    texts.iter().filter_map(|(key, text)| Some((listener(key)?, text.clone()))).collect()
+    entries.iter().filter_map(|(key, text)| Some((listener(key)?, text.clone()))).collect()
 }
 
 /// Returns the user-provided certificates in use, by listener.
 #[must_use]
-pub(crate) fn served(texts: &SecretData) -> BTreeMap<String, CertificateSummary> {
+pub(crate) fn served(entries: &SecretData) -> BTreeMap<String, CertificateSummary> {
     let served = |listener: String| {
-        let summary = pki::summarize(texts.get(&keystore_file(&listener))?)?;
+        let summary = pki::summarize(entries.get(&keystore_file(&listener))?)?;
         Some((listener, summary))
     };
-    ca_bundle(texts).into_keys().filter_map(served).collect()
+    ca_bundle(entries).into_keys().filter_map(served).collect()
 }
 
 #[cfg(test)]

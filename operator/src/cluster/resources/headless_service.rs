@@ -9,7 +9,7 @@ use crate::cluster::spec::Cluster;
 /// Builds the headless Service. It includes unready pods, so that starting brokers can resolve each
 /// other.
 pub(super) fn build(cluster: &Cluster) -> Service {
-    let own = [
+    let internal_ports = [
         ("http".to_owned(), HTTP_PORT),
         ("controller".to_owned(), CONTROLLER_PORT),
         ("replication".to_owned(), REPLICATION_PORT),
@@ -21,7 +21,7 @@ pub(super) fn build(cluster: &Cluster) -> Service {
             cluster_ip: Some("None".to_owned()),
             publish_not_ready_addresses: Some(true),
             selector: Some(labels::selected(cluster, None)),
-            ports: Some(own.into_iter().chain(clients).map(port).collect()),
+            ports: Some(internal_ports.into_iter().chain(clients).map(port).collect()),
             ..ServiceSpec::default()
         }),
         ..Service::default()

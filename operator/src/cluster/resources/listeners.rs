@@ -1,4 +1,4 @@
-//! Kafka's names of the listeners, and which nodes have them.
+//! Kafka listener names and addresses.
 
 use barnabas_crds::cluster::{Listener, ListenerType};
 
@@ -12,18 +12,18 @@ pub(crate) const CONTROLLER: &str = "CONTROLLER";
 /// The inter-broker listener.
 pub(crate) const REPLICATION: &str = "REPLICATION";
 
-/// Kafka's name of a listener for clients.
+/// Returns the Kafka name of a client listener.
 pub(crate) fn name_of(listener: &Listener) -> String {
     listener.name.to_uppercase().replace('-', "_")
 }
 
-/// The listeners of a pool's nodes, by Kafka's names, with their ports.
+/// Returns the Kafka listener names and ports of a pool.
 pub(crate) fn of_pool(cluster: &Cluster, pool: &Pool) -> Vec<(String, i32)> {
-    let own =
+    let internal =
         [(CONTROLLER.to_owned(), CONTROLLER_PORT), (REPLICATION.to_owned(), REPLICATION_PORT)];
     let clients = cluster.listeners.iter().map(|listener| (name_of(listener), listener.port));
-    let has = |name: &str| if name == CONTROLLER { pool.controller } else { pool.broker };
-    own.into_iter().chain(clients).filter(|(name, _)| has(name)).collect()
+    let is_enabled = |name: &str| if name == CONTROLLER { pool.controller } else { pool.broker };
+    internal.into_iter().chain(clients).filter(|(name, _)| is_enabled(name)).collect()
 }
 
 /// Finds a client listener by its Kafka name.

@@ -83,8 +83,8 @@ fn any_pod() -> NetworkPolicyPeer {
     }
 }
 
-/// The operator's pods. The label alone is not enough: any pod can have it. But an operator that
-/// does not know its namespace must not lock itself out.
+/// Selects the operator's pods by label and namespace, since any pod can set the label. Matches all
+/// namespaces if the operator's is unknown.
 fn operator(cluster: &Cluster) -> NetworkPolicyPeer {
     let name = ("app.kubernetes.io/name".to_owned(), "barnabas-operator".to_owned());
     NetworkPolicyPeer {

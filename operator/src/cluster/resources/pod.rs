@@ -90,7 +90,7 @@ fn settings_fingerprint(cluster: &Cluster, pool: &Pool) -> String {
 
 fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {
     let template = &pool.template;
-    let some = |list: &[_]| (!list.is_empty()).then(|| list.to_vec());
+    let non_empty = |list: &[_]| (!list.is_empty()).then(|| list.to_vec());
     let spread = if template.topology_spread_constraints.is_empty() {
         default_spread(cluster, pool)
     } else {
@@ -105,7 +105,7 @@ fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {
             template.termination_grace_period_seconds.unwrap_or(GRACE_SECONDS),
         ),
         security_context: Some(pod_security(cluster)),
-        image_pull_secrets: some(&cluster.image_pull_secrets),
+        image_pull_secrets: non_empty(&cluster.image_pull_secrets),
         node_selector: (!node_selector_labels.is_empty()).then_some(node_selector_labels),
         tolerations: (!template.tolerations.is_empty()).then(|| template.tolerations.clone()),
         affinity: Some(affinity(cluster, pool)),
@@ -335,17 +335,17 @@ fn container_security() -> SecurityContext {
 /// majority.
 fn default_spread(cluster: &Cluster, pool: &Pool) -> Vec<TopologySpreadConstraint> {
     let role = if pool.controller { labels::CONTROLLER } else { labels::BROKER };
-    let over = |key: &str, selector: LabelSelector| TopologySpreadConstraint {
+    let constraint = |key: &str, selector: LabelSelector| TopologySpreadConstraint {
         max_skew: 1,
         topology_key: key.to_owned(),
         when_unsatisfiable: "ScheduleAnyway".to_owned(),
         label_selector: Some(selector),
         ..TopologySpreadConstraint::default()
     };
-    let racks = over(&cluster.topology_key, labels::selector_of_role(cluster, role));
+    let racks = constraint(&cluster.topology_key, labels::selector_of_role(cluster, role));
     // Kubernetes rejects two constraints with the same topology key.
-    let hosts =
-        (cluster.topology_key != HOST).then(|| over(HOST, labels::selector(cluster, Some(pool))));
+    let hosts = (cluster.topology_key != HOST)
+        .then(|| constraint(HOST, labels::selector(cluster, Some(pool))));
     iter::once(racks).chain(hosts).collect()
 }
 
@@ -353,17 +353,18 @@ fn default_spread(cluster: &Cluster, pool: &Pool) -> Vec<TopologySpreadConstrain
 /// one node per host across the cluster, and one per rack within the pool, since a topic may be
 /// restricted to the pool.
 fn affinity(cluster: &Cluster, pool: &Pool) -> Affinity {
-    let apart = |weight: i32, key: &str, selector: LabelSelector| WeightedPodAffinityTerm {
-        weight,
-        pod_affinity_term: PodAffinityTerm {
-            label_selector: Some(selector),
-            topology_key: key.to_owned(),
-            ..PodAffinityTerm::default()
-        },
-    };
+    let anti_affinity_term =
+        |weight: i32, key: &str, selector: LabelSelector| WeightedPodAffinityTerm {
+            weight,
+            pod_affinity_term: PodAffinityTerm {
+                label_selector: Some(selector),
+                topology_key: key.to_owned(),
+                ..PodAffinityTerm::default()
+            },
+        };
     let terms = vec![
-        apart(100, HOST, labels::selector(cluster, None)),
-        apart(50, &cluster.topology_key, labels::selector(cluster, Some(pool))),
+        anti_affinity_term(100, HOST, labels::selector(cluster, None)),
+        anti_affinity_term(50, &cluster.topology_key, labels::selector(cluster, Some(pool))),
     ];
     let mut affinity = pool.template.affinity.clone().unwrap_or_default();
     affinity.pod_anti_affinity.get_or_insert_with(|| PodAntiAffinity {

@@ -57,8 +57,8 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
         let mut lines = config.lines().filter_map(|line| line.split_once('='));
         lines.find(|(found, _)| *found == name).map(|(_, value)| value)
     };
-    let own = format!("{CONTROLLER}:SSL");
-    let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == own));
+    let internal = format!("{CONTROLLER}:SSL");
+    let uses_tls = value(PROTOCOLS).is_some_and(|map| map.split(',').any(|pair| pair == internal));
     match (uses_tls, value(MIGRATION).is_some()) {
         (false, false) => TlsStage::Plaintext,
         (false, true) => TlsStage::AcceptsTls,
@@ -69,12 +69,13 @@ pub(crate) fn stage_of(config: &str) -> TlsStage {
 
 /// The protocol of each listener: `listener.security.protocol.map`.
 pub(super) fn protocols(cluster: &Cluster) -> String {
-    let own = [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", cluster.stage.protocol()));
+    let internal =
+        [CONTROLLER, REPLICATION].map(|name| format!("{name}:{}", cluster.stage.protocol()));
     let clients = cluster
         .listeners
         .iter()
         .map(|listener| format!("{}:{}", name_of(listener), protocol(listener)));
-    own.into_iter().chain(clients).collect::<Vec<_>>().join(",")
+    internal.into_iter().chain(clients).collect::<Vec<_>>().join(",")
 }
 
 fn protocol(listener: &Listener) -> &'static str {
@@ -102,13 +103,13 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     }
     // Controllers use this listener to probe broker liveness.
     set("inter.broker.listener.name".to_owned(), REPLICATION.to_owned());
-    let own = [(CONTROLLER, pool.controller), (REPLICATION, pool.broker)];
-    let own = own.into_iter().filter_map(|(name, has)| has.then_some(name));
-    for name in own.clone() {
+    let internal = [(CONTROLLER, pool.controller), (REPLICATION, pool.broker)];
+    let internal = internal.into_iter().filter_map(|(name, has)| has.then_some(name));
+    for name in internal.clone() {
         set(listener_config(name, "ssl.client.auth"), "required".to_owned());
     }
     if let Some(second) = cluster.stage.second_protocol() {
-        let map: Vec<String> = own.map(|name| format!("{name}:{second}")).collect();
+        let map: Vec<String> = internal.map(|name| format!("{name}:{second}")).collect();
         set(MIGRATION.to_owned(), map.join(","));
     }
     for listener in cluster.listeners.iter().filter(|_| pool.broker) {
@@ -347,11 +348,14 @@ mod tests {
 
     #[test]
     fn anonymous_is_super_user_while_a_listener_is_unauthenticated() {
-        let may_do_all =
+        let anonymous_is_super_user =
             |cluster: &Cluster| text(cluster, &cluster.pools[0]).contains(";User:ANONYMOUS\n");
-        assert!(may_do_all(&secured(TlsStage::TlsOnly, true)));
-        assert!(may_do_all(&secured(TlsStage::PrefersTls, false)), "nodes may still be anonymous");
-        assert!(!may_do_all(&secured(TlsStage::TlsOnly, false)));
+        assert!(anonymous_is_super_user(&secured(TlsStage::TlsOnly, true)));
+        assert!(
+            anonymous_is_super_user(&secured(TlsStage::PrefersTls, false)),
+            "nodes may still be anonymous"
+        );
+        assert!(!anonymous_is_super_user(&secured(TlsStage::TlsOnly, false)));
     }
 
     #[test]

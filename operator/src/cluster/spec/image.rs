@@ -57,10 +57,13 @@ pub(crate) fn defaults(set: &StatefulSet) -> Vec<String> {
 
 /// Builds a pool's node selector. The user's architecture constraints take precedence.
 #[must_use]
-pub(crate) fn node_selector(template: &PodTemplate, own: bool) -> BTreeMap<String, String> {
+pub(crate) fn node_selector(
+    template: &PodTemplate,
+    pin_architecture: bool,
+) -> BTreeMap<String, String> {
     let mut labels = template.node_selector.clone();
     let affinity = serde_json::to_string(&template.affinity).unwrap_or_default();
-    if own && !affinity.contains(ARCHITECTURE) {
+    if pin_architecture && !affinity.contains(ARCHITECTURE) {
         let architecture = || own_architecture().to_owned();
         labels.entry(ARCHITECTURE.to_owned()).or_insert_with(architecture);
     }

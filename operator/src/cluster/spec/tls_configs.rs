@@ -48,7 +48,7 @@ fn list<'a>(config: &'a Configs, name: &str) -> Vec<&'a str> {
 
 /// The suites, by their Java names, that fit these TLS versions and the listener's key.
 fn usable_suites(listener: &Listener, protocols: &[&str]) -> Vec<String> {
-    let fits = |suite: &&SupportedCipherSuite| {
+    let is_compatible = |suite: &&SupportedCipherSuite| {
         let version = if suite.tls13().is_some() { "TLSv1.3" } else { "TLSv1.2" };
         // The operator's certificates have ECDSA keys; others may have any.
         let fits_key = listener.certificate.is_some()
@@ -57,7 +57,7 @@ fn usable_suites(listener: &Listener, protocols: &[&str]) -> Vec<String> {
     };
     let java_name =
         |suite: &SupportedCipherSuite| format!("{:?}", suite.suite()).replacen("TLS13_", "TLS_", 1);
-    DEFAULT_CIPHER_SUITES.iter().filter(fits).map(java_name).collect()
+    DEFAULT_CIPHER_SUITES.iter().filter(is_compatible).map(java_name).collect()
 }
 
 #[cfg(test)]

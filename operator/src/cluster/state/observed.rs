@@ -26,7 +26,7 @@ pub(crate) struct Observed {
     pub objects: BTreeMap<(String, String), Value>,
     /// The pools' StatefulSets by name.
     pub stateful_sets: BTreeMap<String, StatefulSet>,
-    /// The names of all StatefulSets of the cluster, also of pools that it no longer has, by uid.
+    /// StatefulSet names by UID, including those of removed pools.
     pub sets: BTreeMap<String, String>,
     /// Broker pods by name.
     pub pods: BTreeMap<String, Pod>,
@@ -60,8 +60,8 @@ impl Observed {
         if let Some(set) = self.stateful_sets.get(&pool.full_name) {
             return set.spec.as_ref()?.replicas;
         }
-        let left = self.pods.values().filter(|pod| pod.metadata.deletion_timestamp.is_none());
-        let ids = left.filter_map(|pod| pool.node_id(&pod.name_any()));
+        let remaining = self.pods.values().filter(|pod| pod.metadata.deletion_timestamp.is_none());
+        let ids = remaining.filter_map(|pod| pool.node_id(&pod.name_any()));
         let last = ids.chain(volumes::last_node(pool, &self.claims)).max();
         last.map(|last| last + 1 - pool.first_node_id)
     }
@@ -69,8 +69,8 @@ impl Observed {
     /// Whether a pool has a StatefulSet or a non-terminating pod.
     #[must_use]
     pub(crate) fn has_nodes(&self, pool: &Pool) -> bool {
-        let stays = |pod: &Pod| pod.metadata.deletion_timestamp.is_none();
-        let mut pods = self.pods.iter().filter(|(_, pod)| stays(pod));
+        let is_active = |pod: &Pod| pod.metadata.deletion_timestamp.is_none();
+        let mut pods = self.pods.iter().filter(|(_, pod)| is_active(pod));
         self.stateful_sets.contains_key(&pool.full_name)
             || pods.any(|(name, _)| pool.node_id(name).is_some())
     }

@@ -24,15 +24,16 @@ pub(crate) fn members<'a>(
     pool: &'a Pool,
     claims: &'a BTreeMap<String, PersistentVolumeClaim>,
 ) -> impl Iterator<Item = i32> + 'a {
-    let has = |claim: &PersistentVolumeClaim, mark: &str| claim.annotations().contains_key(mark);
+    let has_mark =
+        |claim: &PersistentVolumeClaim, mark: &str| claim.annotations().contains_key(mark);
     // No controller is removed before the quorum forms.
-    let formed = claims.values().any(|claim| has(claim, QUORUM_FORMED));
-    let stayed = move |claim: &PersistentVolumeClaim| {
+    let formed = claims.values().any(|claim| has_mark(claim, QUORUM_FORMED));
+    let is_member = move |claim: &PersistentVolumeClaim| {
         pool.broker && !is_marked_for_removal(claim)
-            || pool.controller && (has(claim, VOTES_IN) || !formed)
+            || pool.controller && (has_mark(claim, VOTES_IN) || !formed)
     };
-    let stayed = claims.iter().filter(move |(_, claim)| stayed(claim));
-    stayed.filter_map(|(name, _)| pool.node_of_claim(name))
+    let retained = claims.iter().filter(move |(_, claim)| is_member(claim));
+    retained.filter_map(|(name, _)| pool.node_of_claim(name))
 }
 
 /// Whether the PVC's broker was being removed. A broker that was only drained stays and may hold
@@ -74,8 +75,8 @@ pub(crate) mod tests {
     fn brokers_not_marked_for_removal_are_members() {
         let pool = &three().pools[0];
         let formed: &[&str] = &[QUORUM_FORMED];
-        let gone: &[&str] = &[QUORUM_FORMED, LEAVING];
-        assert_eq!(last_node(pool, &disks(pool, &[formed, formed, gone])), Some(1));
+        let removed: &[&str] = &[QUORUM_FORMED, LEAVING];
+        assert_eq!(last_node(pool, &disks(pool, &[formed, formed, removed])), Some(1));
         let votes: &[&str] = &[QUORUM_FORMED, LEAVING, VOTES_IN];
         assert_eq!(last_node(pool, &disks(pool, &[formed, formed, votes])), Some(2));
         let mut drained = disks(pool, &[formed, formed]);

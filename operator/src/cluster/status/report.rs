@@ -16,48 +16,55 @@ use crate::condition::Health;
 #[must_use]
 pub(crate) fn report(
     target: &DesiredState,
-    facts: &ClusterState,
+    cluster_state: &ClusterState,
     plan: &ClusterPlan,
     blocking: Option<&Health>,
 ) -> (KafkaClusterStatus, Health) {
     let cluster = &target.cluster;
-    let seen =
-        StatusInputs { observed: &facts.observed, nodes: &plan.nodes, live: facts.live.as_ref() };
+    let inputs = StatusInputs {
+        observed: &cluster_state.observed,
+        nodes: &plan.nodes,
+        live: cluster_state.live.as_ref(),
+    };
     let health = match &plan.conflict {
         Some(conflict) => Health::stalled(conflict.reason(), conflict.to_string()),
-        None => super::health(cluster, &seen, &plan.steps, &plan.next),
+        None => super::health(cluster, &inputs, &plan.steps, &plan.next),
     };
     let health = match blocking {
         Some(blocking) => health.with_failure(blocking.clone()),
         None => health,
     };
-    let mut health = add_blocked_changes(explain(health, target, &seen), target, facts);
-    if let Some(more) = tls_migration::status_note(cluster, facts) {
-        health.message = format!("{}; {more}", health.message);
+    let mut health = add_blocked_changes(explain(health, target, &inputs), target, cluster_state);
+    if let Some(note) = tls_migration::status_note(cluster, cluster_state) {
+        health.message = format!("{}; {note}", health.message);
     }
-    (super::status(cluster, &seen), health)
+    (super::status(cluster, &inputs), health)
 }
 
 /// Adds cluster-wide diagnostics to `health`.
-fn explain(health: Health, target: &DesiredState, seen: &StatusInputs<'_>) -> Health {
+fn explain(health: Health, target: &DesiredState, inputs: &StatusInputs<'_>) -> Health {
     let cluster = &target.cluster;
-    let mut health = voters::explain(health, cluster, seen.live);
-    if let Some(why) = quorum::metadata_loss(cluster, seen.observed, seen.nodes, seen.live) {
+    let mut health = voters::explain(health, cluster, inputs.live);
+    if let Some(why) = quorum::metadata_loss(cluster, inputs.observed, inputs.nodes, inputs.live) {
         return Health::stalled("MetadataLost", why);
     }
     let absent = [
-        racks::absent(cluster, seen.observed),
-        addresses::pending_load_balancer(cluster, seen.observed),
+        racks::absent(cluster, inputs.observed),
+        addresses::pending_load_balancer(cluster, inputs.observed),
     ];
-    for more in absent.into_iter().flatten().chain(drain::status_note(cluster)) {
-        health.message = format!("{}; {more}", health.message);
+    for note in absent.into_iter().flatten().chain(drain::status_note(cluster)) {
+        health.message = format!("{}; {note}", health.message);
     }
     health
 }
 
 /// Adds blocked changes to `health`: brokers with replicas, waiting nodes, excluded pools and
 /// volume sizes.
-fn add_blocked_changes(mut health: Health, target: &DesiredState, facts: &ClusterState) -> Health {
+fn add_blocked_changes(
+    mut health: Health,
+    target: &DesiredState,
+    cluster_state: &ClusterState,
+) -> Health {
     if let Some((reason, why)) = &target.held {
         let waits = [slice::from_ref(why), target.waits.as_slice()].concat();
         health = health.or_stalled(reason, waits.join("; "));
@@ -67,7 +74,7 @@ fn add_blocked_changes(mut health: Health, target: &DesiredState, facts: &Cluste
     if let Some(conflict) = &target.excluded {
         return health.or_stalled(conflict.reason(), conflict.to_string());
     }
-    match resize::size_error(&target.cluster, &facts.observed) {
+    match resize::size_error(&target.cluster, &cluster_state.observed) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
     }
@@ -88,13 +95,13 @@ mod tests {
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
-        let facts = ClusterState {
+        let cluster_state = ClusterState {
             observed: running(&three()),
             live: Some(healthy()),
             ..ClusterState::default()
         };
-        let target = desired_state(&spec(edit), &facts).unwrap();
-        add_blocked_changes(Health::ready("BrokersReady", ""), &target, &facts).stalled
+        let target = desired_state(&spec(edit), &cluster_state).unwrap();
+        add_blocked_changes(Health::ready("BrokersReady", ""), &target, &cluster_state).stalled
     }
 
     #[test]
@@ -117,10 +124,10 @@ mod tests {
                 let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
                 raw.metadata.annotations = Some(annotation.into_iter().collect());
             });
-            let facts =
+            let cluster_state =
                 ClusterState { observed: rolled(&three()), live, ..ClusterState::default() };
-            let target = desired_state(&spec, &facts).unwrap();
-            report(&target, &facts, &plan(&target, &facts), None).1.message
+            let target = desired_state(&spec, &cluster_state).unwrap();
+            report(&target, &cluster_state, &plan(&target, &cluster_state), None).1.message
         };
         let old = KafkaState { lacks_tls: true, ..healthy() };
         for (annotation, live, end) in [

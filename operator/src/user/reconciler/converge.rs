@@ -32,13 +32,13 @@ use crate::user::ownership::{self, Entity};
 use crate::user::password_update::{password_updates, publish_secrets};
 use crate::user::{FINALIZER, client_config, groups, tenancy};
 
-/// By name in Kafka.
+/// Planned steps by Kafka user name.
 type Steps = BTreeMap<String, UserStep>;
 
 impl UserReconciler {
-    /// Reconciles the users in Kafka, and returns their statuses. Users that cannot get their
-    /// whole spec still lose what it no longer grants, also if the API server fails or the ledger
-    /// was not `loaded`.
+    /// Reconciles the users in Kafka and returns their reports. Access removed from a spec is
+    /// revoked even if the rest cannot be applied, the API server fails or the ledger was not
+    /// `loaded`.
     pub(super) async fn converge(
         &mut self,
         users: &[User],
@@ -59,10 +59,10 @@ impl UserReconciler {
         }
         let cluster = self.context.cluster(&self.key).ok_or(ReconcileError::TrustNotLoaded)?;
         let trust = self.context.trust(&self.key)?;
-        let site = ClusterInfo { cluster: &cluster, trust: &trust };
+        let cluster_info = ClusterInfo { cluster: &cluster, trust: &trust };
         let observed = observe(&self.admin, &watched).await?;
         let prepared = match loaded {
-            Ok(()) => self.prepare(&granted, (&observed, admissions), site, full).await,
+            Ok(()) => self.prepare(&granted, (&observed, admissions), cluster_info, full).await,
             Err(error) => Err(ReconcileError::Kube(error)),
         };
         match &prepared {
@@ -71,12 +71,12 @@ impl UserReconciler {
             Err(_) => managed.clear(),
         }
         let restricted = self.restrict(&managed, &observed, admissions).await?;
-        let (mut steps, known, credentials) = prepared?;
+        let (mut steps, cached, credentials) = prepared?;
         self.report_drift(&granted, &steps).await;
         self.change(&granted, &mut steps, credentials).await?;
         for user in &granted {
-            match (steps.get(&user.name), known.get(&user.name)) {
-                (Some(UserStep::Nothing), Some(known)) => self.secrets.cache(user, *known),
+            match (steps.get(&user.name), cached.get(&user.name)) {
+                (Some(UserStep::Nothing), Some(cached)) => self.secrets.cache(user, *cached),
                 (step, _) if is_blocked(step) && !user.is_leaving => {
                     self.secrets.invalidate(&user.resource.uid().unwrap_or_default());
                 }
@@ -105,15 +105,15 @@ impl UserReconciler {
         &mut self,
         users: &[&User],
         (observed, admissions): (&ObservedUsers, &Admissions),
-        site: ClusterInfo<'_>,
+        cluster_info: ClusterInfo<'_>,
         full: bool,
     ) -> Result<(Steps, BTreeMap<String, CachedSecret>, Credentials), ReconcileError> {
         let client = &self.context.client;
         let prepared = self
             .secrets
-            .prepare((client, site), &first_per_resource(users), observed, full)
+            .prepare((client, cluster_info), &first_per_resource(users), observed, full)
             .await?;
-        let mut steps = self.plan(users, observed, &prepared, site.cluster);
+        let mut steps = self.plan(users, observed, &prepared, cluster_info.cluster);
         for user in users {
             let had_access = self.had_access(&user.resource);
             if let Some(step) = tenancy::prevent_takeover(user, had_access, observed, admissions) {
@@ -130,17 +130,17 @@ impl UserReconciler {
         }
         self.ledger.save().await?;
         publish_secrets((&self.context.client, &self.admin), &prepared, &mut steps).await?;
-        let known = prepared
+        let cached = prepared
             .iter()
             .filter_map(|(name, prepared)| {
                 Some((name.clone(), prepared.as_ref().ok()?.cache_entry()))
             })
             .collect();
-        Ok((steps, known, credentials.await))
+        Ok((steps, cached, credentials.await))
     }
 
-    /// Revokes what blocked users have beyond their specs and grants. Returns the names of those
-    /// for which Kafka rejected nothing.
+    /// Revokes access that exceeds the specs and grants of blocked users. Returns the users for
+    /// which revocation succeeded.
     async fn restrict(
         &self,
         users: &[&User],
@@ -210,8 +210,8 @@ impl UserReconciler {
                 );
                 step = UserStep::Wait { reason: "WaitingForCluster", message };
             }
-            let facts = (open, self.secrets.expires(user));
-            let mut report = UserReport::after(user, &step, observed, facts, now);
+            let status_inputs = (open, self.secrets.expires(user));
+            let mut report = UserReport::after(user, &step, observed, status_inputs, now);
             if restricted.contains(&user.name) {
                 report.release_groups();
             }
@@ -281,8 +281,8 @@ impl UserReconciler {
                     UserStep::stall("FinalizerRefused", message)
                 }
             };
-            let own = due.iter().filter(|user| user.resource.uid() == uid && !user.is_leaving);
-            steps.extend(own.map(|user| (user.name.clone(), step.clone())));
+            let affected = due.iter().filter(|user| user.resource.uid() == uid && !user.is_leaving);
+            steps.extend(affected.map(|user| (user.name.clone(), step.clone())));
         }
         Ok(())
     }
@@ -296,23 +296,23 @@ impl UserReconciler {
         steps: &mut BTreeMap<String, UserStep>,
     ) -> kube::Result<()> {
         let mut all: BTreeMap<String, (Arc<KafkaUser>, BTreeSet<Entity>)> = BTreeMap::new();
-        let stays = |user: &&&User| user.resource.metadata.deletion_timestamp.is_none();
-        for user in users.iter().filter(stays) {
-            let gives = !user.is_leaving && applies_spec(steps.get(&user.name));
+        let is_active = |user: &&&User| user.resource.metadata.deletion_timestamp.is_none();
+        for user in users.iter().filter(is_active) {
+            let grants_access = !user.is_leaving && applies_spec(steps.get(&user.name));
             let uid = user.resource.uid().unwrap_or_default();
-            let (_, has) =
+            let (_, entities) =
                 all.entry(uid).or_insert_with(|| (Arc::clone(&user.resource), BTreeSet::new()));
-            if gives || user.is_adopted {
-                has.insert(Entity::User(user.name.clone()));
+            if grants_access || user.is_adopted {
+                entities.insert(Entity::User(user.name.clone()));
             }
-            if gives {
+            if grants_access {
                 let ids = groups::held(&user.groups, &observed.groups);
-                has.extend(ids.map(|id| Entity::Group(id.clone())));
+                entities.extend(ids.map(|id| Entity::Group(id.clone())));
             }
         }
-        let writes = all.into_iter().filter_map(|(uid, (resource, has))| {
+        let writes = all.into_iter().filter_map(|(uid, (resource, entities))| {
             let status =
-                ownership::write_ahead_status(&resource, self.last_status(&resource), &has)?;
+                ownership::write_ahead_status(&resource, self.last_status(&resource), &entities)?;
             let api = self.context.api_of(&resource);
             Some(async move {
                 let written = patch::status(&api, &*resource, &status).await;
@@ -333,9 +333,9 @@ impl UserReconciler {
             let cause = patch::permanent_rejection(error)?;
             let message = format!("the API server rejected the status update: {cause}");
             let wait = UserStep::Wait { reason: TRYING_AGAIN, message };
-            let own = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
-            let own = own.filter(|user| !user.is_leaving);
-            steps.extend(own.map(|user| (user.name.clone(), wait.clone())));
+            let affected = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
+            let affected = affected.filter(|user| !user.is_leaving);
+            steps.extend(affected.map(|user| (user.name.clone(), wait.clone())));
         }
         Ok(())
     }
@@ -376,8 +376,9 @@ impl UserReconciler {
             let rotates =
                 authentication.rotation.is_some() || authentication.password_from.is_some();
             let dropped = if rotates { change.dropped.clone() } else { BTreeSet::new() };
-            let own = UserChange { password: change.password, dropped, ..UserChange::default() };
-            self.was_in_sync(user) && *change != own
+            let password_only =
+                UserChange { password: change.password, dropped, ..UserChange::default() };
+            self.was_in_sync(user) && *change != password_only
         });
         let events = drifted.map(|user| {
             let (reason, note) =
@@ -400,6 +401,6 @@ fn is_blocked(step: Option<&UserStep>) -> bool {
 /// The first user of each resource that is not being removed.
 fn first_per_resource<'a>(users: &[&'a User]) -> Vec<&'a User> {
     let mut seen = BTreeSet::new();
-    let stay = users.iter().copied().filter(|user| !user.is_leaving);
-    stay.filter(|user| seen.insert(user.resource.uid())).collect()
+    let active = users.iter().copied().filter(|user| !user.is_leaving);
+    active.filter(|user| seen.insert(user.resource.uid())).collect()
 }

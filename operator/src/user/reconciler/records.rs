@@ -1,4 +1,4 @@
-//! Keeps the ledger in step with the resources.
+//! Keeps the ledger in sync with the resources.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -57,10 +57,10 @@ impl UserReconciler {
 
     /// Updates the entries of resources that have access, and adds those of earlier releases.
     pub(super) fn record_all(&mut self, resources: &[Arc<KafkaUser>]) {
-        let cluster_lives = self.context.cluster_exists(&self.key);
+        let has_cluster = self.context.cluster_exists(&self.key);
         for resource in resources {
             // A deleted resource may already be revoked while the watch cache lags.
-            if self.had_access(resource) && !(cluster_lives && is_deleted(resource)) {
+            if self.had_access(resource) && !(has_cluster && is_deleted(resource)) {
                 self.record(resource);
             }
         }
@@ -94,7 +94,7 @@ impl UserReconciler {
         gone
     }
 
-    /// Uids of the entries whose resources the watch does not have.
+    /// Returns the UIDs of ledger entries that are missing from the watch cache.
     fn missing(&self, batch: &[Arc<KafkaUser>]) -> BTreeSet<String> {
         let all = self.context.members_of(&self.key);
         let present: BTreeSet<&String> =
@@ -133,8 +133,8 @@ impl UserReconciler {
         }
     }
 
-    /// Whether `found` is the resource of an entry, restored from a backup: it has a new uid, came
-    /// with the finalizer, and names all that the entry has. Its clients must keep working.
+    /// Whether `found` is the entry's resource restored from a backup: it has a new UID, the
+    /// finalizer, and all of the entry's users and groups. Its access must not be revoked.
     fn is_restored(&self, uid: &str, found: &KafkaUser) -> bool {
         let Some(old) = self.ledger.get(uid) else { return false };
         let new = Entry::new(found, ownership::claims(found, self.last_status(found), true), None);

@@ -32,19 +32,19 @@ impl UserReport {
         Self { user: user.clone(), release: false, released: BTreeSet::new(), status }
     }
 
-    /// The report for a user whose remaining work is `step`. See [`status::status`] for `facts`.
+    /// The report for a user whose remaining work is `step`. See [`status::status`] for `details`.
     pub(super) fn after(
         user: &User,
         step: &UserStep,
         observed: &ObservedUsers,
-        facts: (Option<&str>, Option<Timestamp>),
+        details: (Option<&str>, Option<Timestamp>),
         now: Timestamp,
     ) -> Self {
-        let mut status = status::status(user, step, facts, now);
+        let mut status = status::status(user, step, details, now);
         if *step == UserStep::Nothing
             && let Some(obstacle) = plan::obstacle(user, observed)
         {
-            status.conditions = status::status(user, &obstacle, facts, now).conditions;
+            status.conditions = status::status(user, &obstacle, details, now).conditions;
         }
         let release = *step == UserStep::Release;
         let released = release.then(|| Entity::User(user.name.clone())).into_iter().collect();
@@ -106,8 +106,8 @@ impl UserReport {
     }
 
     fn severity(&self) -> usize {
-        let has = |type_: &str| self.status.conditions.iter().any(|it| it.type_ == type_);
-        [RECONCILING, STALLED].iter().rposition(|type_| has(type_)).map_or(0, |at| at + 1)
+        let has_condition = |type_: &str| self.status.conditions.iter().any(|it| it.type_ == type_);
+        [RECONCILING, STALLED].iter().rposition(|type_| has_condition(type_)).map_or(0, |at| at + 1)
     }
 }
 

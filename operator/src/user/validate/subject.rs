@@ -1,10 +1,10 @@
-//! The principal that brokers derive from a certificate, for a subject as tools print it. No I/O.
+//! Derives the broker's principal name from a certificate subject. No I/O.
 //!
-//! Brokers write a subject as Java's `X500Principal.getName()` does (RFC 2253), and shorten one
-//! that is only a simple CN to that name. `keytool` and `openssl` print subjects differently.
+//! Brokers format subjects like Java's `X500Principal.getName()` (RFC 2253), and shorten a simple
+//! CN-only subject to its value. `keytool` and `openssl` use other formats.
 //!
-//! A misspelled name is rejected, not normalized: the resource would otherwise take the user from
-//! another KafkaUser that has the right spelling.
+//! Non-canonical names are rejected. Normalizing them could take the user from another KafkaUser
+//! that uses the canonical name.
 
 /// The attributes that RFC 2253 writes by name, with their OIDs.
 const KEYWORDS: [(&str, &str); 9] = [
@@ -54,14 +54,14 @@ enum Value {
 /// An error message with the correct spelling, if no client principal can match `name`.
 #[must_use]
 pub(super) fn problem(name: &str) -> Option<String> {
-    let step = match principal(name) {
-        Some(right) if right == name => return None,
-        Some(right) => format!("userName: '{}'", right.replace('\'', "''")),
+    let suggestion = match principal(name) {
+        Some(canonical) if canonical == name => return None,
+        Some(canonical) => format!("userName: '{}'", canonical.replace('\'', "''")),
         None => "the subject in RFC 2253 form, such as CN=app,O=Example".to_owned(),
     };
     Some(format!(
         "no client can have this userName, because brokers spell subjects differently: replace \
-         this KafkaUser by one with {step}. The order of attributes is that of `openssl x509 \
+         this KafkaUser by one with {suggestion}. The order of attributes is that of `openssl x509 \
          -noout -subject -nameopt RFC2253`. Digits after # depend on how the CA encodes the value. \
          The broker's log has the exact principal of a denied client"
     ))
